@@ -91,7 +91,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
-LONG_TARGETS := long-sim model mutants long-analysis test-deploy compat compat-clients compat-suites
+LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy compat compat-clients compat-suites
 INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
 ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
@@ -270,7 +270,8 @@ endef
 program = $(eval $(call PROGRAM,$(B)/$(strip $1),$2,$3,$4))
 $(call program, skiff, broker/main.c, $(ARCHIVES))
 
-# Tests and the demo's client may include everything.
+# Tests and the demo's client may include everything. Coverage is measured of the product only.
+build/cov/tests/%.o: private CFLAGS_MODE := -O2 -DSKIFF_VERIFY=1
 $(B)/%.o: %.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) -D_GNU_SOURCE -Ibuild/inc/tests -I$(GEN) -MMD -MP -c -o $@ $<

@@ -16,7 +16,7 @@ PREPARE = deploy/deps.sh $1 && $(BUILD) MODE=release release-build
 release-build: all $(CHECK_NEEDS)
 asan-servers: $(B)/skiff $(ASAN_NEEDS)
 release-tests: sim check-purity $(UNIT_SLOW)
-check-build: $(UNIT_QUICK) $(CHECK_C) $(SIM_PROGRAMS:%=$(B)/%)
+check-build: $(UNIT_QUICK) $(CHECK_C) $(B)/sim
 
 # A process for each test of libcheck would triple their time: each would end with a search for leaks.
 check test: export CK_FORK := no

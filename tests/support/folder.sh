@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 
 # `make test` passes the lists of `make check`.
 is_script() { [[ " ${SCRIPTS-} ${ASAN_SCRIPTS-} " == *" $1 "* ]]; }
-is_test() { [[ $1 == @(*_sim.c|*/programs/main.c|*.transcript) || "${C_PROGRAMS-} ${SLOW_PROGRAMS-} " == *"/${1%.c} "* ]] || is_script "$1"; }
+is_test() { [[ $1 == @(*/programs/main.c|*.transcript) || "${C_PROGRAMS-} ${SLOW_PROGRAMS-} " == *"/${1%.c} "* ]] || is_script "$1"; }
 
 # Real processes take long, so they are left to `make check` where there are tests on virtual hosts.
 test_folders_of() { # FOLDER
@@ -80,7 +80,7 @@ while read -r test; do
   case $test in
     tests/sim/programs/main.c) release+=(build/release/sim) && programs+=("build/release/sim --runs 60") ;;
     *.c)
-      if [[ $test == *_sim.c && $test != */test_* || "${SLOW_PROGRAMS-} " == *"/${test%.c} "* ]]; then
+      if [[ "${SLOW_PROGRAMS-} " == *"/${test%.c} "* ]]; then
         release+=("build/release/${test%.c}") && programs+=("build/release/${test%.c}")
       else
         asan+=("build/asan/${test%.c}") && programs+=("build/asan/${test%.c}")

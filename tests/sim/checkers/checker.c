@@ -3,10 +3,13 @@
 
 #include "common/checked.h"
 
+#include <stdlib.h>
+
 void checker_init(struct checker *checker, struct verdict *verdict, struct workload *workload)
 {
     *checker = (struct checker){.verdict = verdict,
                                 .workload = workload,
+                                .traced = getenv("SIM_TRACE"),
                                 .history = &workload->history,
                                 .node_count = workload->node_count,
                                 .voter_count = workload->voter_count};

@@ -79,6 +79,7 @@ struct checker {
     const struct workload *workload;
     struct history *history; /* the workload's, for what it must forget */
     uint32_t node_count, voter_count;
+    const char *traced; /* $SIM_TRACE */
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];
     struct checker_partition partitions[WORKLOAD_PARTITIONS_MAX];

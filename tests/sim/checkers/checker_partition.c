@@ -2,9 +2,11 @@
 #include "tests/sim/checkers/checker_internal.h"
 #include "tests/sim/kernel/sim_internal.h"
 
+#include "broker/replication/replica_internal.h"
+#include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
 #include "controller/metadata/image_deleted.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/undeletes.h"
 #include "tests/sim/workloads/client.h"
 
 #include <stdio.h>
@@ -36,10 +38,9 @@ static bool is_counted_on(const struct image_partition *state, uint32_t node)
 
 /* ---- what the checker sees, for people: SIM_TRACE=PARTITION ------------------------------------------------------------ */
 
-static bool is_traced(uint32_t partition)
+static bool is_traced(const struct checker *checker, uint32_t partition)
 {
-    const char *wanted = getenv("SIM_TRACE");
-    return wanted && strtoul(wanted, NULL, 10) == partition;
+    return checker->traced && strtoul(checker->traced, NULL, 10) == partition;
 }
 
 static void print_ids(const char *label, struct node_ids nodes)
@@ -50,7 +51,7 @@ static void print_ids(const char *label, struct node_ids nodes)
 
 static void trace_state(const struct checker *checker, uint32_t partition, const struct image_partition *state)
 {
-    if (!is_traced(partition)) return;
+    if (!is_traced(checker, partition)) return;
     (void)fprintf(stderr, "%12.6f metadata %lld: leader %d epochs %d %d", (double)sim_now_us(checker->workload->sim) / SIM_SECOND,
                   (long long)checker->newest->index, state->leader, state->leader_epoch, state->partition_epoch);
     print_ids("replicas", image_replicas(state));
@@ -61,7 +62,7 @@ static void trace_state(const struct checker *checker, uint32_t partition, const
 
 static void trace_replica(const struct checker *checker, uint32_t partition, const struct replica_info *info)
 {
-    if (!is_traced(partition)) return;
+    if (!is_traced(checker, partition)) return;
     (void)fprintf(stderr, "%12.6f node %u %s of %d epoch %d: start %lld, high watermark %lld, durable %lld, end %lld\n",
                   (double)sim_now_us(checker->workload->sim) / SIM_SECOND, checker->current_node, partition_role_name(info->role),
                   info->leader_id, info->leader_epoch, (long long)info->log_start, (long long)info->high_watermark,
@@ -335,12 +336,8 @@ static void excuse_rotten_log(struct checker *checker, const struct topic_id_par
 /* L-TORN. */
 static void check_recovery(struct checker *checker, const struct replica_manager *replicas)
 {
-    /* This call allocates memory that the node keeps, so it must go with the node's process. */
-    struct sim_node *owner = sim_memory_enter(sim_last_node(checker->workload->sim));
-    struct disk_claims claims = replica_manager_claims(replicas);
-    sim_memory_enter(owner);
-    size_t count = claims.damaged_count;
-    for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &claims.damaged[i]);
+    size_t count = replicas->disks->damaged_count;
+    for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &replicas->disks->damaged[i]);
     if (count > 0 && !checker->nodes[checker->current_node].has_rot)
         verdict_fail(checker->verdict, "L-TORN", "node %u calls %zu logs damaged that only a power cut has seen", checker->current_node,
                      count);

@@ -1,4 +1,4 @@
-/* The invariants of the object store. See cluster_tiers.h. */
+/* The invariants of the object store. See features/tiers.h. */
 #include "tests/sim/cluster/cluster.h"
 
 #include "broker/server/broker_node.h"
@@ -23,7 +23,7 @@ static struct tier_place place_in_store(const struct cluster *cluster, uint32_t 
 static bool is_owed_in_store(const struct cluster *cluster, uint32_t partition)
 {
     const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
-    return !topic->is_deleted && !uuid_is_zero(topic->id);
+    return topic->is_tiered && !topic->is_deleted && !uuid_is_zero(topic->id);
 }
 
 /* -1: the key is not one of a partition that still counts. */
@@ -75,8 +75,7 @@ static bool take_stored_batch(struct slice *left, struct record_batch *batch)
     return true;
 }
 
-/* Puts the identity of each record from `from` on at its offset in `values`. */
-static void read_stored_segment(struct slice left, int64_t from, uint64_t *values)
+static void read_stored_segment(struct slice left, int64_t from, workload_record_fn *each, void *context)
 {
     struct record_batch batch;
     struct record_iterator it;
@@ -85,22 +84,38 @@ static void read_stored_segment(struct slice left, int64_t from, uint64_t *value
         enum err err = record_iterator_init(&it, &batch, 1 << 20);
         ASSERT(err == ERR_OK);
         while (record_iterator_next(&it, &record))
-            if (record.offset >= from) values[record.offset] = record_identity(&record);
+            if (record.offset >= from) each(context, &batch, &record);
         record_iterator_deinit(&it);
     }
+}
+
+static void read_store_from(struct cluster *cluster, uint32_t partition, int64_t from, workload_record_fn *each, void *context)
+{
+    struct arena arena;
+    const Skiff__TierManifest *manifest = committed_manifest(cluster, partition, &arena);
+    for (size_t i = manifest ? tier_segment_at(manifest, from) : 0; manifest && i < manifest->n_segments; i++) {
+        const struct sim_object *object = needed_object(cluster, partition, tier_object_of(manifest->segments[i], TIER_LOG));
+        if (object) read_stored_segment(sim_object_bytes(object), max_i64(from, manifest->segments[i]->from), each, context);
+    }
+    arena_deinit(&arena);
+}
+
+void tiers_read_store(struct cluster *cluster, uint32_t partition, workload_record_fn *each, void *context)
+{
+    read_store_from(cluster, partition, cluster->tiers.states[partition].start, each, context);
+}
+
+static void note_stored_value(void *values, const struct record_batch *batch, const struct record *record)
+{
+    (void)batch;
+    ((uint64_t *)values)[record->offset] = record_identity(record);
 }
 
 /* The records of the committed segments from `from` on, by offset, in an array of `count`; 0: there is none. The caller frees it. */
 static uint64_t *read_stored_values(struct cluster *cluster, uint32_t partition, int64_t from, int64_t count)
 {
-    struct arena arena;
-    const Skiff__TierManifest *manifest = committed_manifest(cluster, partition, &arena);
     uint64_t *values = sim_alloc((size_t)(max_i64(count, cluster->tiers.states[partition].end) + 1) * sizeof *values);
-    for (size_t i = manifest ? tier_segment_at(manifest, from) : 0; manifest && i < manifest->n_segments; i++) {
-        const struct sim_object *object = needed_object(cluster, partition, tier_object_of(manifest->segments[i], TIER_LOG));
-        if (object) read_stored_segment(sim_object_bytes(object), max_i64(from, manifest->segments[i]->from), values);
-    }
-    arena_deinit(&arena);
+    read_store_from(cluster, partition, from, note_stored_value, values);
     return values;
 }
 
@@ -155,7 +170,7 @@ static void on_store_change(void *context, const char *key, const struct sim_obj
 
 void tiers_lose_object(struct cluster *cluster)
 {
-    struct prng *prng = &cluster->tiers.prng;
+    struct prng *prng = &cluster->faults;
     uint32_t partition = (uint32_t)prng_below(prng, cluster->workload.partition_count);
     const struct workload_topic *topic = workload_topic_of(&cluster->workload, partition);
     const struct image_tier *state = &cluster->tiers.states[partition];
@@ -189,7 +204,7 @@ static void tell_history_of_store(struct cluster *cluster, uint32_t partition)
     if (tiers->since_epochs[partition] != history->partitions[partition].since_epoch) tiers->told_ends[partition] = 0;
     tiers->since_epochs[partition] = history->partitions[partition].since_epoch;
     int64_t from = max_i64(state->start, tiers->told_ends[partition]);
-    if (from >= state->end || cluster->workload.txns) return;
+    if (from >= state->end || workload_topic_of(&cluster->workload, partition)->is_transactional) return;
     uint64_t *values = read_stored_values(cluster, partition, from, 0);
     for (int64_t offset = from; offset < state->end; offset++)
         if (values[offset] != 0) history_place(history, partition, offset, values[offset], "the store (O-HISTORY)");
@@ -308,15 +323,15 @@ static void check_partition_is_tidy(struct cluster *cluster, uint32_t partition,
     size_t count = 0, needed = topic->is_deleted ? 0 : check_store_is_whole(cluster, partition);
     tier_partition_prefix(place_in_store(cluster, partition), prefix);
     (void)sim_store_list(cluster->sim, prefix, &count);
-    if (count != needed)
+    if (count != needed && !(topic->is_deleted && topic->is_undeletable)) /* that one is kept for an hour */
         verdict_fail(verdict, "O-TIDY", "partition %u%s has %zu objects, and needs %zu", partition,
                      topic->is_deleted ? " of a deleted topic" : "", count, needed);
-    if (topic->is_deleted) return;
+    if (topic->is_deleted || !topic->is_tiered) return;
     check_nothing_stays_lost(cluster, partition, verdict);
     if (!leader || last_segment_base(leader, partition) > cluster->tiers.states[partition].end)
         verdict_fail(verdict, "O-TIDY", "partition %u: nothing is copied from offset %lld on", partition,
                      (long long)cluster->tiers.states[partition].end);
-    if (!verdict->id && topic->is_compacted && topic_is_idempotent(topic) && !cluster->workload.txns)
+    if (!verdict->id && topic->is_compacted && topic_is_idempotent(topic) && !topic->is_transactional)
         check_stored_map(cluster, partition, verdict);
 }
 
@@ -337,19 +352,4 @@ void tiers_finish(struct cluster *cluster)
         sim_run_for(cluster->sim, TIDY_LOOK_US);
     }
     if (!cluster->verdict.id) cluster->verdict = untidy;
-}
-
-struct tier_counts tiers_count(const struct cluster *cluster)
-{
-    const struct sim *sim = cluster->sim;
-    return (struct tier_counts){.copies = sim_mark_count(sim, "a segment was copied"),
-                                .recopies = sim_mark_count(sim, "a compacted segment was copied again"),
-                                .reads = sim_mark_count(sim, "records were read from the object store"),
-                                .seeds = sim_mark_count(sim, "a replica began where the object store ends"),
-                                .lacking_leaders = sim_mark_count(sim, "a new leader lacked records of the object store"),
-                                .sweeps = sim_mark_count(sim, "a sweep found orphans"),
-                                .late_changes = sim_mark_count(sim, "store: a call took effect after its end"),
-                                .faults = cluster->tiers.fault_count,
-                                .losses = cluster->tiers.loss_count,
-                                .rebuilds = sim_mark_count(sim, "a leader rebuilt a manifest")};
 }

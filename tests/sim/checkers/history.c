@@ -2,18 +2,7 @@
 #include "tests/sim/kernel/sim_internal.h"
 #include "tests/sim/workloads/workload.h"
 
-#include <stdarg.h>
 #include <stdio.h>
-
-void verdict_fail(struct verdict *verdict, const char *id, const char *format, ...)
-{
-    if (verdict->id) return;
-    verdict->id = id;
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(verdict->text, sizeof verdict->text, format, arguments);
-    va_end(arguments);
-}
 
 void history_init(struct history *history, struct verdict *verdict) { *history = (struct history){.verdict = verdict}; }
 

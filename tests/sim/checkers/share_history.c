@@ -26,8 +26,9 @@ void share_history_join(struct share_history *history, uint32_t group)
 {
     const struct workload *workload = history->workload;
     struct shared_group *joined = &history->groups[group];
-    for (uint32_t p = 0; !joined->has_joined && joined->begins_at_latest && p < workload->partition_count; p++)
-        joined->partitions[p].old_end = workload->txns ? txn_history_end(workload->txns, p) : workload->history.partitions[p].count;
+    for (uint32_t p = 0; !joined->has_joined && joined->begins_at_latest && p < history->partition_count; p++)
+        joined->partitions[p].old_end =
+            workload_topic_of(workload, p)->is_transactional ? txn_history_end(workload->txns, p) : workload->history.partitions[p].count;
     joined->has_joined = true;
 }
 
@@ -93,7 +94,7 @@ void share_history_read(struct share_history *history, struct share_place place,
         if (early_ms > CLOCKS_APART_MS) FAIL_AT(history, place, "S-DUE", "it is handed out %lld ms early", (long long)early_ms);
         history->counts.delayed += due_ms > record.timestamp + CLOCKS_APART_MS;
     }
-    if (!workload->txns) {
+    if (!workload_topic_of(workload, place.partition)->is_transactional) {
         history_place(&workload->history, place.partition, place.offset, record_identity(&record), "a ShareFetch");
         return;
     }
@@ -147,13 +148,14 @@ void share_history_end_ack(struct share_history *history, struct share_place pla
             FAIL_AT(history, place, "S-ONCE", "it was finished at %lld ms, and now again", (long long)record->finished.at_us / SIM_MS);
         record->finished = answer;
         record->is_accepted = type == MODEL_ACCEPT;
+        if (record->is_accepted) history->groups[place.group].accepted_us = asking->at_us;
         ++*(record->is_accepted ? &counts->accepted : &counts->rejected);
     }
 }
 
 void share_history_let_go(struct share_history *history, uint32_t group, uint32_t member)
 {
-    for (uint32_t p = 0; history->is_calm && p < history->workload->partition_count; p++) {
+    for (uint32_t p = 0; history->is_calm && p < history->partition_count; p++) {
         struct shared_record *records = history->groups[group].partitions[p].records;
         for (struct shared_record *record = records; record < records + SHARE_OFFSETS; record++)
             if (record->holder == member) record->held_until_us = 0;

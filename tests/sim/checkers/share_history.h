@@ -20,7 +20,7 @@
 #include "tests/sim/workloads/workload.h"
 
 #define SHARE_GROUPS       2
-#define SHARE_PARTITIONS   4 /* at most, of all topics */
+#define SHARE_PARTITIONS   8 /* at most, of all topics */
 #define SHARE_OFFSETS      8192
 #define SHARE_SESSION_MS   2000
 #define SHARE_WAY_US       (50 * SIM_MS) /* longer than a request or an answer takes without faults */
@@ -68,17 +68,19 @@ struct shared_group {
     int32_t delivery_limit;
     bool is_committed, begins_at_latest, has_letters, copies_records;
     bool has_joined, is_described, wants_reset;
+    int64_t accepted_us; /* when the last acceptance that succeeded was sent */
     struct shared_partition partitions[SHARE_PARTITIONS];
 };
 
 struct share_counts {
-    uint64_t delivered, accepted, released, rejected, renewed, refused, exhausted, letters, delayed, markers, deaths, stale, rewrites;
+    uint64_t delivered, accepted, released, rejected, renewed, refused, exhausted, letters, delayed, markers, deaths, stale;
 };
 struct share_history {
     struct workload *workload;
     struct shared_group groups[SHARE_GROUPS];
     struct share_counts counts;
     /* Drawn from the seed. */
+    uint32_t topic_count, partition_count; /* the groups read the first ones of the workload */
     int32_t lock_ms, locks_max, delay_ms;
     bool heeds_headers, is_calm;
     bool has_backlog;        /* members are slower than producers, until the faults end */

@@ -37,6 +37,7 @@ struct model_write {
 };
 struct model_txn {
     uint32_t number, id;
+    int64_t began_us;
     struct model_write writes[TXN_WRITES_MAX];
     uint32_t write_count;
     bool is_commit_asked; /* after all writes were acknowledged */

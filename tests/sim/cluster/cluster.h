@@ -1,16 +1,17 @@
 /* Whole clusters in the simulator: production controllers and brokers on every node, model clients, faults, checkers.
  *
- * A run has four phases: birth (the topics are created), faults, heal (all faults end; the cluster must converge in a bound of
- * virtual time), and the final read of everything. It ends early with the first invariant that breaks. The seed decides all. */
+ * The seed draws features (features/feature.h) and kinds of faults. A run goes through the phases below, and ends early with the first
+ * invariant that breaks. */
 #ifndef SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
 #define SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
 
 #include "tests/sim/checkers/checker.h"
 #include "tests/sim/checkers/share_history.h"
 #include "tests/sim/checkers/txn_history.h"
-#include "tests/sim/cluster/cluster_tiers.h"
-#include "tests/sim/cluster/mistakes.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/feature.h"
+#include "tests/sim/features/mistakes.h"
+#include "tests/sim/features/tiers.h"
+#include "tests/sim/features/undeletes.h"
 #include "tests/sim/workloads/member.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -49,50 +50,26 @@ enum fault {
     FAULT_SETTING,    /* a topic's setting is changed */
     FAULT_UNREGISTER, /* a broker's registration is removed while it lives; a loss as that of a disk */
     FAULT_ROT,        /* a bit flips in a closed segment: faults_rot.c */
-    FAULT_USURP,      /* with groups, share groups or transactions only */
+    FAULT_USURP,      /* with coordinators only */
     FAULT_AMBUSH,     /* with share groups or transactions only */
     FAULT_COUNT
 };
 #define FAULT_BIT(fault) (UINT64_C(1) << (fault))
 const char *fault_name(enum fault fault);
 
-enum outcome { OUTCOME_PASS, OUTCOME_FAIL, OUTCOME_NO_PROGRESS, OUTCOME_VACUOUS };
-const char *outcome_name(enum outcome outcome);
-
 /* Nodes are voters of the quorum, brokers, or both: the voters come first, the brokers last. */
 struct cluster_shape {
     uint32_t node_count, voter_count, first_broker;
 };
+/* What is 0 here is drawn from the seed. */
 struct cluster_options {
-    uint64_t seed;
     struct cluster_shape shape;
-    bool is_calm;    /* no faults */
-    bool has_groups; /* the clients are members of a group, too; with faults of group_faults only */
-    enum member_protocols protocols;
-    bool has_transactions, has_shares, has_tiers;
-    bool has_mistakes;
-    bool has_undeletes;
-    bool has_shards; /* otherwise a third of the seeds has */
-    uint64_t faults; /* the kinds to choose from, as bits; 0: drawn from the seed */
+    uint64_t with, without;   /* features, as bits */
+    uint32_t feature_percent; /* scales the chances of the other features */
+    uint64_t faults;          /* the kinds to choose from, as bits */
+    bool is_calm;             /* no faults */
 };
-/* Those under which a group must go on: all but failing disks and topics that go; and of these, those that make coordinators change while
- * the old one lives. */
-extern const uint64_t group_faults, group_usurping_faults;
-struct cluster_result {
-    enum outcome outcome;
-    struct verdict verdict;
-    uint64_t events, hash, acked, read, elections, leader_changes, unclean_elections;
-    uint64_t faults[FAULT_COUNT];
-    uint64_t group_commits, group_reads, rebalances, consumer_heartbeats, offsets_cleanings;
-    struct mistake_counts mistakes;
-    struct txn_counts txns;
-    struct share_counts shares;
-    struct tier_counts tiers;
-    struct undelete_counts undeletes;
-    int64_t virtual_us;
-    struct sim_standstill standstill;
-};
-void cluster_run(const struct cluster_options *options, struct cluster_result *result);
+void cluster_run(const struct cluster_options *options, struct seed_run *run);
 
 /* ---- inside -------------------------------------------------------------------------------------------------------- */
 
@@ -125,8 +102,21 @@ struct rot {
     size_t position, size;
     uint8_t bytes[256];
 };
+enum cluster_phase {
+    PHASE_BIRTH,   /* the topics are created */
+    PHASE_FAULTS,  /* random faults come and go, and operators work */
+    PHASE_LASTING, /* a fault stays, and the clients must go on (features/liveness.c) */
+    PHASE_END,     /* all is healed; the cluster must converge, and everything is read */
+};
 struct cluster {
     struct sim *sim;
+    struct seed_run *run;
+    const struct cluster_options *options;
+    enum cluster_phase phase;
+    uint64_t features;
+    const struct sim_feature *active[SIM_FEATURE_COUNT + 1]; /* the same, and then NULL */
+    void *states[SIM_FEATURE_COUNT];
+    bool has_coordinator;
     struct verdict verdict;
     struct workload workload;
     struct group_history groups;
@@ -139,7 +129,8 @@ struct cluster {
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
     uint32_t node_count;                            /* workload has the other two of its shape */
     struct cluster_node nodes[WORKLOAD_NODES_MAX];
-    struct prng faults;
+    struct prng fault_schedule, faults; /* when which kind comes; all else about a fault */
+    int64_t faults_end_us;
     bool is_enabled[FAULT_COUNT];
     int64_t fault_mean_us, next_fault_at, undo_network_at;
     int64_t quiet_until;                     /* a plot wants to be alone */
@@ -149,11 +140,9 @@ struct cluster {
     bool injects, has_lost_disk, is_plotting_amnesia;
     uint64_t fault_counts[FAULT_COUNT];
     struct rot rots[WORKLOAD_PARTITIONS_MAX];
-    int64_t learned_index;            /* of metadata */
-    struct sim_standstill standstill; /* the longest of a node that served */
+    int64_t learned_index; /* of metadata */
     /* Settings of the nodes, drawn from the seed. */
     struct prng shard_draws;
-    bool has_shards;          /* each start of a node may ask for another number */
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no disk fails, and the power only once */
     int64_t journal_bytes, journal_append_max, cleaner_bytes;
@@ -161,19 +150,34 @@ struct cluster {
     int64_t session_timeout_ms, lag_max_ms, segment_bytes, snapshot_log_bytes, rebalance_interval_ms;
 };
 
+/* Whether it has any of these features. */
+static inline bool cluster_has(const struct cluster *cluster, uint64_t features) { return cluster->features & features; }
+static inline void *cluster_state(const struct cluster *cluster, enum sim_feature_id feature) { return cluster->states[feature]; }
 static inline bool cluster_is_voter(const struct cluster_node *node) { return node->index < node->cluster->workload.voter_count; }
 static inline bool cluster_is_broker(const struct cluster_node *node) { return node->index >= node->cluster->workload.first_broker; }
 
 #define CLUSTER_DIRECTORIES_MAX 3
-#define CLUSTER_SHARDS_MAX      3
 #define CLUSTER_PATH_MAX        160
 /* Finds `name` in the folders of all shards of one log directory. NULL: it is in none, and `path` is where the first shard would have it.
  */
 struct inode *cluster_find_log(struct sim_node *node, uint32_t directory, const char *name, char path[static CLUSTER_PATH_MAX]);
 extern const char *const cluster_directories[CLUSTER_DIRECTORIES_MAX]; /* log.dirs; the first holds the metadata, too */
 
+/* cluster.c. These run the simulation, until the run fails at the latest. */
+void cluster_pass(struct cluster *cluster, int64_t duration_us);
+/* Returns whether the condition holds, and the run has not failed. */
+bool cluster_await(struct cluster *cluster, bool (*holds)(struct cluster *cluster), int64_t timeout_us);
+/* The same, for what must come to hold without faults: N-STUCK. */
+bool cluster_demand(struct cluster *cluster, bool (*holds)(struct cluster *cluster));
+/* Demands that the clients are quiet and the cluster has converged. */
+bool cluster_settle(struct cluster *cluster);
+
+/* cluster_draw.c: features, shape, settings, topics and kinds of faults. */
+void cluster_draw(struct cluster *cluster);
+
 /* cluster_node.c: one node's process. */
 void cluster_add_node(struct cluster *cluster, uint32_t index);
+/* `raft` NULL: without the controller. */
 void cluster_view(struct cluster_node *node, struct checker_view *view, struct raft_status *raft);
 /* As on SIGTERM. */
 void cluster_stop_node(struct cluster_node *node);
@@ -181,7 +185,9 @@ void cluster_stop_node(struct cluster_node *node);
 const struct image *cluster_newest_image(struct cluster *cluster);
 /* All partitions have a leader and all their replicas in the ISR, on every node's view. */
 bool cluster_is_converged(struct cluster *cluster);
-/* Why it has not: the first reason that is found. */
+/* Each node that should vote does, also after it has lost its disk. */
+bool cluster_has_all_voters(struct cluster *cluster);
+/* Why it has not converged: the first reason that is found. */
 void cluster_explain(struct cluster *cluster, char *text, size_t size);
 /* All replicas of each partition begin where the last DeleteRecords wanted them to. All nodes must run. */
 bool cluster_is_trimmed(struct cluster *cluster);
@@ -195,19 +201,10 @@ bool cluster_has_twins(const struct cluster *cluster);
 /* L-MATCH: the replicas of each partition hold the same bytes. All nodes must run, and the clients be quiet. */
 void cluster_check_logs(struct cluster *cluster);
 /* Each record in the files of a partition's leader, markers too. All nodes must run. */
-typedef void cluster_record_fn(void *context, const struct record_batch *batch, const struct record *record);
-void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, cluster_record_fn *each, void *context);
+void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, workload_record_fn *each, void *context);
 
-/* cluster_txns.c */
-void cluster_draw_txns(struct cluster *cluster);
-/* Waits until no transaction is open, reads everything and checks it. Drives the simulation; false: it did not get that far. */
-bool cluster_finish_txns(struct cluster *cluster);
-
-/* cluster_shares.c */
-void cluster_draw_shares(struct cluster *cluster, const struct cluster_options *options);
-/* When all records are written: waits until the groups are through, and checks what became of each record. Drives the simulation. */
-void cluster_finish_shares(struct cluster *cluster);
-void cluster_free_shares(struct cluster *cluster);
+/* features/liveness.c: all of PHASE_LASTING. */
+void liveness_check(struct cluster *cluster);
 
 #define TICK_MS 10 /* between two faults_tick() */
 
@@ -218,7 +215,8 @@ bool rot_is_in(const struct cluster *cluster, uint32_t node, uint32_t partition)
 bool rot_is_healed(const struct cluster *cluster);
 
 /* faults.c */
-void faults_init(struct cluster *cluster, uint64_t wanted);
+void faults_draw(struct cluster *cluster);
+void faults_report(const struct cluster *cluster);
 /* Draws the next fault when it is time, ends those that have lasted, restarts the dead. */
 void faults_tick(struct cluster *cluster);
 void faults_heal(struct cluster *cluster);

@@ -67,7 +67,7 @@ static bool read_log(struct cluster_node *node, const struct workload_topic *top
     return found <= 1;
 }
 
-void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, cluster_record_fn *each, void *context)
+void cluster_read_leader(struct cluster *cluster, const char *topic_name, int32_t index, workload_record_fn *each, void *context)
 {
     const struct image_topic *found = image_topic_by_name(cluster_newest_image(cluster), slice_str(topic_name));
     struct workload_topic topic = {.id = found->id};
@@ -231,7 +231,7 @@ static void compare_logs(struct cluster *cluster, const struct workload_topic *t
 {
     struct node_ids replicas = image_replicas(state);
     if (topic->is_compacted) {
-        for (uint32_t i = 0; i < replicas.count && topic_is_idempotent(topic) && !cluster->workload.txns; i++)
+        for (uint32_t i = 0; i < replicas.count && topic_is_idempotent(topic) && !topic->is_transactional; i++)
             check_compacted(cluster, topic->first + (uint32_t)index, (uint32_t)replicas.ids[i]);
         return;
     }

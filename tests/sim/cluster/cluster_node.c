@@ -92,39 +92,6 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
     }
 }
 
-static void configure_share_groups(struct config *config, const struct cluster *cluster)
-{
-    config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2;
-    config->values[CONFIG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS].number = 2;
-    config->values[CONFIG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS].number = 1000;
-    config->values[CONFIG_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS].number = 100;
-    config->values[CONFIG_GROUP_SHARE_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
-    config->values[CONFIG_GROUP_SHARE_MIN_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
-    config->values[CONFIG_GROUP_SHARE_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
-    config->values[CONFIG_GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
-    config->values[CONFIG_GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
-    config->values[CONFIG_GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
-}
-
-/* Times of seconds, so that they pass within a run. */
-static void configure_coordinators(struct config *config, const struct cluster *cluster)
-{
-    const struct txn_history *txns = cluster->workload.txns;
-    config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
-    config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
-    config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
-    if (cluster->workload.may_lose_records) config->values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = MISTAKE_SCRUB_MS;
-    if (cluster->workload.shares) configure_share_groups(config, cluster);
-    if (!txns) return;
-    config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* so that the offsets outlast a lost disk */
-    config->values[CONFIG_TRANSACTION_STATE_LOG_NUM_PARTITIONS].number = 2;
-    config->values[CONFIG_TRANSACTION_MAX_TIMEOUT_MS].number = txns->timeout_ms;
-    config->values[CONFIG_TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS].number = 200;
-    config->values[CONFIG_TRANSACTION_REMOVE_EXPIRED_TRANSACTION_CLEANUP_INTERVAL_MS].number = 300;
-    if (txns->id_expiration_ms) config->values[CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS].number = txns->id_expiration_ms;
-    if (txns->hanging_grace_ms) config->values[CONFIG_TRANSACTION_HANGING_GRACE_MS].number = txns->hanging_grace_ms;
-}
-
 static void load_config(struct process *process)
 {
     char text[2048], reason[CONFIG_LINE_MAX];
@@ -133,7 +100,7 @@ static void load_config(struct process *process)
     config_init(&process->config, NULL, NULL);
     enum err err = config_load(&process->config, "simulated", slice_str(text));
     ASSERT(err == ERR_OK);
-    if (node->cluster->tiers.is_on) tiers_configure_node(node->cluster, &process->config);
+    FEATURE_FOR_EACH (node->cluster, feature, configure) feature->configure(node, &process->config);
     err = config_finish(&process->config);
     ASSERT(err == ERR_OK);
     /* Smaller than a person may set: rolling segments must be frequent here. */
@@ -143,9 +110,8 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
     process->config.values[CONFIG_LOG_CLEANER_ENABLE].number = !(node->cluster->without_cleaner >> node->index & 1);
     if (node->cluster->is_enabled[FAULT_ROT]) process->config.values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = 3000;
-    if (node->cluster->has_shards)
-        process->config.values[CONFIG_NUM_SHARDS].number = prng_range(&node->cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
-    configure_coordinators(&process->config, node->cluster);
+    if (node->cluster->has_coordinator) process->config.values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* to outlast a lost disk */
+    FEATURE_FOR_EACH (node->cluster, feature, override) feature->override(node, &process->config);
     err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
 }
@@ -199,12 +165,12 @@ static void start_controller(struct process *process)
         .limits = broker_server_limits(config),
         .session_timeout_ms = node->cluster->session_timeout_ms,
         .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
-        .settings = {.file = node->cluster->tiers.is_on ? config : NULL,
+        .settings = {.file = cluster_has(node->cluster, WITH(TIERS)) ? config : NULL,
                      .default_partitions = 1,
                      .default_replication_factor = 1,
                      .unclean_recovery_ms = 5000,
                      .is_topic_deletion_enabled = true},
-        .defaults = {.min_insync_replicas = node->cluster->workload.txns || node->cluster->workload.shares ? 2 : 1, .is_flushing = true},
+        .defaults = {.min_insync_replicas = node->cluster->has_coordinator ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
         .on_update = broker_node_on_update,
         .receiver = node->broker,
@@ -298,7 +264,7 @@ void cluster_view(struct cluster_node *node, struct checker_view *view, struct r
 {
     *view = (struct checker_view){0};
     if (!sim_node_is_running(node->node)) return;
-    if (node->controller) {
+    if (node->controller && raft) {
         view->image = controller_node_image(node->controller);
         raft_node_status(controller_node_raft(node->controller), raft);
         view->raft = raft;
@@ -347,6 +313,19 @@ bool cluster_is_converged(struct cluster *cluster)
     return true;
 }
 
+bool cluster_has_all_voters(struct cluster *cluster)
+{
+    for (struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        struct checker_view view;
+        struct raft_status raft;
+        cluster_view(node, &view, &raft);
+        if (!cluster_is_voter(node)) continue;
+        if (!view.raft || raft.role == RAFT_LEARNER || raft.membership.outgoing.count > 0 || raft.commit_index < raft.last_index)
+            return false;
+    }
+    return true;
+}
+
 static bool explain_image(const struct cluster *cluster, const struct image *image, const char *whose, char *text, size_t size)
 {
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) {
@@ -381,7 +360,15 @@ void cluster_explain(struct cluster *cluster, char *text, size_t size)
         (void)snprintf(text, size, "the broker of %s is not active", host);
         return;
     }
-    (void)snprintf(text, size, "%s", cluster_is_converged(cluster) ? "clients still wait" : "the nodes know different metadata");
+    const char *why = !cluster_is_converged(cluster)       ? "the nodes know different metadata"
+                      : !admin_is_done(&cluster->workload) ? "the admin still waits"
+                      : !cluster_is_trimmed(cluster)       ? "a replica starts at another offset"
+                      : cluster_has_twins(cluster)         ? "a log is in two directories"
+                                                           : "clients still wait";
+    (void)snprintf(text, size, "%s", why);
+    FEATURE_FOR_EACH (cluster, feature, is_settled) {
+        if (!feature->is_settled(cluster)) (void)snprintf(text, size, "%s; the feature %s has not settled", why, feature->name);
+    }
 }
 
 static bool is_topic_trimmed(struct cluster *cluster, const struct workload_topic *topic, const struct image_topic *found)

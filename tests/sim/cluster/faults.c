@@ -37,31 +37,66 @@ static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT
 static const uint64_t faults_that_kill = FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNCLEAN) |
                                          FAULT_BIT(FAULT_ROT) | FAULT_BIT(FAULT_AMBUSH) | FAULT_BIT(FAULT_CALENDAR);
 
-static uint64_t count_kinds(const struct cluster *cluster)
+static uint64_t excluded_faults(const struct cluster *cluster)
 {
-    return cluster->workload.txns || cluster->workload.shares ? FAULT_COUNT : cluster->workload.groups ? FAULT_AMBUSH : FAULT_USURP;
+    uint64_t excluded = cluster->is_flushed_later ? faults_of_media & ~FAULT_BIT(FAULT_POWER) : 0;
+    FEATURE_FOR_EACH (cluster, feature, excluded_faults) excluded |= feature->excluded_faults;
+    if (!cluster->has_coordinator) excluded |= FAULT_BIT(FAULT_USURP);
+    if (!cluster_has(cluster, WITH(TRANSACTIONS) | WITH(SHARES))) excluded |= FAULT_BIT(FAULT_AMBUSH);
+    if (!cluster_has(cluster, WITH(PRODUCERS))) excluded |= FAULT_BIT(FAULT_RECREATE) | FAULT_BIT(FAULT_UNCLEAN);
+    return excluded;
 }
 
-void faults_init(struct cluster *cluster, uint64_t wanted)
+/* A seed has a half, a quarter or an eighth of the kinds: with few, the same ones meet often. */
+void faults_draw(struct cluster *cluster)
 {
-    const int kinds = (int)count_kinds(cluster);
+    struct prng *prng = &cluster->fault_schedule;
+    uint64_t enabled = cluster->options->faults;
+    *prng = sim_prng(cluster->sim, "fault schedule");
     cluster->faults = sim_prng(cluster->sim, "faults");
-    if (wanted & faults_of_media) cluster->is_flushed_later = false;
-    uint64_t excluded = cluster->is_flushed_later ? faults_of_media & ~FAULT_BIT(FAULT_POWER) : 0, enabled = wanted;
-    while (enabled == 0) {
-        for (int fault = 0; fault < kinds; fault++) enabled |= prng_chance(&cluster->faults, 1, 2) ? FAULT_BIT(fault) : 0;
-        enabled &= ~excluded;
+    cluster->is_flushed_later = cluster_has(cluster, WITH(OS_FLUSH)) && !(enabled & faults_of_media);
+    for (const uint64_t one_in = UINT64_C(2) << prng_below(prng, 3); enabled == 0;) {
+        for (int fault = 0; fault < FAULT_COUNT; fault++)
+            enabled |= prng_chance(prng, 1, fault == FAULT_AMBUSH ? 2 : one_in) ? FAULT_BIT(fault) : 0;
+        enabled &= ~excluded_faults(cluster);
         if (cluster->is_flushed_later && enabled & FAULT_BIT(FAULT_POWER)) enabled &= ~faults_that_kill;
     }
     for (int fault = 0; fault < FAULT_COUNT; fault++) cluster->is_enabled[fault] = enabled >> fault & 1;
-    cluster->fault_mean_us = prng_range(&cluster->faults, 100, 1500) * SIM_MS;
+    cluster->fault_mean_us = prng_range(prng, 100, 1500) * SIM_MS;
     cluster->next_fault_at = faults_later(cluster, 500, 3000);
+}
+
+bool faults_allow(struct cluster *cluster, const char *name) { return seed_allows(cluster->run, name, &cluster->faults); }
+
+void faults_tell(struct cluster *cluster, const char *what, const struct cluster_node *node)
+{
+    seed_tell(cluster->run, "%s%s%s at %lld ms", what, node ? " " : "", node ? sim_node_host(node->node) : "",
+              (long long)now_us(cluster) / SIM_MS);
+}
+
+void faults_count(enum fault fault, const struct cluster_node *node)
+{
+    const uint64_t without_target = FAULT_BIT(FAULT_POWER_ALL) | FAULT_BIT(FAULT_SPLIT) | FAULT_BIT(FAULT_SLOW) |
+                                    FAULT_BIT(FAULT_RECREATE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_UNCLEAN) |
+                                    FAULT_BIT(FAULT_TRIM) | FAULT_BIT(FAULT_SETTING) | FAULT_BIT(FAULT_USURP);
+    node->cluster->fault_counts[fault]++;
+    faults_tell(node->cluster, fault_name(fault), without_target >> fault & 1 ? NULL : node);
+}
+
+/* Each kind that seeds draw must happen. Some need a rare state. */
+void faults_report(const struct cluster *cluster)
+{
+    for (int fault = 0; fault < FAULT_COUNT && !cluster->options->is_calm; fault++) {
+        const bool is_rare = fault == FAULT_RESTORE || fault == FAULT_UNCLEAN;
+        if (cluster->is_enabled[fault])
+            seed_count(cluster->run, fault_name((enum fault)fault), cluster->fault_counts[fault], is_rare ? 300 : 20);
+    }
 }
 
 /* ---- targets ------------------------------------------------------------------------------------------------------- */
 
 /* The leader of the quorum more often than its share: what happens to it matters most. */
-static struct cluster_node *draw_target(struct cluster *cluster)
+struct cluster_node *faults_draw_target(struct cluster *cluster)
 {
     struct cluster_node *any = &cluster->nodes[prng_below(&cluster->faults, cluster->node_count)];
     if (!prng_chance(&cluster->faults, 1, 3)) return any;
@@ -162,7 +197,7 @@ static void slow_down(struct cluster *cluster)
 }
 
 /* One that does not run may have an empty disk, and nobody can begin without space. */
-static void fill_disk(struct cluster_node *node, int64_t until_us)
+void faults_fill_disk(struct cluster_node *node, int64_t until_us)
 {
     if (!sim_node_is_running(node->node)) return;
     sim_disk_set_capacity(node->node, sim_disk_used(node->node) + prng_range(&node->cluster->faults, 0, 4000));
@@ -176,7 +211,7 @@ static void fill_disks(struct cluster_node *node)
     int64_t until_us = prng_chance(&cluster->faults, 1, 3) ? INT64_MAX : faults_later(cluster, 100, 3000);
     bool is_one = prng_chance(&cluster->faults, 2, 3);
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (!is_one || &cluster->nodes[i] == node) fill_disk(&cluster->nodes[i], until_us);
+        if (!is_one || &cluster->nodes[i] == node) faults_fill_disk(&cluster->nodes[i], until_us);
 }
 
 static void pause_node(struct cluster_node *node)
@@ -228,9 +263,9 @@ static bool may_fail_disk(const struct cluster_node *node)
     return true;
 }
 
-static bool inject(struct cluster *cluster, enum fault fault)
+static bool inject(struct cluster_node *node, enum fault fault)
 {
-    struct cluster_node *node = draw_target(cluster);
+    struct cluster *cluster = node->cluster;
     bool is_running = sim_node_is_running(node->node);
     switch (fault) {
     case FAULT_KILL: faults_crash(node, SIM_CRASH_PROCESS); return is_running;
@@ -353,32 +388,22 @@ static void undo_network(struct cluster *cluster)
     cluster->undo_network_at = 0;
 }
 
-/* One shard falls behind the others of its node, mostly as long as a scheduler would make it. */
-static void hold_up_a_shard(struct cluster *cluster)
-{
-    struct prng *prng = &cluster->shard_draws;
-    const struct cluster_node *node = &cluster->nodes[prng_below(prng, cluster->node_count)];
-    if (!sim_node_is_running(node->node) || node->shard_count < 2 || !prng_chance(prng, 1, 5)) return;
-    bool is_long = cluster->is_enabled[FAULT_PAUSE] && prng_chance(prng, 1, 50);
-    int64_t duration_us = prng_range(prng, 0, is_long ? 2 * cluster->session_timeout_ms * SIM_MS : 10 * SIM_MS);
-    sim_env_hold_up(node->shard_envs[prng_below(prng, node->shard_count)], duration_us);
-}
-
 void faults_tick(struct cluster *cluster)
 {
     int64_t now = now_us(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) supervise(&cluster->nodes[i]);
     if (cluster->undo_network_at && now >= cluster->undo_network_at) undo_network(cluster);
     if (cluster->injects && cluster->is_enabled[FAULT_USURP]) plot_handover(cluster);
-    if (cluster->injects && cluster->has_shards) hold_up_a_shard(cluster);
     if (!cluster->injects || now < cluster->next_fault_at || now < cluster->quiet_until) return;
-    enum fault fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));
-    while (!cluster->is_enabled[fault]) fault = (enum fault)prng_below(&cluster->faults, count_kinds(cluster));
-    if (fault == FAULT_POWER_ALL && !prng_chance(&cluster->faults, 1, 4)) return;
+    struct prng *schedule = &cluster->fault_schedule;
+    enum fault fault = (enum fault)prng_below(schedule, FAULT_COUNT);
+    while (!cluster->is_enabled[fault]) fault = (enum fault)prng_below(schedule, FAULT_COUNT);
+    if (fault == FAULT_POWER_ALL && !prng_chance(schedule, 1, 4)) return;
+    cluster->next_fault_at = now + prng_range(schedule, 0, 2 * cluster->fault_mean_us);
+    if (fault == FAULT_VOTE || fault == FAULT_AMBUSH || !faults_allow(cluster, fault_name(fault))) return;
+    struct cluster_node *node = faults_draw_target(cluster);
     cluster->txns.has_clock_jumped |= fault == FAULT_CLOCK || fault == FAULT_CALENDAR;
-    cluster->fault_counts[fault] += inject(cluster, fault);
-    int64_t next_us = now + prng_range(&cluster->faults, 0, 2 * cluster->fault_mean_us);
-    cluster->next_fault_at = max_i64(cluster->next_fault_at, next_us); /* a plot may want to be alone */
+    if (inject(node, fault)) faults_count(fault, node);
 }
 
 void faults_heal(struct cluster *cluster)

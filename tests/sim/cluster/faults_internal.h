@@ -4,6 +4,14 @@
 
 #include "tests/sim/cluster/cluster.h"
 
+/* Each fault asks this first, so that a failing seed can be shrunk. It then draws from `cluster->faults`. */
+bool faults_allow(struct cluster *cluster, const char *name);
+/* Adds a fault to the story of the run. `node` may be NULL. */
+void faults_tell(struct cluster *cluster, const char *what, const struct cluster_node *node);
+/* Tells and counts it. */
+void faults_count(enum fault fault, const struct cluster_node *node);
+struct cluster_node *faults_draw_target(struct cluster *cluster);
+void faults_fill_disk(struct cluster_node *node, int64_t until_us);
 /* Some time from now, in virtual microseconds. */
 int64_t faults_later(struct cluster *cluster, int64_t least_ms, int64_t most_ms);
 /* The node dies, and comes back after a while. */

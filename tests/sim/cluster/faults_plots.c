@@ -38,8 +38,8 @@ void faults_on_event(struct cluster_node *node, const struct raft_status *raft)
     if (!is_new) return;
     node->voted_term = raft->term;
     if (!cluster->injects || !cluster->is_enabled[FAULT_VOTE] || raft->vote.id == (int32_t)node->index) return;
-    if (!prng_chance(&cluster->faults, 1, 3)) return;
-    cluster->fault_counts[FAULT_VOTE]++;
+    if (!prng_chance(&cluster->faults, 1, 3) || !faults_allow(cluster, "vote")) return;
+    faults_count(FAULT_VOTE, node);
     sim_at(cluster->sim, sim_now_us(cluster->sim) + prng_range(&cluster->faults, 0, 1500), cut_power, node);
 }
 
@@ -294,7 +294,8 @@ void plot_handover(struct cluster *cluster)
     const struct image_partition *leaving = find_leaving(cluster);
     if (!leaving || leaving->leader_epoch == cluster->usurped_epoch) return;
     cluster->usurped_epoch = leaving->leader_epoch;
-    if (prng_chance(&cluster->faults, 1, 2)) cluster->fault_counts[FAULT_USURP] += usurp(&cluster->nodes[leaving->leader]);
+    struct cluster_node *node = &cluster->nodes[leaving->leader];
+    if (prng_chance(&cluster->faults, 1, 2) && faults_allow(cluster, "handover") && usurp(node)) faults_count(FAULT_USURP, node);
 }
 
 /* ---- ambush -------------------------------------------------------------------------------------------------------- */
@@ -305,7 +306,7 @@ static void spring_ambush(void *context)
     struct cluster *cluster = node->cluster;
     if (!cluster->injects || sim_now_us(cluster->sim) < cluster->quiet_until || !sim_node_is_running(node->node) || is_sleeping(node))
         return;
-    cluster->fault_counts[FAULT_AMBUSH]++;
+    faults_count(FAULT_AMBUSH, node);
     uint64_t how = prng_below(&cluster->faults, 12);
     if (how < 5) {
         faults_crash(node, how == 0 && !cluster->is_flushed_later ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
@@ -325,7 +326,7 @@ static void spring_ambush(void *context)
 /* What is on its way from one broker to another arrives late, all at once: markers, verifications, or their answers. */
 static void hold_link(struct cluster *cluster, int32_t from, int32_t to)
 {
-    cluster->fault_counts[FAULT_AMBUSH]++;
+    faults_count(FAULT_AMBUSH, &cluster->nodes[from]);
     sim_net_block(cluster->sim, cluster->nodes[from].node, cluster->nodes[to].node);
     cluster->undo_network_at = faults_later(cluster, 10, prng_chance(&cluster->faults, 1, 4) ? 2 * cluster->session_timeout_ms : 200);
 }
@@ -340,6 +341,7 @@ void plot_on_request(void *context, int16_t api_key, int32_t node, int32_t coord
         cluster->injects && cluster->is_enabled[FAULT_AMBUSH] && now_us >= cluster->next_ambush_at && now_us >= cluster->quiet_until;
     if (!is_due || coordinator < 0 || !prng_chance(prng, 1, api_key == API_END_TXN ? 4 : 20)) return;
     cluster->next_ambush_at = now_us + prng_range(prng, 0, cluster->fault_mean_us);
+    if (!faults_allow(cluster, "ambush")) return;
     if (node == coordinator) node = (int32_t)prng_below(prng, cluster->node_count);
     int32_t victim = prng_chance(prng, 1, 2) ? coordinator : node;
     int64_t within_us = INT64_C(1000) << prng_below(prng, 5);

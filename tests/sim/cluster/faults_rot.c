@@ -118,7 +118,7 @@ bool rot_inject(struct cluster_node *node)
         (void)snprintf(name, sizeof name, "%s-%d", topic->name, index);
         int64_t base = draw_closed_segment(&cluster->faults, cluster_find_log(node->node, i, name, directory), info.high_watermark);
         if (base < 0) continue;
-        bool is_in_aborts = cluster->workload.txns && prng_chance(&cluster->faults, 1, 2) && flip_in_aborts(node, directory, base);
+        bool is_in_aborts = topic->is_transactional && prng_chance(&cluster->faults, 1, 2) && flip_in_aborts(node, directory, base);
         if (!is_in_aborts && !flip_in_segment(node, &cluster->rots[partition], directory, base, topic->is_compacted)) continue;
         cluster->has_lost_disk = cluster->checker.nodes[node->index].has_rot = true;
         faults_crash(node, SIM_CRASH_PROCESS);

@@ -390,8 +390,13 @@ void raft_cluster_fault(void *context)
 {
     struct cluster *cluster = context;
     if (cluster->is_peaceful) return;
+    static const char *const names[] = {"crash", "crash",    "crash",      "split",      "heal", "heal", "cut",
+                                        "stall", "transfer", "crash-some", "kill-twice", "eio",  "full"};
     struct replica *replica = leader_or_any(cluster);
-    switch (prng_below(&cluster->faults, 13)) {
+    const uint64_t kind = prng_below(&cluster->faults, sizeof names / sizeof *names);
+    if (!seed_allows(cluster->options->run, names[kind], NULL)) return;
+    seed_tell(cluster->options->run, "%s node%d at %" PRId64 " ms", names[kind], replica->number, sim_now_us(cluster->sim) / SIM_MS);
+    switch (kind) {
     case 0:
     case 1:
     case 2: crash(cluster, replica); break;
@@ -510,7 +515,7 @@ void raft_cluster_run(const struct raft_cluster_options *options, struct raft_cl
     struct cluster *cluster = mem_alloc(sizeof *cluster);
     cluster->options = options;
     cluster->result = result;
-    cluster->sim = sim_create(options->seed);
+    cluster->sim = seed_create_sim(options->run);
     cluster->checker = raft_checker_create(fail_run, cluster);
     cluster->count = options->voters + options->spares + options->learners;
     ASSERT(cluster->count <= NODES_MAX);

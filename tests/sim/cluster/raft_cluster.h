@@ -3,11 +3,10 @@
 #ifndef SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_H
 #define SKIFF_TESTS_SIM_CLUSTER_RAFT_CLUSTER_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "tests/sim/kernel/seed.h"
 
 struct raft_cluster_options {
-    uint64_t seed;
+    struct seed_run *run;
     int voters;            /* 1, 3 or 5 */
     int spares;            /* further controllers. With them nodes know only seeds, and an operator changes the voters. */
     uint32_t voters_least; /* the operator asks for no fewer; below 3 no disk is lost */

@@ -89,15 +89,19 @@ static void entries_put(struct entries *entries, const char *name, size_t name_s
 
 static void entries_clear(struct entries *entries)
 {
-    while (entries->count) entries_remove(entries, entries->at[entries->count - 1].name, strlen(entries->at[entries->count - 1].name));
+    while (entries->count) {
+        const struct entry gone = entries->at[--entries->count];
+        sim_free(gone.name);
+        inode_unref(gone.inode);
+    }
     sim_free(entries->at);
     *entries = (struct entries){0};
 }
 
 void entries_assign(struct entries *to, const struct entries *from)
 {
-    struct entries fresh = {0};
-    for (uint32_t i = 0; i < from->count; i++) entries_put(&fresh, from->at[i].name, strlen(from->at[i].name), from->at[i].inode);
+    struct entries fresh = {.at = sim_alloc(from->count * sizeof *from->at), .count = from->count, .capacity = from->count};
+    for (uint32_t i = 0; i < from->count; i++) fresh.at[i] = (struct entry){sim_strdup(from->at[i].name), inode_ref(from->at[i].inode)};
     entries_clear(to);
     *to = fresh;
 }

@@ -10,10 +10,13 @@
 
 /* ---- memory -------------------------------------------------------------------------------------------------------- */
 
+/* The calloc() of glibc goes past its cache of small blocks, and a compiler makes calloc() of malloc() and memset(). */
 void *sim_alloc(size_t size)
 {
-    void *pointer = calloc(1, size ? size : 1);
+    const bool is_small = size <= 1024;
+    void *pointer = is_small ? malloc(size ? size : 1) : calloc(1, size);
     ASSERT(pointer != NULL);
+    if (is_small) explicit_bzero(pointer, size);
     return pointer;
 }
 
@@ -168,6 +171,7 @@ void sim_after_each_event(struct sim *sim, void (*check)(void *context), void *c
 int64_t sim_now_us(const struct sim *sim) { return sim->now_us; }
 const struct sim_standstill *sim_last_standstill(const struct sim *sim) { return &sim->standstill; }
 struct sim_node *sim_last_node(const struct sim *sim) { return sim->last; }
+const struct env *sim_last_loop(const struct sim *sim) { return sim->last_loop; }
 uint64_t sim_event_count(const struct sim *sim) { return sim->events_run; }
 
 /* ---- randomness, hash, marks --------------------------------------------------------------------------------------- */

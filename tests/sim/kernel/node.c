@@ -99,6 +99,7 @@ static void run_turn(struct sim *sim, struct sim_event *event)
     count_turn(env);
     sim->current = env;
     sim->last = node;
+    sim->last_loop = &env->env;
     struct sim_node *owner = sim_memory_enter(node);
     env->env.now_us = sim_env_local_us(env);
     bool timers_first = prng_chance(&node->timing, 1, 2);
@@ -375,6 +376,7 @@ void sim_node_start(struct sim_node *node)
     node->is_paused = false;
     sim_hash_add(node->sim, 0x57a27000u + node->index);
     node->sim->last = node;
+    node->sim->last_loop = NULL;
     struct sim_node *owner = sim_memory_enter(node);
     node->is_starting = true;
     node->start_blocked_us = 0;
@@ -412,6 +414,7 @@ static void node_die(struct sim_node *node, enum sim_crash how)
     LIST_FOR_EACH (&node->envs, link) env_abandon(CONTAINER_OF(link, struct sim_env, node_link), how);
     sim_net_abandon_listeners(node);
     node->sim->last = node;
+    node->sim->last_loop = NULL;
     struct sim_node *owner = sim_memory_enter(node);
     if (node->process.destroy) node->process.destroy(node->process.user, node);
     sim_memory_enter(owner);

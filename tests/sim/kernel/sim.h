@@ -56,6 +56,8 @@ struct sim_standstill {
 const struct sim_standstill *sim_last_standstill(const struct sim *sim);
 /* The node whose turn the event was; NULL when no code of a node ran. */
 struct sim_node *sim_last_node(const struct sim *sim);
+/* ... and its loop; NULL when a node has started or ended. */
+const struct env *sim_last_loop(const struct sim *sim);
 uint64_t sim_event_count(const struct sim *sim);
 /* Mixes in every event, every byte delivered and every file operation: equal seeds must give equal hashes. */
 uint64_t sim_hash(const struct sim *sim);

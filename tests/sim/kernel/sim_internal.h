@@ -47,6 +47,7 @@ struct sim {
     uint32_t node_count;
     struct sim_env *current; /* whose turn it is, or NULL */
     struct sim_node *last;   /* whose turn the last event was, or NULL */
+    const struct env *last_loop;
     void (*check)(void *context);
     void *check_context;
     struct sim_standstill standstill; /* in the last event */

@@ -1,84 +1,170 @@
-/* sim: whole clusters under faults, with producers, consumers and an admin. seed_runner.h has the common arguments.
- *
- * Without --nodes every third run has five nodes, and in every fourth some are only controllers or only brokers.
- *
- * To look into a failure: SIM_LOG=INFO SIM_TRACE=PARTITION sim --seed N --runs 1 */
+/* The command line of the simulator. tests/sim/README.md says how to use it. */
+#include "common/str.h"
+#include "tests/sim/kernel/shrink.h"
+#include "tests/sim/programs/presets.h"
 #include "tests/sim/programs/seed_runner.h"
 
-#define RUNS 100
+#include <sched.h>
+#include <stdio.h>
 
-static struct {
-    uint32_t nodes;  /* 0: by the seed */
-    uint64_t faults; /* 0: by the seed */
-    bool is_calm, has_shards;
-} options;
+struct arguments {
+    const struct preset *preset;
+    struct seed_batch batch;
+    char command[512];
+    bool has_seed;
+    /* These override the preset. */
+    uint64_t with, without, faults, nodes;
+    bool is_calm;
+};
 
-static struct cluster_shape shape_of(uint64_t seed)
+static void run_seed(const void *context, struct seed_run *run)
 {
-    static const struct cluster_shape shapes[] = {{6, 3, 3}, {3, 1, 0}, {5, 3, 0}, {5, 3, 3}};
-    uint32_t nodes = options.nodes ? options.nodes : seed % 3 == 0 ? 5 : 3;
-    if (options.nodes || seed % 4 != 3) return (struct cluster_shape){.node_count = nodes, .voter_count = nodes};
-    return shapes[seed / 4 % (sizeof shapes / sizeof *shapes)];
+    const struct arguments *arguments = context;
+    if (arguments->preset->run) {
+        arguments->preset->run(run);
+        return;
+    }
+    struct cluster_options options = {.feature_percent = 100};
+    arguments->preset->narrow(run->input.seed, &options);
+    options.with = (options.with | arguments->with) & ~arguments->without;
+    options.without = (options.without | arguments->without) & ~arguments->with;
+    options.is_calm |= arguments->is_calm;
+    if (arguments->faults) options.faults = arguments->faults;
+    if (arguments->nodes) options.shape = (struct cluster_shape){(uint32_t)arguments->nodes, (uint32_t)arguments->nodes, 0};
+    cluster_run(&options, run);
 }
 
-static void run_one(uint64_t seed, struct seed_result *result)
+/* ---- arguments ---- */
+
+/* NULL: `index` is behind the last. */
+typedef const char *name_fn(int index);
+static const char *name_of_preset(int index) { return PRESETS[index].name; }
+static const char *name_of_feature(int index) { return index < SIM_FEATURE_COUNT ? SIM_FEATURES[index]->name : NULL; }
+static const char *name_of_fault(int index) { return index < FAULT_COUNT ? fault_name((enum fault)index) : NULL; }
+
+static void print_names(const char *label, name_fn *name_of)
 {
-    const struct cluster_options cluster = {
-        .seed = seed, .shape = shape_of(seed), .is_calm = options.is_calm, .has_shards = options.has_shards, .faults = options.faults};
-    const struct cluster_result run = seed_run_cluster(&cluster, result);
-    seed_add_count(result, (struct seed_count){"events", run.events, .runs_min = 1});
-    seed_add_count(result, (struct seed_count){"virtual seconds", (uint64_t)run.virtual_us / SIM_SECOND, .runs_min = 1});
-    seed_add_count(result, (struct seed_count){"records acknowledged", run.acked, .runs_min = 1});
-    seed_add_count(result, (struct seed_count){"records read", run.read, .runs_min = 1});
-    seed_add_count(result, (struct seed_count){"elections", run.elections, .runs_min = 1});
-    /* Each kind of fault that the seeds may draw must happen. FAULT_USURP and those behind it need the clients of other simulators. */
-    for (int fault = 0; fault < FAULT_USURP && !options.is_calm; fault++) {
-        if (options.faults && !(options.faults & FAULT_BIT(fault))) continue;
-        /* Among all the others, these two come up only once or twice in 200 seeds. `make long-sim` has a run that draws them. */
-        const bool is_rare = !options.faults && (fault == FAULT_RESTORE || fault == FAULT_UNCLEAN);
-        seed_add_count(result, (struct seed_count){fault_name((enum fault)fault), run.faults[fault], .runs_min = is_rare ? 0 : RUNS});
+    (void)fprintf(stderr, "\n%s:", label);
+    for (int i = 0; name_of(i); i++) (void)fprintf(stderr, " %s", name_of(i));
+    (void)fprintf(stderr, "\n");
+}
+
+static void print_usage(const char *program)
+{
+    (void)fprintf(stderr,
+                  "usage: %s [PRESET] [OPTION]...\n"
+                  "  --seed N                  this seed, or the first of --runs\n"
+                  "  --runs N, --jobs N        how many seeds, and on how many cores\n"
+                  "  --verbose                 print the story of each seed\n"
+                  "  --no-shrink               do not shrink the first seed that fails\n"
+                  "  --only LIST, --timing N   repeat a run as it was shrunk\n"
+                  "with all presets but store and raft:\n"
+                  "  --with FEATURE,...        always draw these\n"
+                  "  --without FEATURE,...     never draw these\n"
+                  "  --faults FAULT,...        draw from these; --calm: none\n"
+                  "  --nodes 3|4|5             so many nodes with both roles\n",
+                  program);
+    print_names("presets", name_of_preset);
+    print_names("features", name_of_feature);
+    print_names("faults", name_of_fault);
+}
+
+static bool parse_names(const char *names, name_fn *name_of, uint64_t *set)
+{
+    do {
+        const struct slice name = slice_make(names, strcspn(names, ","));
+        int i = 0;
+        while (name_of(i) && !slice_equal_str(name, name_of(i))) i++;
+        if (!name_of(i)) return false;
+        *set |= UINT64_C(1) << i;
+        names += name.n;
+    } while (*names++);
+    return true;
+}
+
+static bool parse_number(const char *text, int64_t least, int64_t most, uint64_t *number)
+{
+    int64_t parsed = 0;
+    if (!str_parse_i64(slice_str(text), &parsed) || parsed < least || parsed > most) return false;
+    *number = (uint64_t)parsed;
+    return true;
+}
+
+/* These two return how many arguments they have used, or 0. */
+static int take_batch_option(struct arguments *arguments, const char *name, const char *value)
+{
+    struct seed_batch *batch = &arguments->batch;
+    if (strcmp(name, "--verbose") == 0) return batch->is_verbose = true, 1;
+    if (strcmp(name, "--no-shrink") == 0) return batch->shrinks = false, 1;
+    if (!value) return 0;
+    bool is_valid = false;
+    if (strcmp(name, "--seed") == 0) is_valid = arguments->has_seed = parse_number(value, 0, INT64_MAX, &batch->first.seed);
+    if (strcmp(name, "--runs") == 0) is_valid = parse_number(value, 1, INT32_MAX, &batch->runs);
+    if (strcmp(name, "--jobs") == 0) is_valid = parse_number(value, 1, INT32_MAX, &batch->jobs);
+    if (strcmp(name, "--timing") == 0) is_valid = parse_number(value, 0, INT32_MAX, &batch->first.timing);
+    if (strcmp(name, "--only") == 0) is_valid = batch->first.is_limited = shrink_parse(value, &batch->first.only);
+    return is_valid ? 2 : 0;
+}
+
+static int take_cluster_option(struct arguments *arguments, const char *name, const char *value)
+{
+    if (strcmp(name, "--calm") == 0) return arguments->is_calm = true, 1;
+    if (!value) return 0;
+    bool is_valid = false;
+    if (strcmp(name, "--with") == 0) is_valid = parse_names(value, name_of_feature, &arguments->with);
+    if (strcmp(name, "--without") == 0) is_valid = parse_names(value, name_of_feature, &arguments->without);
+    if (strcmp(name, "--faults") == 0) is_valid = parse_names(value, name_of_fault, &arguments->faults);
+    if (strcmp(name, "--nodes") == 0) is_valid = parse_number(value, 3, 5, &arguments->nodes);
+    return is_valid ? 2 : 0;
+}
+
+static void add_to_command(struct arguments *arguments, char **words, int count)
+{
+    for (int i = 0; i < count; i++) {
+        const size_t used = strlen(arguments->command);
+        (void)snprintf(arguments->command + used, sizeof arguments->command - used, "%s%s", used ? " " : "", words[i]);
     }
 }
 
-static uint64_t parse_faults(const char *names)
+static bool parse_arguments(struct arguments *arguments, int argc, char **argv)
 {
-    uint64_t faults = 0;
-    while (*names) {
-        size_t length = strcspn(names, ",");
-        int fault = 0;
-        while (fault < FAULT_COUNT &&
-               (strlen(fault_name((enum fault)fault)) != length || strncmp(fault_name((enum fault)fault), names, length) != 0))
-            fault++;
-        if (fault == FAULT_COUNT) return 0;
-        faults |= UINT64_C(1) << fault;
-        names += length + (names[length] == ',');
+    int at = 1;
+    for (const struct preset *preset = PRESETS; argc > 1 && preset->name; preset++) {
+        if (strcmp(argv[1], preset->name) != 0) continue;
+        arguments->preset = preset;
+        at++;
     }
-    return faults;
+    add_to_command(arguments, argv, at);
+    for (int used = 0; at < argc; at += used) {
+        used = arguments->preset->narrow ? take_cluster_option(arguments, argv[at], argv[at + 1]) : 0;
+        add_to_command(arguments, argv + at, used);
+        if (used == 0) used = take_batch_option(arguments, argv[at], argv[at + 1]);
+        if (used > 0) continue;
+        if (strcmp(argv[at], "--help") != 0) (void)fprintf(stderr, "%s is unknown here, or lacks a valid value\n", argv[at]);
+        return false;
+    }
+    return true;
 }
 
-static int take_option(const char *name, const char *value)
+static uint64_t count_cores(void)
 {
-    if (strcmp(name, "--nodes") == 0) {
-        const uint64_t nodes = seed_parse_number(value);
-        options.nodes = (uint32_t)nodes;
-        return nodes >= 2 && nodes <= WORKLOAD_NODES_MAX ? 2 : 0;
-    }
-    if (strcmp(name, "--faults") == 0) {
-        options.faults = value ? parse_faults(value) : 0;
-        return options.faults ? 2 : 0;
-    }
-    bool *flag = strcmp(name, "--calm") == 0 ? &options.is_calm : strcmp(name, "--shards") == 0 ? &options.has_shards : NULL;
-    if (flag) *flag = true;
-    return flag ? 1 : 0;
+    cpu_set_t cores;
+    return sched_getaffinity(0, sizeof cores, &cores) == 0 ? (uint64_t)CPU_COUNT(&cores) : 1;
 }
 
 int main(int argc, char **argv)
 {
-    const struct simulator simulator = {.subject = "clusters",
-                                        .runs = RUNS,
-                                        .vacuous_percent_max = 10,
-                                        .run = run_one,
-                                        .take_option = take_option,
-                                        .usage = "[--nodes 3|5] [--calm] [--shards] [--faults NAME,NAME...]"};
-    return seed_runner_main(&simulator, argc, argv);
+    static struct arguments arguments = {
+        .preset = PRESETS,
+        .batch = {.command = arguments.command, .run = run_seed, .context = &arguments, .first.seed = 1, .shrinks = true}};
+    struct seed_batch *batch = &arguments.batch;
+    batch->jobs = count_cores();
+    if (!parse_arguments(&arguments, argc, argv)) {
+        print_usage(argv[0]);
+        return 2;
+    }
+    batch->subject = arguments.preset->subject;
+    batch->shrinks &= !batch->first.is_limited;
+    if (batch->runs == 0) batch->runs = arguments.has_seed ? 1 : arguments.preset->runs;
+    return seed_batch_run(batch) ? 0 : 1;
 }

@@ -14,16 +14,13 @@ void scenario_fail(const struct scenario *s, const char *id, const char *format,
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    (void)snprintf(s->result->failure, sizeof s->result->failure, "FAIL %s: scenario at %lld ms: %s", id,
-                   (long long)sim_now_us(s->sim) / SIM_MS, text);
+    verdict_fail(&s->run->verdict, id, "at %lld ms: %s", (long long)sim_now_us(s->sim) / SIM_MS, text);
     _exit(1);
 }
 
 static void note_step(const struct scenario *s, const char *name)
 {
-    char *details = s->result->details;
-    size_t used = strlen(details);
-    (void)snprintf(details + used, sizeof s->result->details - used, "; %s at %lld ms", name, (long long)sim_now_us(s->sim) / SIM_MS);
+    seed_tell(s->run, "%s at %lld ms", name, (long long)sim_now_us(s->sim) / SIM_MS);
 }
 
 /* The two clusters share nothing but the store. */
@@ -79,22 +76,22 @@ static void take_scenario_step(struct scenario *s)
     if (prng_chance(&s->prng, 1, 3)) scenario_read_all(s);
 }
 
-void scenario_run(uint64_t seed, struct seed_result *result)
+void scenario_run(struct seed_run *run)
 {
     struct scenario *s = mem_alloc(sizeof *s);
-    s->sim = sim_create(seed);
+    s->sim = seed_create_sim(run);
     s->prng = sim_prng(s->sim, "tier scenario");
-    s->result = result;
+    s->run = run;
     s->only_voter = -1;
     begin_scenario(s);
-    for (int64_t steps = prng_range(&s->prng, 3, 7); steps > 0; steps--) take_scenario_step(s);
+    for (int64_t steps = prng_range(&s->prng, 3, 7); steps > 0; steps--)
+        if (seed_allows(run, "step", &s->prng)) take_scenario_step(s);
     note_step(s, "the end");
     scenario_offload(s);
     scenario_read_all(s);
     check_clone_keeps_out(s);
-    for (enum scenario_fault fault = 0; fault < SCENARIO_FAULTS; fault++)
-        seed_add_count(result, (struct seed_count){scenario_fault_name(fault), s->counts[fault], .runs_min = 20});
-    result->hash ^= sim_hash(s->sim);
+    for (enum scenario_fault fault = 0; fault < SCENARIO_FAULTS; fault++) seed_count(run, scenario_fault_name(fault), s->counts[fault], 30);
+    run->hash = sim_hash(s->sim);
     caller_end(&s->clone->caller);
     fixture_end(s->cluster);
     mem_free(s->clone);

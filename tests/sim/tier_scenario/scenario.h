@@ -1,4 +1,4 @@
-/* A scenario of tier_sim: whole nodes with one tiered partition, and a random sequence of what operators and object stores do to them.
+/* The preset `store`: whole nodes with one tiered partition, and a random sequence of what operators and object stores do to them.
  * These faults break what the checkers of cluster.h assume: one history, and one cluster.
  *
  *   O-SURVIVES  each fault leaves a whole copy of every acknowledged record that is owed. Consumers can read them all afterwards, by
@@ -11,8 +11,8 @@
 #define SKIFF_TESTS_SIM_TIER_SCENARIO_SCENARIO_H
 
 #include "tests/node/fixture/nodes.h"
+#include "tests/sim/kernel/seed.h"
 #include "tests/sim/kernel/sim_store.h"
-#include "tests/sim/programs/seed_runner.h"
 
 #define SCENARIO_TOPIC       "cold"
 #define SCENARIO_RECORDS_MAX 4096
@@ -35,7 +35,7 @@ enum scenario_fault {
 struct scenario {
     struct sim *sim;
     struct prng prng;
-    struct seed_result *result;
+    struct seed_run *run;
     struct fixture *cluster, *clone;
     struct uuid topic_id;
     char cluster_id[64];
@@ -48,8 +48,8 @@ struct scenario {
     uint64_t counts[SCENARIO_FAULTS];
 };
 
-/* scenario.c. Adds its counts to the result. */
-void scenario_run(uint64_t seed, struct seed_result *result);
+/* scenario.c */
+void scenario_run(struct seed_run *run);
 _Noreturn void scenario_fail(const struct scenario *s, const char *id, const char *format, ...) PRINTF_LIKE(3, 4);
 
 #define SCENARIO_AWAIT(s, id, condition)                                                                                                   \

@@ -5,7 +5,7 @@
 
 #include "common/checked.h"
 #include "tests/sim/checkers/txn_history.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/undeletes.h"
 
 #include <stdio.h>
 
@@ -161,7 +161,8 @@ static void maybe_move(struct client *client)
     bool is_first = client->move_at_us == 0;
     client->move_at_us = now_us + client_pause_us(client, workload->move_us);
     const struct workload_topic *topic = &workload->topics[prng_below(&client->prng, workload->topic_count)];
-    if ((workload->txns || workload->shares) && prng_chance(&client->prng, 1, 2)) topic = admin_draw_internal_topic(client);
+    if ((workload->txns || workload->shares || workload->groups) && prng_chance(&client->prng, 1, 2))
+        topic = admin_draw_internal_topic(client);
     if (!is_first && topic->is_created && !topic->is_deleted) move_replicas(client, topic);
 }
 
@@ -234,7 +235,8 @@ static void maybe_trim(struct client *client)
  * acknowledged with all before it. Whoever waits for nothing may be forgotten, and begins as at first. */
 static int64_t trim_bound(const struct workload *workload, uint32_t partition)
 {
-    if (workload->txns) return txn_history_end(workload->txns, partition); /* also into open transactions */
+    if (workload_topic_of(workload, partition)->is_transactional)
+        return txn_history_end(workload->txns, partition); /* also into open transactions */
     int64_t bound = workload->history.partitions[partition].count;
     for (uint32_t i = 0; i < workload->client_count && !workload_topic_of(workload, partition)->is_unclean; i++) {
         if (workload->clients[i]->producers[partition].batch_count > 0)
@@ -333,7 +335,7 @@ static bool has_lingering_trim(const struct workload *workload, const struct wor
 bool workload_recreate(struct workload *workload, uint32_t t)
 {
     struct workload_topic *topic = &workload->topics[t];
-    if (!topic->is_created || topic->is_deleted || uuid_is_zero(topic->id)) return false;
+    if (!topic->is_created || topic->is_deleted || uuid_is_zero(topic->id) || !topic->is_expendable || topic->is_undeletable) return false;
     if (workload->topic_count == WORKLOAD_TOPICS_MAX || has_lingering_trim(workload, topic)) return false;
     if (workload->partition_count + (uint32_t)topic->partition_count > WORKLOAD_PARTITIONS_MAX) return false;
     struct workload_topic *next = &workload->topics[workload->topic_count++];

@@ -1,7 +1,7 @@
 /* The model admin deletes a topic that is in use, and brings it back. A deletion that had no answer may come late, so the admin undeletes
  * whatever the committed metadata shows as deleted. See undeletes.h. */
 #include "proto/deleted_action.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/undeletes.h"
 
 #define REQUEST_TIMEOUT_US (3L * SIM_SECOND)
 #define DELETE_PAUSE_US    (1500L * SIM_MS)
@@ -67,12 +67,13 @@ void admin_delete_and_undelete(struct client *client)
     const struct workload *workload = client->workload;
     struct undeletes *undeletes = workload->undeletes;
     int64_t now_us = env_now_us(client->env);
-    if (!undeletes || !undeletes->is_on || !undeletes->is_open || client_call_is_pending(&undeletes->call)) return;
+    if (!undeletes || client_call_is_pending(&undeletes->call)) return;
     if (undeletes->next_us == 0) undeletes->next_us = now_us + client_pause_us(client, DELETE_PAUSE_US);
     if (now_us < undeletes->next_us) return;
     int32_t away = find_topic_away(workload);
     uint32_t t = away >= 0 ? (uint32_t)away : (uint32_t)prng_below(&client->prng, workload->topic_count);
-    if (away >= 0 || (!workload->is_stopping && !workload->topics[t].is_deleted)) send_about_topic(client, t, away >= 0);
+    if (away >= 0 || (undeletes->may_delete && workload->topics[t].is_undeletable && !workload->topics[t].is_deleted))
+        send_about_topic(client, t, away >= 0);
 }
 
 bool undeletes_are_over(const struct workload *workload)
@@ -82,5 +83,5 @@ bool undeletes_are_over(const struct workload *workload)
 
 bool undeletes_hide_offset(const struct workload *workload, int64_t offset, int64_t asked_us)
 {
-    return offset == -1 && workload->undeletes && workload->undeletes->is_on && workload->undeletes->hidden_us >= asked_us;
+    return offset == -1 && workload->undeletes && workload->undeletes->hidden_us >= asked_us;
 }

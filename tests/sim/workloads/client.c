@@ -32,11 +32,12 @@ struct channel *client_connect(struct client *client, int32_t broker, const stru
     return channel_open(client->env, NULL, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
 }
 
-static struct channel *channel_to(struct client *client, int32_t id)
+static struct channel *channel_to(struct client *client, int32_t id, enum client_connection connection)
 {
-    struct client_broker *broker = &client->brokers[id];
+    struct client_broker *broker = &client->brokers[id][connection];
     if (broker->channel) return broker->channel;
     const struct channel_handler handler = {.on_closed = on_channel_closed, .user = broker};
+    broker->client = client;
     broker->channel = client_connect(client, id, &handler);
     return broker->channel;
 }
@@ -93,7 +94,7 @@ void client_send_on(struct client_call *call, struct channel *channel, int16_t a
 void client_send(struct client_call *call, int32_t broker, int16_t api_key, int16_t version, const void *request, int64_t timeout_us)
 {
     if (broker < 0) broker = draw_broker(call->client);
-    client_send_on(call, channel_to(call->client, broker), api_key, version, request, timeout_us);
+    client_send_on(call, channel_to(call->client, broker, call->connection), api_key, version, request, timeout_us);
 }
 
 /* ---- metadata ------------------------------------------------------------------------------------------------------ */
@@ -101,11 +102,11 @@ void client_send(struct client_call *call, int32_t broker, int16_t api_key, int1
 static void begin_topic(struct client *client, uint32_t t)
 {
     const struct workload_topic *topic = &client->workload->topics[t];
-    if (client->has_begun[t] || !client->is_set_up || client->workload->txns) return;
+    if (client->has_begun[t] || !client->is_set_up || topic->is_transactional) return;
     client->has_begun[t] = true;
     for (uint32_t p = topic->first; p < topic->first + (uint32_t)topic->partition_count; p++) {
         producer_begin(&client->producers[p]);
-        if (!client->workload->reads_only_at_end) consumer_begin(&client->consumers[p]);
+        if (topic->is_tailed) consumer_begin(&client->consumers[p]);
     }
 }
 
@@ -197,9 +198,7 @@ static void on_setup_timer(struct env_timer *timer, int64_t now_us)
     }
     if (!client->is_set_up) {
         client_refresh(client);
-        if (client->workload->groups) member_begin(&client->member);
-        if (client->workload->txns) txn_client_begin(client);
-        if (client->workload->shares) share_client_begin(client);
+        client->workload->on_client_ready(client->workload->context, client);
     }
     client->is_set_up = true;
     if (client->index == 0) again_soon(client, now_us);
@@ -220,7 +219,6 @@ static void client_start(void *user, struct sim_node *node)
     client->index = index;
     client->prng = sim_prng(workload->sim, purpose);
     client->producer_id = -1;
-    for (uint32_t i = 0; i < workload->node_count; i++) client->brokers[i].client = client;
     client->metadata_call = (struct client_call){.client = client, .done = on_metadata};
     admin_init(client);
     client->producer_id_call = (struct client_call){.client = client, .done = on_producer_id};
@@ -234,6 +232,30 @@ static void client_start(void *user, struct sim_node *node)
     member_init(&client->member, client);
     workload->clients[index] = client;
     again_soon(client, env_now_us(client->env));
+}
+
+struct workload_topic *workload_add_topic(struct workload *workload, int32_t partition_count)
+{
+    ASSERT(workload->topic_count < WORKLOAD_TOPICS_MAX && workload->partition_count + (uint32_t)partition_count <= WORKLOAD_PARTITIONS_MAX);
+    struct workload_topic *topic = &workload->topics[workload->topic_count];
+    *topic = (struct workload_topic){
+        .partition_count = partition_count, .replication_factor = 3, .min_insync = 2, .first = workload->partition_count};
+    (void)snprintf(topic->name, sizeof topic->name, "topic%u", workload->topic_count);
+    workload->first_life_count = ++workload->topic_count;
+    workload->partition_count += (uint32_t)partition_count;
+    return topic;
+}
+
+void workload_resume_producers(struct workload *workload)
+{
+    for (uint32_t t = 0; t < workload->topic_count; t++) {
+        struct workload_topic *topic = &workload->topics[t];
+        topic->records_max += 500;
+        topic->think_us = 400 * SIM_MS;
+        for (uint32_t i = 0; i < workload->client_count; i++)
+            for (int32_t p = 0; p < topic->partition_count && workload->clients[i]->has_begun[t]; p++)
+                producer_begin(&workload->clients[i]->producers[topic->first + (uint32_t)p]);
+    }
 }
 
 void workload_add_clients(struct workload *workload)
@@ -272,7 +294,9 @@ static bool is_all_read(void *context)
 {
     const struct workload *workload = context;
     for (uint32_t p = 0; p < workload->partition_count; p++) {
-        if (!workload->clients[0]->consumers[p].is_done && !workload_topic_of(workload, p)->is_deleted) return false;
+        const struct workload_topic *topic = workload_topic_of(workload, p);
+        if (!workload->clients[0]->consumers[p].is_done && !topic->is_deleted && !topic->is_transactional)
+            return workload->verdict->id != NULL;
     }
     return true;
 }
@@ -280,13 +304,14 @@ static bool is_all_read(void *context)
 bool workload_final_read(struct workload *workload, int64_t timeout_us)
 {
     struct client *client = workload->clients[0];
-    for (uint32_t p = 0; p < workload->partition_count; p++) consumer_begin_final(&client->consumers[p]);
-    if (!sim_wait(workload->sim, is_all_read, workload, timeout_us)) return false;
+    for (uint32_t p = 0; p < workload->partition_count; p++)
+        if (!workload_topic_of(workload, p)->is_transactional) consumer_begin_final(&client->consumers[p]);
+    if (!sim_wait(workload->sim, is_all_read, workload, timeout_us) || workload->verdict->id) return false;
     for (uint32_t p = 0; p < workload->partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(workload, p);
         const struct consumer *read = &client->consumers[p];
         /* After an unclean election the history no longer knows what was in the gaps. */
-        if (topic->is_deleted || (topic->is_compacted && !topic_is_idempotent(topic))) continue;
+        if (topic->is_deleted || topic->is_transactional || (topic->is_compacted && !topic_is_idempotent(topic))) continue;
         if (topic->is_compacted) history_fill_gaps(&workload->history, p, read->values, read->start, read->count, "the final read");
         if (!workload->verdict->id) history_check_final(&workload->history, p, read->values, read->start, read->count, topic);
     }

@@ -8,6 +8,8 @@
 #include "tests/sim/workloads/member.h"
 #include "tests/sim/workloads/workload.h"
 
+/* A client has these connections to each broker, so that a request that waits does not hold up other features. */
+enum client_connection { CONNECTION_MAIN, CONNECTION_FETCH, CONNECTION_GROUP, CONNECTION_TXNS, CONNECTION_SHARES, CONNECTION_COUNT };
 struct client_broker {
     struct client *client;
     struct channel *channel; /* NULL: none */
@@ -22,6 +24,7 @@ struct client_call {
     struct client *client;
     /* `response` is the API's struct, valid during the call; NULL with an error. */
     void (*done)(struct client_call *call, enum err err, const void *response, int64_t now_us);
+    enum client_connection connection;
 };
 
 struct batch {
@@ -42,6 +45,7 @@ struct model_producer {
     uint32_t batch_count, next_number;
     int32_t next_sequence;
     bool has_acked; /* ever, and it was not deleted */
+    int64_t acked_made_us; /* when the last batch that was acknowledged was made */
     struct env_timer timer;
 };
 struct consumer {
@@ -89,7 +93,7 @@ struct client {
     struct env *env;
     uint32_t index;
     struct prng prng;
-    struct client_broker brokers[WORKLOAD_NODES_MAX];
+    struct client_broker brokers[WORKLOAD_NODES_MAX][CONNECTION_COUNT];
     struct client_partition partitions[WORKLOAD_PARTITIONS_MAX];
     bool has_begun[WORKLOAD_TOPICS_MAX]; /* to produce and to consume */
     struct client_call metadata_call, create_call, delete_call, move_call, trim_call, change_call, unregister_call, producer_id_call;

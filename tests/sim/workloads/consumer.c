@@ -13,6 +13,11 @@ static void schedule(struct consumer *consumer, int64_t delay_us)
     env_timer_set(client->env, &consumer->timer, env_now_us(client->env) + client_pause_us(client, delay_us));
 }
 
+static int64_t think_us(const struct consumer *consumer)
+{
+    return workload_topic_of(consumer->client->workload, consumer->partition)->think_us;
+}
+
 static bool is_over(const struct consumer *consumer)
 {
     return workload_topic_of(consumer->client->workload, consumer->partition)->is_deleted;
@@ -157,7 +162,7 @@ static void on_success(struct consumer *consumer, const struct fetch_response_pa
     if (!consumer->is_final && prng_chance(&client->prng, 1, 200)) {
         consumer->offset = (int64_t)prng_below(&client->prng, (uint64_t)consumer->offset + 1);
     }
-    schedule(consumer, consumer->is_final ? 0 : client->workload->think_us);
+    schedule(consumer, consumer->is_final ? 0 : think_us(consumer));
 }
 
 /* Records go only when their deletion was asked for. */
@@ -210,10 +215,11 @@ void consumer_init(struct consumer *consumer, struct client *client, uint32_t pa
     consumer->client = client;
     consumer->partition = partition;
     consumer->call = (struct client_call){.client = client, .done = on_fetched};
+    if (!client->workload->fetches_beside_writes) consumer->call.connection = CONNECTION_FETCH;
     env_timer_init(&consumer->timer, on_timer);
 }
 
-void consumer_begin(struct consumer *consumer) { schedule(consumer, consumer->client->workload->think_us); }
+void consumer_begin(struct consumer *consumer) { schedule(consumer, think_us(consumer)); }
 
 void consumer_begin_final(struct consumer *consumer)
 {

@@ -2,7 +2,7 @@
 #include "tests/sim/workloads/client.h"
 
 #include "proto/api.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/undeletes.h"
 
 #include <stdio.h>
 
@@ -114,7 +114,7 @@ static void find(struct member *member)
 
 static void join(struct member *member)
 {
-    struct slice topic = slice_str(member->client->workload->topics[0].name);
+    struct slice topic = slice_str(history_of(member)->topic->name);
     struct consumer_protocol_subscription subscription = {.topics = &topic, .topics_count = 1, .generation_id = -1, .rack_id = SLICE_NULL};
     struct writer w;
     member_hold(member, 0);
@@ -142,7 +142,7 @@ static void sync(struct member *member)
     for (uint32_t i = 0; i < member->other_count; i++)
         assignments[i] = (struct sync_group_request_assignments){
             .member_id = slice_str(member->others[i]),
-            .assignment = encode_assignment(&writers[i], member->client->workload->topics[0].name, owned[i])};
+            .assignment = encode_assignment(&writers[i], history_of(member)->topic->name, owned[i])};
     struct sync_group_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
                                          .generation_id = member->generation,
                                          .member_id = id_of(member),
@@ -159,9 +159,8 @@ static void read_offsets(struct member *member, int32_t node)
 {
     int32_t indexes[GROUP_PARTITIONS];
     for (int32_t p = 0; p < GROUP_PARTITIONS; p++) indexes[p] = p;
-    struct offset_fetch_request_topics topic = {.name = slice_str(member->client->workload->topics[0].name),
-                                                .partition_indexes = indexes,
-                                                .partition_indexes_count = GROUP_PARTITIONS};
+    struct offset_fetch_request_topics topic = {
+        .name = slice_str(history_of(member)->topic->name), .partition_indexes = indexes, .partition_indexes_count = GROUP_PARTITIONS};
     struct offset_fetch_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP), .topics = &topic, .topics_count = 1};
     ask_node(member, node, API_OFFSET_FETCH, 6, &request);
 }
@@ -197,7 +196,7 @@ static bool commit(struct member *member)
     struct offset_commit_request_partitions partition = {
         .partition_index = (int32_t)p, .committed_offset = offset, .committed_leader_epoch = -1, .committed_metadata = SLICE_LITERAL("")};
     struct offset_commit_request_topics topic = {
-        .name = slice_str(member->client->workload->topics[0].name), .partitions = &partition, .partitions_count = 1};
+        .name = slice_str(history_of(member)->topic->name), .partitions = &partition, .partitions_count = 1};
     struct offset_commit_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
                                             .generation_id_or_member_epoch = member->generation,
                                             .member_id = id_of(member),
@@ -359,7 +358,7 @@ void member_init(struct member *member, struct client *client)
     member->client = client;
     member->coordinator = NO_COORDINATOR;
     member->generation = -1;
-    member->call = (struct client_call){.client = client, .done = on_answer};
+    member->call = (struct client_call){.client = client, .done = on_answer, .connection = CONNECTION_GROUP};
     env_timer_init(&member->timer, on_timer);
 }
 

@@ -45,6 +45,7 @@ struct group_history {
     uint8_t owners[GROUP_GENERATIONS_MAX][GROUP_PARTITIONS];             /* client + 1 */
     struct group_tenure tenures[WORKLOAD_CLIENTS_MAX][GROUP_PARTITIONS]; /* the last of each */
     enum member_protocols protocols;
+    const struct workload_topic *topic;
     uint64_t acked, read, rebalances, heartbeats;
 };
 void group_history_init(struct group_history *history, struct verdict *verdict, enum member_protocols protocols);

@@ -28,7 +28,7 @@ static void prepare_join(struct member *member)
 
 void member_send_heartbeat(struct member *member)
 {
-    const struct workload_topic *topic = &member->client->workload->topics[0];
+    const struct workload_topic *topic = member->client->workload->groups->topic;
     if (member->step == MEMBER_JOINING) prepare_join(member);
     if (prng_chance(&member->client->prng, 1, 2)) member_hold(member, member->assigned);
     struct consumer_group_heartbeat_request request = bare_heartbeat(member, member->generation);
@@ -36,11 +36,13 @@ void member_send_heartbeat(struct member *member)
     int32_t indexes[GROUP_PARTITIONS];
     struct consumer_group_heartbeat_request_topic_partitions owned = {topic->id, indexes, member_list_partitions(member->owned, indexes)};
     struct slice name = slice_str(topic->name);
+    char pattern[sizeof topic->name + 8];
+    (void)snprintf(pattern, sizeof pattern, "%s[a-z]*", topic->name);
     if (is_full) {
         request.rebalance_timeout_ms = MEMBER_REBALANCE_MS;
         request.subscribed_topic_names = &name;
         request.subscribed_topic_names_count = !has_regex;
-        if (has_regex) request.subscribed_topic_regex = SLICE_LITERAL("topic[0-9]+");
+        if (has_regex) request.subscribed_topic_regex = slice_str(pattern);
         if (member->lives % 4 == 0) request.server_assignor = SLICE_LITERAL("range");
     }
     if (is_full || member->owned != member->reported || member->is_ack_due) {

@@ -123,9 +123,10 @@ static void pump(struct model_producer *producer)
 {
     struct client *client = producer->client;
     const struct workload *workload = client->workload;
+    const struct workload_topic *topic = workload_topic_of(workload, producer->partition);
     if (is_over(producer)) return;
     bool may_add = !workload->is_stopping && sim_now_us(workload->sim) >= workload->rests_until_us &&
-                   producer->batch_count < workload->window && producer->next_number < workload->records_max;
+                   producer->batch_count < workload->window && producer->next_number < topic->records_max;
     if (may_add) add_batch(producer);
     if (client->partitions[producer->partition].leader < 0) {
         client_refresh(client);
@@ -140,7 +141,7 @@ static void pump(struct model_producer *producer)
         struct batch *batch = CONTAINER_OF(node, struct batch, node);
         if (!batch->is_sent) send_batch(batch);
     }
-    if (producer->next_number < workload->records_max && !workload->is_stopping) schedule(producer, workload->think_us);
+    if (producer->next_number < topic->records_max && !workload->is_stopping) schedule(producer, topic->think_us);
 }
 
 static void on_timer(struct env_timer *timer, int64_t now_us)
@@ -173,6 +174,7 @@ static void on_acked(struct batch *batch, int64_t base_offset, int64_t now_us)
     struct model_producer *producer = batch->producer;
     struct workload *workload = producer->client->workload;
     batch->is_acked = producer->has_acked = true;
+    producer->acked_made_us = batch->made_us;
     for (uint32_t i = 0; workload->on_any_ack && i < batch->count; i++)
         workload->on_any_ack(workload->context, record_value(producer->client->index, producer->partition, batch->first_number + i));
     bool counts = history_counts(&workload->history, producer->partition, batch->asked.leader_epoch);
@@ -232,4 +234,7 @@ void producer_init(struct model_producer *producer, struct client *client, uint3
     env_timer_init(&producer->timer, on_timer);
 }
 
-void producer_begin(struct model_producer *producer) { schedule(producer, producer->client->workload->think_us); }
+void producer_begin(struct model_producer *producer)
+{
+    schedule(producer, workload_topic_of(producer->client->workload, producer->partition)->think_us);
+}

@@ -52,7 +52,7 @@ static void make_share_settings(struct client *client)
         if (group->has_letters) add_setting(to, "errors.deadletterqueue.topic.name", SLICE_LITERAL(SHARE_LETTER_TOPIC));
         if (group->copies_records) add_setting(to, "errors.deadletterqueue.copy.record.enable", SLICE_LITERAL("true"));
     }
-    for (uint32_t t = 0; t < workload->topic_count; t++) {
+    for (uint32_t t = 0; t < workload->shares->topic_count; t++) {
         to = add_resource(&request, RESOURCE_TOPIC, workload->topics[t].name, &arena);
         add_setting(to, "share.delay.ms", arena_printf(&arena, "%d", history->delay_ms));
         add_setting(to, "share.delay.headers.enable", slice_str(history->heeds_headers ? "true" : "false"));
@@ -80,7 +80,7 @@ static void take_share_offsets(struct client *client, const struct describe_shar
                 found->start_offset;
             count++;
         }
-    group->is_described |= count == client->workload->partition_count;
+    group->is_described |= count == client->workload->shares->partition_count;
 }
 
 static void reset_share_offsets(struct client *client, const struct share_member *member)
@@ -88,13 +88,13 @@ static void reset_share_offsets(struct client *client, const struct share_member
     const struct workload *workload = client->workload;
     struct alter_share_group_offsets_request_topics topics[WORKLOAD_TOPICS_MAX];
     struct alter_share_group_offsets_request_partitions partitions[SHARE_PARTITIONS];
-    for (uint32_t p = 0; p < workload->partition_count; p++)
+    for (uint32_t p = 0; p < workload->shares->partition_count; p++)
         partitions[p] = (struct alter_share_group_offsets_request_partitions){
             (int32_t)(p - workload_topic_of(workload, p)->first), workload->shares->groups[member->group].partitions[p].old_end};
-    for (uint32_t t = 0; t < workload->topic_count; t++)
+    for (uint32_t t = 0; t < workload->shares->topic_count; t++)
         topics[t] = (struct alter_share_group_offsets_request_topics){
             slice_str(workload->topics[t].name), &partitions[workload->topics[t].first], workload->topics[t].partition_count};
-    const struct alter_share_group_offsets_request request = {share_group_name(member), topics, (int32_t)workload->topic_count};
+    const struct alter_share_group_offsets_request request = {share_group_name(member), topics, (int32_t)workload->shares->topic_count};
     client_send(&client->shares->admin_call, -1, API_ALTER_SHARE_GROUP_OFFSETS, 0, &request, REQUEST_TIMEOUT_US);
 }
 

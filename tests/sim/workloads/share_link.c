@@ -313,7 +313,7 @@ static void send_share_fetch(struct share_link *link, uint32_t wanted, struct ac
         request.min_bytes = request.max_bytes;
     }
     if (link->session_epoch == 0) link->in_session = 0;
-    for (uint32_t p = 0; p < link_workload(link)->partition_count; p++) {
+    for (uint32_t p = 0; p < link_workload(link)->shares->partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(link_workload(link), p);
         bool is_named = acks[p].batch_count > 0 || ((wanted & ~link->in_session) >> p & 1);
         partitions[p] = (struct share_fetch_request_partitions){(int32_t)(p - topic->first), acks[p].batches, acks[p].batch_count};
@@ -337,7 +337,7 @@ static void send_share_acknowledge(struct share_link *link, bool may_renew, cons
     }
     struct share_acknowledge_request request = {
         share_group_name(link->member), slice_str(link->member->id), link->session_epoch, may_renew, topics, 0};
-    for (uint32_t p = 0; p < link_workload(link)->partition_count; p++) {
+    for (uint32_t p = 0; p < link_workload(link)->shares->partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(link_workload(link), p);
         partitions[p] = (struct share_acknowledge_request_partitions){(int32_t)(p - topic->first), batch, acks[p].batch_count};
         for (const struct share_fetch_request_acknowledgement_batches *from = acks[p].batches; from < acks[p].batches + acks[p].batch_count;
@@ -357,7 +357,8 @@ static uint32_t partitions_wanted_on(const struct share_link *link)
     uint32_t wanted = member->assigned, led = link->is_served ? link->in_session : 0;
     for (uint32_t i = 0; member->is_greedy && !workload->is_stopping && i < workload->client_count; i++)
         if (workload->clients[i]->shares) wanted |= workload->clients[i]->shares->members[member->group].assigned;
-    for (uint32_t p = 0; p < workload->partition_count; p++) led |= (uint32_t)(member->client->partitions[p].leader == link->node) << p;
+    for (uint32_t p = 0; p < workload->shares->partition_count; p++)
+        led |= (uint32_t)(member->client->partitions[p].leader == link->node) << p;
     return wanted & led;
 }
 
@@ -365,11 +366,11 @@ static void ask_on_link(struct share_link *link, uint32_t wanted)
 {
     struct share_member *member = link->member;
     struct workload *workload = link_workload(link);
-    struct ack_list acks[SHARE_PARTITIONS];
+    struct ack_list *acks = mem_calloc(workload->shares->partition_count, sizeof *acks);
     bool only_acknowledges = link->held_count > 0 && link->session_epoch > 0 &&
                              (!wanted || link->held_count > SHARE_HELD_MAX / 2 || prng_chance(link_prng(link), 1, 3));
     bool may_renew = only_acknowledges && prng_chance(link_prng(link), 1, 3);
-    for (uint32_t p = 0; p < workload->partition_count; p++) {
+    for (uint32_t p = 0; p < workload->shares->partition_count; p++) {
         link->asking[p] =
             (struct share_asking){member->number, sim_now_us(workload->sim), workload->shares->epoch_on(workload->context, link->node, p),
                                   workload->shares->groups[member->group].partitions[p].lost_count};
@@ -379,6 +380,7 @@ static void ask_on_link(struct share_link *link, uint32_t wanted)
         send_share_acknowledge(link, may_renew, acks);
     else
         send_share_fetch(link, wanted, acks);
+    mem_free(acks);
 }
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */

@@ -13,7 +13,7 @@
 uint32_t share_partition_number(const struct workload *workload, struct uuid topic_id, int32_t index)
 {
     const struct workload_topic *topic = workload->topics;
-    while (topic < workload->topics + workload->topic_count - 1 && !uuid_equal(topic->id, topic_id)) topic++;
+    while (topic < workload->topics + workload->shares->topic_count - 1 && !uuid_equal(topic->id, topic_id)) topic++;
     ASSERT(uuid_equal(topic->id, topic_id) && index >= 0 && index < topic->partition_count);
     return topic->first + (uint32_t)index;
 }
@@ -30,13 +30,14 @@ static void send_share_heartbeat(struct share_member *member, int32_t epoch)
 {
     struct workload *workload = member->client->workload;
     struct slice names[WORKLOAD_TOPICS_MAX];
-    for (uint32_t t = 0; t < workload->topic_count; t++) names[t] = slice_str(workload->topics[t].name);
+    for (uint32_t t = 0; t < workload->shares->topic_count; t++) names[t] = slice_str(workload->topics[t].name);
     const struct share_group_heartbeat_request request = {.group_id = share_group_name(member),
                                                           .member_id = slice_str(member->id),
                                                           .member_epoch = epoch,
                                                           .rack_id = SLICE_NULL,
                                                           .subscribed_topic_names = names,
-                                                          .subscribed_topic_names_count = epoch == 0 ? (int32_t)workload->topic_count : -1};
+                                                          .subscribed_topic_names_count =
+                                                              epoch == 0 ? (int32_t)workload->shares->topic_count : -1};
     share_history_join(workload->shares, member->group);
     if (!member->assigned) workload->shares->on_request(workload->context, API_SHARE_GROUP_HEARTBEAT, member->coordinator);
     client_send(&member->call, member->coordinator, API_SHARE_GROUP_HEARTBEAT, 1, &request, REQUEST_TIMEOUT_US);
@@ -135,11 +136,11 @@ void share_client_begin(struct client *client)
     client->shares = mem_alloc(sizeof *client->shares);
     for (uint32_t group = 0; group < SHARE_GROUPS; group++) {
         struct share_member *member = &client->shares->members[group];
-        *member = (struct share_member){.client = client,
-                                        .group = group,
-                                        .number = client->index,
-                                        .call = {.client = client, .done = on_share_member_answer},
-                                        .coordinator = -1};
+        member->client = client;
+        member->group = group;
+        member->number = client->index;
+        member->call = (struct client_call){.client = client, .done = on_share_member_answer, .connection = CONNECTION_SHARES};
+        member->coordinator = -1;
         env_timer_init(&member->timer, on_share_member_timer);
         wake_share_member(member, SIM_SECOND);
     }

@@ -176,7 +176,7 @@ static void on_call_timer(struct env_timer *timer, int64_t now_us)
 
 void txn_call_init(struct txn_call *call, struct client *client)
 {
-    call->call = (struct client_call){.client = client, .done = on_call_done};
+    call->call = (struct client_call){.client = client, .done = on_call_done, .connection = CONNECTION_TXNS};
     env_timer_init(&call->timer, on_call_timer);
 }
 

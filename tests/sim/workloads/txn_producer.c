@@ -159,7 +159,7 @@ static void begin_transaction(struct txn_producer *producer)
     struct model_txn *txn = producer->txn = &history->txns[history->count];
     *txn = (struct model_txn){.number = history->count++, .id = producer->id, .write_count = (uint32_t)prng_range(prng, 1, TXN_WRITES_MAX)};
     producer->active_us = producer->began_us;
-    producer->began_us = txn_now_us(&producer->call);
+    producer->began_us = txn->began_us = txn_now_us(&producer->call);
     producer->step = STEP_WRITING;
     for (uint32_t i = 0; i < txn->write_count; i++) txn_writer_begin(&producer->writers[i]);
     producer->is_hasty = txn_chance(&producer->call, 15);

@@ -3,7 +3,7 @@
 #include "tests/sim/workloads/txn_client.h"
 
 #include "common/checked.h"
-#include "tests/sim/cluster/undeletes.h"
+#include "tests/sim/features/undeletes.h"
 
 #define READ_COMMITTED   1
 #define LATEST_TIMESTAMP (-1)

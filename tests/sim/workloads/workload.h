@@ -22,7 +22,7 @@
 #include "proto/errors.h"
 #include "proto/net/channel.h"
 #include "proto/records/record_batch.h"
-#include "tests/sim/kernel/sim.h"
+#include "tests/sim/kernel/seed.h"
 
 #define WORKLOAD_NODES_MAX      9
 #define WORKLOAD_TOPICS_MAX     8
@@ -31,15 +31,6 @@
 #define GROUP_PARTITIONS        4 /* that the model group shares out */
 #define WORKLOAD_NOBODY         (-1)
 #define PRODUCER_WINDOW_MAX     5 /* what an idempotent producer may have under way */
-
-/* ---- verdict ------------------------------------------------------------------------------------------------------- */
-
-struct verdict {
-    const char *id; /* of the first invariant that broke; NULL: none */
-    char text[512];
-};
-/* Later failures of the same run are dropped. */
-void verdict_fail(struct verdict *verdict, const char *id, const char *format, ...) PRINTF_LIKE(3, 4);
 
 /* ---- history ------------------------------------------------------------------------------------------------------- */
 
@@ -53,6 +44,7 @@ static inline uint32_t record_partition(uint64_t value) { return (uint32_t)(valu
 static inline uint32_t record_number(uint64_t value) { return (uint32_t)value; }
 /* The value that a record stands for; 0: none. A tombstone has it in a header. */
 uint64_t record_identity(const struct record *record);
+typedef void workload_record_fn(void *context, const struct record_batch *batch, const struct record *record);
 /* In compacted topics. Some records have a key of their own. The others share keys, each of which is used only for a while. */
 static inline bool record_is_unique(uint64_t value) { return record_number(value) % 16 == 7; }
 static inline uint64_t record_key(uint64_t value)
@@ -118,6 +110,12 @@ struct workload_topic {
     int16_t replication_factor, min_insync;
     bool is_unclean; /* any replica may lead */
     bool is_compacted;
+    bool is_transactional; /* only transactions write and read it (txn_history.h) */
+    bool is_expendable;    /* only producers and consumers use it, so it may go for good */
+    bool is_undeletable;   /* it is deleted by mistake, and brought back (undeletes.h) */
+    bool is_tailed;        /* consumers read it before the end, too */
+    uint32_t records_max;  /* of each producer */
+    int64_t think_us;      /* mean pause between batches */
     int32_t retention_ms; /* 0: nothing expires */
     int32_t delete_delay_ms;
     bool is_kept;         /* retention was switched off, for the final read */
@@ -127,6 +125,7 @@ struct workload_topic {
 };
 /* A replica that never had a producer's last batches cannot recognize their retries: so it is after a loss, and after they expired. */
 static inline bool topic_is_idempotent(const struct workload_topic *topic) { return !topic->is_unclean && topic->retention_ms == 0; }
+struct client;
 struct group_history;
 struct share_history;
 struct txn_history;
@@ -145,19 +144,19 @@ struct workload {
     uint32_t first_life_count; /* the topics that are created at the start; the others were created again */
     struct workload_topic topics[WORKLOAD_TOPICS_MAX];
     uint32_t window;      /* batches under way of a producer */
-    uint32_t records_max; /* per producer */
-    int64_t think_us;     /* mean pause between batches */
+    int64_t think_us;     /* mean pause between the steps of a transaction */
     int16_t produce_version, fetch_version, metadata_version;
     /* Whether that node leads the partition in that epoch, as committed metadata has it. */
     bool (*leads)(void *context, uint32_t partition, int32_t node, int32_t leader_epoch);
     void (*on_any_ack)(void *context, uint64_t value); /* optional; also for those that the history does not count */
+    void (*on_client_ready)(void *context, struct client *client);
     void *context;
     struct group_history *groups; /* NULL: no group; else every client is a member (member.h) */
-    struct txn_history *txns;     /* not NULL: the clients write and read only transactions (txn_history.h) */
+    struct txn_history *txns;     /* not NULL: every client has transactional producers (txn_history.h) */
     struct share_history *shares; /* not NULL: every client has members of share groups, too (share_history.h) */
     struct undeletes *undeletes;  /* undeletes.h */
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
-    bool reads_only_at_end;       /* no Fetch that waits holds up the requests behind it */
+    bool fetches_beside_writes;   /* on one connection, where a Fetch that waits holds up the requests behind it */
     bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */
     bool wants_election;          /* an unclean one, of all partitions without a leader */
     bool wants_change;            /* of some topic's setting */
@@ -167,6 +166,10 @@ struct workload {
     struct client *clients[WORKLOAD_CLIENTS_MAX];
     struct sim_node *client_nodes[WORKLOAD_CLIENTS_MAX];
 };
+/* Adds a topic that is created at the start, with three replicas and min.insync.replicas=2. */
+struct workload_topic *workload_add_topic(struct workload *workload, int32_t partition_count);
+/* Producers go on beyond their limit, at an easy pace. */
+void workload_resume_producers(struct workload *workload);
 /* Adds the client nodes (not started). Topics and the rest are set by the caller before. */
 void workload_add_clients(struct workload *workload);
 /* Every batch that was ever begun is acknowledged. */

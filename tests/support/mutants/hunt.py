@@ -43,7 +43,8 @@ class Hunter:
 
     def command(self, case: str) -> tuple[list[str], dict[str, str]]:
         """The arguments and variables that run one case, or all if `case` is empty."""
-        return [self.target(), *self.text.split()[1:], "--verbose", "--seeds", f"{case or 1}-{case or SEEDS_MAX}"], {}
+        seeds = ["--seed", case] if case else ["--runs", str(SEEDS_MAX)]
+        return [self.target(), *self.text.split()[1:], "--verbose", "--no-shrink", *seeds], {}
 
     def parse(self, line: str) -> tuple[str, bool] | None:
         """The case that a line of output is about, and whether it has passed. A case has failed if any of its lines says so."""

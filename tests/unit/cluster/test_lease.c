@@ -1,4 +1,4 @@
-/* What a heartbeat's answer allows, in logical time. The whole of it, with cut networks and clocks that drift, is for group_sim. */
+/* What a heartbeat's answer allows, in logical time. The whole of it, with cut networks and clocks that drift, is for `sim groups`. */
 #include "broker/cluster/lease.h"
 #include "tests/support/suite.h"
 

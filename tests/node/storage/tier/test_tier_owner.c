@@ -1,4 +1,4 @@
-/* Whole nodes with a tiered topic, and who may write and delete in their store. The scenarios of tier_sim draw clones, and nodes that see
+/* Whole nodes with a tiered topic, and who may write and delete in their store. The seeds of `sim store` draw clones, and nodes that see
  * another store. */
 #include "tests/node/storage/tier/tier_client.h"
 

@@ -1,4 +1,4 @@
-/* Whole nodes with a tiered topic and the simulator's store: the stories that tests/sim/programs/tier_sim.c does not tell, or too rarely.
+/* Whole nodes with a tiered topic and the simulator's store: the stories that `sim tiers` does not tell, or too rarely.
  */
 #include "tests/node/storage/tier/tier_client.h"
 

@@ -9,25 +9,25 @@
 #define SCRUB_PASSES_MAX   4
 #define PATIENCE_US        (3L * SIM_SECOND)
 
-void mistakes_draw(struct cluster *cluster)
+static void draw_mistakes(struct cluster *cluster, struct prng *prng)
 {
     struct workload *workload = &cluster->workload;
-    struct prng *prng = &cluster->mistakes.prng;
-    *prng = sim_prng(cluster->sim, "mistakes");
     cluster->mistakes.is_calm = prng_chance(prng, 1, 2);
-    cluster->is_flushed_later = cluster->checker.counts_memory = prng_chance(prng, 1, 3);
     cluster->has_lost_disk = true; /* the other faults lose none */
     workload->may_lose_records = true;
     workload->on_any_ack = copies_on_acked;
-    workload->move_us = 0;
-    workload->records_max = MISTAKE_RECORDS_MAX / 2;
-    workload->think_us = prng_range(prng, 60, 200) * SIM_MS;
-    for (uint32_t t = 0; t < workload->topic_count; t++) {
-        struct workload_topic *topic = &workload->topics[t];
+    for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
         topic->is_unclean = true;
-        topic->is_compacted = false;
-        topic->retention_ms = 0;
+        topic->records_max = MISTAKE_RECORDS_MAX / 2;
+        topic->think_us = prng_range(prng, 60, 200) * SIM_MS;
     }
+    cluster->mistakes.prng = *prng;
+}
+
+static void configure_scrubber(const struct cluster_node *node, struct config *config)
+{
+    (void)node;
+    config->values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = MISTAKE_SCRUB_MS;
 }
 
 static bool has_verdict(void *cluster) { return ((struct cluster *)cluster)->verdict.id != NULL; }
@@ -202,6 +202,7 @@ static bool make_mistake(struct cluster *cluster, enum mistake mistake)
     take_nodes_down(cluster, mistake, victim);
     if (mistake != MISTAKE_OS_POWER) change_files(victim, mistake);
     mistakes->counts.made[mistake]++;
+    faults_tell(cluster, mistake == MISTAKE_OS_POWER ? "power cuts" : mistake == MISTAKE_OLD_COPY ? "old copy" : "removed files", victim);
     bring_nodes_up(cluster);
     if (!attend_until_whole(cluster, victim)) return false;
     if (mistakes->is_calm) copies_check(cluster, true);
@@ -211,10 +212,11 @@ static bool make_mistake(struct cluster *cluster, enum mistake mistake)
 }
 
 /* The checker of the quorum allows one new disk in a run. */
-void mistakes_run(struct cluster *cluster)
+static void make_mistakes(struct cluster *cluster)
 {
     struct prng *prng = &cluster->mistakes.prng;
     for (int64_t left = prng_range(prng, 1, 2); left > 0 && !has_verdict(cluster) && !cluster->mistakes.counts.replaced_disks; left--) {
+        if (!seed_allows(cluster->run, "mistake", prng)) continue;
         bool is_power = cluster->is_flushed_later && prng_chance(prng, 3, 4);
         if (make_mistake(cluster, is_power ? MISTAKE_OS_POWER : (enum mistake)prng_below(prng, MISTAKE_OS_POWER))) continue;
         char why[256];
@@ -222,11 +224,13 @@ void mistakes_run(struct cluster *cluster)
         verdict_fail(&cluster->verdict, "N-STUCK", "after the mistake: %s", why);
     }
     pass_ms(cluster, 300, 1000);
+    cluster->faults_end_us = 0;
 }
 
 /* Only the scrubber finds that a segment is missing between two others, if nobody reads it. */
-void mistakes_await_repairs(struct cluster *cluster)
+static void await_repairs(struct cluster *cluster)
 {
+    cluster_settle(cluster);
     for (int passes = 0; passes < SCRUB_PASSES_MAX && !has_verdict(cluster); passes++) {
         cluster_check_logs(cluster);
         if (!has_verdict(cluster)) return;
@@ -235,10 +239,35 @@ void mistakes_await_repairs(struct cluster *cluster)
     }
 }
 
-void mistakes_finish(struct cluster *cluster)
+static void check_copies(struct cluster *cluster) { copies_check(cluster, false); }
+
+static void report_mistakes(struct cluster *cluster, struct seed_run *run)
 {
-    copies_check(cluster, false);
-    cluster->mistakes.counts.refusals = sim_mark_count(cluster->sim, "a follower refused a truncation");
-    cluster->mistakes.counts.set_aside = sim_mark_count(cluster->sim, "a replica set records aside");
-    cluster->mistakes.counts.unconfirmed_tails = sim_mark_count(cluster->sim, "a replica kept an unconfirmed tail");
+    const struct mistake_counts *counts = &cluster->mistakes.counts;
+    seed_count(run, "removals of files", counts->made[MISTAKE_REMOVED_FILES], 20);
+    seed_count(run, "old copies put back", counts->made[MISTAKE_OLD_COPY], 20);
+    seed_count(run, "kills and power cuts without flushes", counts->made[MISTAKE_OS_POWER], 60);
+    seed_count(run, "truncations refused", sim_mark_count(cluster->sim, "a follower refused a truncation"), 60);
+    seed_count(run, "tails set aside", sim_mark_count(cluster->sim, "a replica set records aside"), 60);
+    seed_count(run, "acknowledged records only set aside", counts->saved, 60);
+    seed_count(run, "acknowledged records taken by a mistake", counts->lost, 60);
+    seed_count(run, "unconfirmed tails kept", sim_mark_count(cluster->sim, "a replica kept an unconfirmed tail"), 60);
+    seed_count(run, "elections by the operator", counts->operator_elections, 0);
+    seed_count(run, "disks replaced", counts->replaced_disks, 0);
 }
+
+/* Any partition may lose records here, so no coordinator keeps its promises. And K-KEPT counts on nothing else deleting a record. */
+const struct sim_feature with_mistakes = {
+    "mistakes",
+    6,
+    .excluded = ~(WITH(MISTAKES) | WITH(PRODUCERS) | WITH(DISKS) | WITH(SHARDS) | WITH(OS_FLUSH)),
+    .excluded_faults =
+        ~(FAULT_BIT(FAULT_KILL) | FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT_STOP) | FAULT_BIT(FAULT_PAUSE) | FAULT_BIT(FAULT_ISOLATE) |
+          FAULT_BIT(FAULT_SPLIT) | FAULT_BIT(FAULT_CUT) | FAULT_BIT(FAULT_SLOW) | FAULT_BIT(FAULT_STALL)),
+    .draw = draw_mistakes,
+    .override = configure_scrubber,
+    .operate = make_mistakes,
+    .read = await_repairs,
+    .finish = check_copies,
+    .report = report_mistakes,
+};

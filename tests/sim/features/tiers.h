@@ -9,20 +9,15 @@
  *   O-MAP        the store of a compacted partition gives the same map as the full history, and in the end has no value that the
  *                leader has removed
  *   O-TIDY       in the end every closed segment is copied, no other object is left, and nothing of a deleted topic */
-#ifndef SKIFF_TESTS_SIM_CLUSTER_CLUSTER_TIERS_H
-#define SKIFF_TESTS_SIM_CLUSTER_CLUSTER_TIERS_H
+#ifndef SKIFF_TESTS_SIM_FEATURES_TIERS_H
+#define SKIFF_TESTS_SIM_FEATURES_TIERS_H
 
-#include "common/config/config.h"
 #include "tests/sim/checkers/checker.h"
 #include "tests/sim/kernel/sim_store.h"
 
 struct cluster;
 
-struct tier_counts {
-    uint64_t copies, recopies, reads, seeds, lacking_leaders, sweeps, late_changes, faults, losses, rebuilds;
-};
 struct cluster_tiers {
-    bool is_on;
     struct prng prng;
     int64_t interval_ms, cache_bytes, copiers; /* settings of the nodes */
     int64_t fault_mean_us, next_fault_at, undo_at;
@@ -35,11 +30,6 @@ struct cluster_tiers {
     int64_t told_ends[WORKLOAD_PARTITIONS_MAX];    /* ... and up to where */
 };
 
-/* faults_store.c */
-void tiers_draw(struct cluster *cluster);
-void tiers_configure_node(const struct cluster *cluster, struct config *config);
-void tiers_tick(struct cluster *cluster);
-
 /* checker_tiers.c */
 void tiers_watch_store(struct cluster *cluster);
 /* The store loses an object that the cluster can make again: the committed manifest, or a segment of a topic that stays whole on the
@@ -49,6 +39,7 @@ void tiers_lose_object(struct cluster *cluster);
 void tiers_look(struct cluster *cluster, const struct checker_view *view, const struct image *newest);
 /* Waits until the store is tidy, and checks it. Drives the simulation. */
 void tiers_finish(struct cluster *cluster);
-struct tier_counts tiers_count(const struct cluster *cluster);
+/* Each record of the committed segments, markers too. */
+void tiers_read_store(struct cluster *cluster, uint32_t partition, workload_record_fn *each, void *context);
 
 #endif

@@ -13,6 +13,7 @@
 
 #define DRAIN_US         (120 * (int64_t)SIM_SECOND)
 #define REPEATED_RECORDS 10
+#define ACCEPTED_MIN     20 /* with fewer a run has shown nothing */
 
 /* ---- what the clients see of the cluster --------------------------------------------------------------------------- */
 
@@ -41,7 +42,8 @@ static void on_share_request(void *context, int16_t api_key, int32_t node)
     const struct image *image = cluster_newest_image(cluster);
     const struct image_topic *states = image ? image_topic_by_name(image, SLICE_LITERAL("__share_group_state")) : NULL;
     bool may_usurp = cluster->injects && cluster->is_enabled[FAULT_USURP] && sim_now_us(cluster->sim) >= cluster->quiet_until;
-    if (may_usurp && prng_chance(&cluster->faults, 1, 100)) cluster->fault_counts[FAULT_USURP] += plot_estrange(&cluster->nodes[node]);
+    if (may_usurp && prng_chance(&cluster->faults, 1, 100) && faults_allow(cluster, "estrange") && plot_estrange(&cluster->nodes[node]))
+        faults_count(FAULT_USURP, &cluster->nodes[node]);
     plot_on_request(cluster, api_key, node,
                     states ? states->partitions[prng_below(&cluster->faults, (uint64_t)states->partition_count)].leader : node);
 }
@@ -61,44 +63,65 @@ static void draw_share_group(struct shared_group *group, uint32_t index, struct 
             .records = sim_alloc(SHARE_OFFSETS * sizeof(struct shared_record)), .lowest_delivered = INT64_MAX, .start = -1};
 }
 
-static void draw_share_topic(struct workload *workload, struct prng *prng)
+/* The groups read the topics of the features before this one, and perhaps one of their own. */
+static void draw_share_topics(struct workload *workload, struct prng *prng)
 {
+    if (workload->topic_count == 0 || (!workload->groups && prng_chance(prng, 1, 3))) {
+        struct workload_topic *topic = workload_add_topic(workload, (int32_t)prng_range(prng, 1, 3));
+        topic->records_max = 300;
+        topic->think_us = prng_range(prng, 50, 200) * SIM_MS;
+    }
     workload->client_count = 3;
-    workload->topic_count = workload->first_life_count = 1;
-    workload->partition_count = (uint32_t)prng_range(prng, 1, 3);
-    workload->topics[0] = (struct workload_topic){
-        .name = "topic0", .partition_count = (int32_t)workload->partition_count, .replication_factor = 3, .min_insync = 2};
-    workload->reads_only_at_end = true;
-    workload->records_max = 300;
-    workload->think_us = prng_range(prng, 50, 200) * SIM_MS;
+    workload->shares->topic_count = workload->topic_count;
+    workload->shares->partition_count = workload->partition_count;
+    ASSERT(workload->partition_count <= SHARE_PARTITIONS);
 }
 
-void cluster_draw_shares(struct cluster *cluster, const struct cluster_options *options)
+static void draw_shares(struct cluster *cluster, struct prng *prng)
 {
-    const uint64_t wrong_clocks = FAULT_BIT(FAULT_CLOCK) | FAULT_BIT(FAULT_CALENDAR) | FAULT_BIT(FAULT_DRIFT);
-    struct prng prng = sim_prng(cluster->sim, "shares");
     struct share_history *history = cluster->workload.shares = &cluster->shares;
     *history = (struct share_history){.workload = &cluster->workload, .epoch_on = leader_epoch_on, .on_request = on_share_request};
-    if (!options->has_transactions) draw_share_topic(&cluster->workload, &prng);
-    for (uint32_t i = 0; i < SHARE_GROUPS; i++) draw_share_group(&history->groups[i], i, &prng);
-    history->lock_ms = (int32_t)prng_range(&prng, 400, 2000);
-    history->locks_max = 4 << prng_below(&prng, 6);
-    history->mishap_percent = (uint32_t)prng_range(&prng, 0, 4) * 5;
-    history->has_backlog = prng_chance(&prng, 1, 3);
-    history->is_calm = options->is_calm;
-    if (options->is_calm) {
-        cluster->workload.move_us = 0;
-        cluster->directory_count = 1;
-    }
-    if (options->faults & wrong_clocks) return;
-    history->delay_ms = prng_chance(&prng, 1, 3) ? (int32_t)prng_range(&prng, 200, 2000) : 0;
-    history->heeds_headers = prng_chance(&prng, 1, 2);
+    draw_share_topics(&cluster->workload, prng);
+    for (uint32_t i = 0; i < SHARE_GROUPS; i++) draw_share_group(&history->groups[i], i, prng);
+    history->lock_ms = (int32_t)prng_range(prng, 400, 2000);
+    history->locks_max = 4 << prng_below(prng, 6);
+    history->mishap_percent = (uint32_t)prng_range(prng, 0, 4) * 5;
+    history->has_backlog = prng_chance(prng, 1, 3);
+    history->is_calm = cluster->options->is_calm && !cluster_has(cluster, WITH(MOVES) | WITH(DISKS) | WITH(TIERS) | WITH(UNDELETES));
+    if (cluster->is_enabled[FAULT_CLOCK] || cluster->is_enabled[FAULT_CALENDAR] || cluster->is_enabled[FAULT_DRIFT]) return;
+    history->delay_ms = prng_chance(prng, 1, 3) ? (int32_t)prng_range(prng, 200, 2000) : 0;
+    history->heeds_headers = prng_chance(prng, 1, 2);
 }
 
-void cluster_free_shares(struct cluster *cluster)
+static void configure_share_groups(const struct cluster_node *node, struct config *config)
+{
+    const struct cluster *cluster = node->cluster;
+    config->values[CONFIG_LOG_SEGMENT_BYTES].number = max_i64(cluster->segment_bytes, 2200); /* a batch with delay headers must fit */
+    config->values[CONFIG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS].number = 2;
+    config->values[CONFIG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS].number = 1000;
+    config->values[CONFIG_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS].number = 100;
+    config->values[CONFIG_GROUP_SHARE_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
+    config->values[CONFIG_GROUP_SHARE_MIN_SESSION_TIMEOUT_MS].number = SHARE_SESSION_MS;
+    config->values[CONFIG_GROUP_SHARE_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
+    config->values[CONFIG_GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS].number = cluster->shares.lock_ms;
+    config->values[CONFIG_GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
+    config->values[CONFIG_GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
+}
+
+static void begin_share_client(struct cluster *cluster, struct client *client)
+{
+    (void)cluster;
+    share_client_begin(client);
+}
+
+static bool are_shares_set_up(struct cluster *cluster) { return cluster->shares.is_set_up; }
+static void let_members_join(struct cluster *cluster) { cluster->shares.is_open = true; }
+
+static bool have_groups_accepted(struct cluster *cluster, int64_t since_us)
 {
     for (uint32_t i = 0; i < SHARE_GROUPS; i++)
-        for (uint32_t p = 0; p < SHARE_PARTITIONS; p++) sim_free(cluster->shares.groups[i].partitions[p].records);
+        if (cluster->shares.groups[i].accepted_us < since_us) return false;
+    return true;
 }
 
 /* ---- the logs ------------------------------------------------------------------------------------------------------ */
@@ -124,6 +147,7 @@ static void note_logged_record(void *context, const struct record_batch *batch, 
     struct logged_record *log = ending->logs[ending->partition];
     struct txn_marker marker;
     ASSERT(record->offset < SHARE_OFFSETS);
+    if (log[record->offset].kind != LOGGED_NOTHING) return; /* the store has it, too */
     if (!record_batch_is_control(batch)) {
         log[record->offset] = (struct logged_record){LOGGED_RECORD, slice_is_null(record->value), batch->producer_id + 1,
                                                      map_hash(1, record->key), hash_content(record)};
@@ -144,6 +168,7 @@ static void read_shared_partition(struct ending *ending, uint32_t partition)
     const struct workload_topic *topic = workload_topic_of(workload, partition);
     struct logged_record *log = ending->logs[partition];
     ending->partition = partition;
+    if (topic->is_tiered && !topic->is_compacted) tiers_read_store(ending->cluster, partition, note_logged_record, ending);
     cluster_read_leader(ending->cluster, topic->name, (int32_t)(partition - topic->first), note_logged_record, ending);
     for (int64_t offset = 0; offset < SHARE_OFFSETS; offset++) {
         struct logged_record *record = &log[offset];
@@ -226,7 +251,7 @@ static bool is_group_through(const struct ending *ending, uint32_t index, struct
     const struct shared_group *group = &workload->shares->groups[index];
     uint32_t assigned = 0;
     for (uint32_t i = 0; i < workload->client_count; i++) assigned |= workload->clients[i]->shares->members[index].assigned;
-    for (uint32_t p = 0; p < workload->partition_count; p++) {
+    for (uint32_t p = 0; p < workload->shares->partition_count; p++) {
         const struct shared_partition *partition = &group->partitions[p];
         bool is_idle = group->begins_at_latest && partition->lowest_delivered == INT64_MAX;
         if (group->is_described && (assigned >> p & 1) && (is_idle || max_i64(partition->start, 0) >= ending->ends[p])) continue;
@@ -261,7 +286,7 @@ static bool drain_groups(struct ending *ending)
 static void check_owed_records(const struct ending *ending, check_record_fn *check)
 {
     for (uint32_t group = 0; group < SHARE_GROUPS; group++)
-        for (uint32_t p = 0; p < ending->cluster->workload.partition_count; p++)
+        for (uint32_t p = 0; p < ending->cluster->shares.partition_count; p++)
             check_logged_records(ending, (struct share_place){group, p, ending->cluster->shares.groups[group].partitions[p].old_end},
                                  check);
 }
@@ -290,7 +315,7 @@ static void repeat_last_records(struct ending *ending)
     sim_run_for(cluster->sim, SHARE_SESSION_MS * SIM_MS);
     history->forgotten_us = sim_now_us(cluster->sim);
     for (struct shared_group *group = history->groups; group < history->groups + SHARE_GROUPS; group++) {
-        for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
+        for (uint32_t p = 0; p < cluster->shares.partition_count; p++) {
             memset(group->partitions[p].records, 0, SHARE_OFFSETS * sizeof(struct shared_record));
             group->partitions[p].old_end = max_i64(ending->ends[p] - REPEATED_RECORDS, 0);
         }
@@ -303,11 +328,12 @@ static void repeat_last_records(struct ending *ending)
     if (drain_groups(ending)) check_owed_records(ending, check_is_delivered_again);
 }
 
-void cluster_finish_shares(struct cluster *cluster)
+/* When all records are written: waits until the groups are through, and checks what became of each record. */
+static void finish_shares(struct cluster *cluster)
 {
     struct ending *ending = sim_alloc(sizeof *ending);
     ending->cluster = cluster;
-    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) read_shared_partition(ending, p);
+    for (uint32_t p = 0; p < cluster->shares.partition_count; p++) read_shared_partition(ending, p);
     cluster->shares.is_watched = true;
     if (drain_groups(ending)) {
         cluster_read_leader(cluster, SHARE_LETTER_TOPIC, 0, check_logged_letter, ending);
@@ -316,3 +342,38 @@ void cluster_finish_shares(struct cluster *cluster)
     if (!cluster->verdict.id) repeat_last_records(ending);
     sim_free(ending);
 }
+
+static void report_shares(struct cluster *cluster, struct seed_run *run)
+{
+    const struct share_counts *counts = &cluster->shares.counts;
+    run->is_vacuous |= counts->accepted < ACCEPTED_MIN;
+    seed_count(run, "deliveries", counts->delivered, 1);
+    seed_count(run, "records accepted", counts->accepted, 1);
+    seed_count(run, "records released", counts->released, 2);
+    seed_count(run, "records rejected", counts->rejected, 2);
+    seed_count(run, "locks renewed", counts->renewed, 20);
+    seed_count(run, "late acknowledgements refused", counts->refused, 20);
+    seed_count(run, "dead letters", counts->letters, 20);
+    seed_count(run, "dead letters after the last delivery", counts->exhausted, 20);
+    seed_count(run, "deliveries of delayed records", counts->delayed, 20);
+    seed_count(run, "markers handed out", counts->markers, 20);
+    seed_count(run, "deaths of members", counts->deaths, 20);
+    seed_count(run, "logs of share states written again", sim_mark_count(cluster->sim, "queues: the log of states was written again"), 20);
+    seed_count(run, "deliveries of finished records by a cut-off leader or in a late response", counts->stale, 0);
+    for (uint32_t i = 0; i < SHARE_GROUPS; i++)
+        for (uint32_t p = 0; p < SHARE_PARTITIONS; p++) sim_free(cluster->shares.groups[i].partitions[p].records);
+}
+
+const struct sim_feature with_shares = {
+    "shares",
+    20,
+    .has_coordinator = true,
+    .draw = draw_shares,
+    .override = configure_share_groups,
+    .begin_client = begin_share_client,
+    .is_ready = are_shares_set_up,
+    .operate = let_members_join,
+    .has_progressed = have_groups_accepted,
+    .finish = finish_shares,
+    .report = report_shares,
+};

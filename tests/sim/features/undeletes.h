@@ -3,24 +3,20 @@
  *
  *   D-UNDELETE  a log that is kept counts as a replica, so Q-LOST sees it go while the metadata counts on it;
  *               an undelete is refused for good only if a broker has dropped its logs */
-#ifndef SKIFF_TESTS_SIM_CLUSTER_UNDELETES_H
-#define SKIFF_TESTS_SIM_CLUSTER_UNDELETES_H
+#ifndef SKIFF_TESTS_SIM_FEATURES_UNDELETES_H
+#define SKIFF_TESTS_SIM_FEATURES_UNDELETES_H
 
 #include "tests/sim/workloads/client.h"
 
 struct checker_view;
-struct cluster;
-struct cluster_options;
-struct image;
 struct replica_info;
 
 struct undelete_counts {
-    uint64_t deletions, undeletes, refusals, drops, markers;
+    uint64_t deletions, undeletes, refusals;
 };
 
 struct undeletes {
-    bool is_on;
-    bool is_open; /* the cluster is born */
+    bool may_delete;
     struct undelete_counts counts;
     /* What the cluster shows. */
     int64_t index;                      /* of the newest metadata that was seen */
@@ -33,11 +29,7 @@ struct undeletes {
     int64_t next_us;
 };
 
-/* cluster_undeletes.c */
-/* For every run: also draws file.delete.delay.ms. */
-void undeletes_draw(struct cluster *cluster, const struct cluster_options *options);
-void undeletes_look(struct cluster *cluster, const struct image *newest);
-struct undelete_counts undeletes_count(const struct cluster *cluster);
+/* undeletes.c */
 /* As replica_manager_each(), for the logs that a node keeps. */
 void undeletes_each_kept(const struct checker_view *view,
                          void (*each)(void *context, struct uuid topic_id, int32_t partition, const struct replica_info *info),

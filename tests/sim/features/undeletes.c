@@ -7,18 +7,19 @@
 
 #define KEPT_MS 3600000
 
-/* Without undeletes the delay ends within the run, so that purges and the removal of delayed segments meet faults, too. */
-void undeletes_draw(struct cluster *cluster, const struct cluster_options *options)
+/* A full disk may drop a deleted topic. The other topics are left to the fault that creates them again. */
+static void draw_undeletes(struct cluster *cluster, struct prng *prng)
 {
-    struct prng prng = sim_prng(cluster->sim, "undeletes");
     struct workload *workload = &cluster->workload;
     workload->undeletes = &cluster->undeletes;
-    cluster->undeletes.is_on = options->has_undeletes;
-    for (uint32_t t = 0; t < workload->topic_count; t++) {
-        int32_t short_ms = prng_chance(&prng, 1, 3) ? 0 : (int32_t)prng_range(&prng, 10, 3000);
-        workload->topics[t].delete_delay_ms = options->has_undeletes ? KEPT_MS : short_ms;
+    for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
+        topic->is_undeletable =
+            topic->is_expendable ? !cluster->is_enabled[FAULT_RECREATE] || prng_chance(prng, 2, 3) : !cluster->is_enabled[FAULT_FULL];
+        if (topic->is_undeletable) topic->delete_delay_ms = KEPT_MS;
     }
 }
+
+static void allow_deletions(struct cluster *cluster) { cluster->undeletes.may_delete = cluster->phase == PHASE_FAULTS; }
 
 static bool takes_any_for_deleted(const struct cluster_node *node)
 {
@@ -36,15 +37,16 @@ static bool is_fully_replicated(const struct image_topic *topic)
     return topic != NULL;
 }
 
-void undeletes_look(struct cluster *cluster, const struct image *newest)
+static void look_at_deletions(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
 {
     struct undeletes *undeletes = &cluster->undeletes;
-    if (!undeletes->is_on) return;
+    (void)view;
     for (uint32_t n = 0; n < cluster->node_count; n++)
         if (takes_any_for_deleted(&cluster->nodes[n])) undeletes->hidden_us = sim_now_us(cluster->sim);
     if (!newest || newest->index <= undeletes->index) return;
     undeletes->index = newest->index;
     for (uint32_t t = 0; t < cluster->workload.topic_count; t++) {
+        if (!cluster->workload.topics[t].is_undeletable) continue;
         const struct image_deleted_topic *deleted = image_deleted_get(newest, cluster->workload.topics[t].id);
         undeletes->counts.deletions += deleted && !undeletes->is_away[t];
         undeletes->counts.undeletes += !deleted && undeletes->is_away[t];
@@ -54,13 +56,21 @@ void undeletes_look(struct cluster *cluster, const struct image *newest)
     }
 }
 
-struct undelete_counts undeletes_count(const struct cluster *cluster)
+static void report_undeletes(struct cluster *cluster, struct seed_run *run)
 {
-    struct undelete_counts counts = cluster->undeletes.counts;
-    counts.drops = sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic");
-    counts.markers = sim_mark_count(cluster->sim, "a marker was appended after an undelete");
-    return counts;
+    const struct undelete_counts *counts = &cluster->undeletes.counts;
+    seed_count(run, "topics deleted by mistake", counts->deletions, 5);
+    seed_count(run, "undeletes", counts->undeletes, 5);
+    seed_count(run, "undeletes refused after drops", counts->refusals, 1000);
+    if (cluster->fault_counts[FAULT_FULL] > 3 && counts->deletions > 0)
+        seed_count(run, "drops for lack of space", sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic"), 4);
+    if (cluster->workload.txns && cluster->workload.topics[0].is_undeletable)
+        seed_count(run, "markers appended after an undelete", sim_mark_count(cluster->sim, "a marker was appended after an undelete"), 4);
 }
+
+const struct sim_feature with_undeletes = {
+    "undeletes", 15, .draw = draw_undeletes, .tick = allow_deletions, .look = look_at_deletions, .report = report_undeletes,
+};
 
 static struct replica_info describe_kept(const struct replica_manager *manager, const struct disk_log *kept)
 {

@@ -5,8 +5,8 @@
  *   K-LOG   It is in the log if all replicas were in sync and knew the high watermark, and nobody wrote until they were back.
  *
  * A journal counts as a copy of the records that no segment had before the fault. */
-#ifndef SKIFF_TESTS_SIM_CLUSTER_MISTAKES_H
-#define SKIFF_TESTS_SIM_CLUSTER_MISTAKES_H
+#ifndef SKIFF_TESTS_SIM_FEATURES_MISTAKES_H
+#define SKIFF_TESTS_SIM_FEATURES_MISTAKES_H
 
 #include "tests/sim/workloads/workload.h"
 
@@ -25,7 +25,7 @@ enum mistake {
 
 struct mistake_counts {
     uint64_t made[MISTAKE_COUNT];
-    uint64_t refusals, set_aside, unconfirmed_tails, operator_elections, replaced_disks;
+    uint64_t operator_elections, replaced_disks;
     uint64_t lost;  /* acknowledged records of which a fault took the last copy */
     uint64_t saved; /* those that are only in a directory that was set aside */
 };
@@ -41,16 +41,6 @@ struct cluster_mistakes {
     struct mistake_counts counts;
     struct record_flags fates, before, after;
 };
-
-/* ---- mistakes.c ---- */
-
-/* To be called after faults_init(), before the nodes start. */
-void mistakes_draw(struct cluster *cluster);
-/* Takes the place of the phase of faults. Drives the simulation. */
-void mistakes_run(struct cluster *cluster);
-/* These two when the cluster has converged. The first returns when the replicas are equal, or should have been for long. */
-void mistakes_await_repairs(struct cluster *cluster);
-void mistakes_finish(struct cluster *cluster);
 
 /* ---- checker_copies.c ---- */
 

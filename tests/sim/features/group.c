@@ -1,0 +1,66 @@
+/* Each client is a member of one consumer group. member.h has the invariants. */
+#include "tests/sim/cluster/cluster.h"
+
+static void draw_group(struct cluster *cluster, struct prng *prng)
+{
+    struct workload_topic *topic = workload_add_topic(&cluster->workload, GROUP_PARTITIONS);
+    topic->records_max = 100;
+    topic->think_us = prng_range(prng, 400, 2000) * SIM_MS;
+    group_history_init(&cluster->groups, &cluster->verdict, (enum member_protocols)prng_range(prng, MEMBERS_CLASSIC, MEMBERS_MIXED));
+    cluster->groups.topic = topic;
+    cluster->workload.groups = &cluster->groups;
+    cluster->workload.client_count = 3;
+    cluster->rebalance_interval_ms = prng_range(prng, 100, 2000);
+}
+
+/* Times of seconds, so that they pass within a run. */
+static void configure_group(const struct cluster_node *node, struct config *config)
+{
+    (void)node;
+    config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
+    config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
+    config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
+}
+
+static void begin_member(struct cluster *cluster, struct client *client)
+{
+    (void)cluster;
+    member_begin(&client->member);
+}
+
+static bool has_group_committed(struct cluster *cluster, int64_t since_us)
+{
+    const struct group_history *history = &cluster->groups;
+    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+        int64_t last = history->counts[p] - 1;
+        while (last >= 0 && history->commits[p][last].acked_us < 0) last--;
+        if (last < 0 || history->commits[p][last].began_us < since_us) return false;
+    }
+    return true;
+}
+
+static bool is_group_stable(struct cluster *cluster) { return members_are_stable(&cluster->workload); }
+
+static void report_group(struct cluster *cluster, struct seed_run *run)
+{
+    const struct group_history *history = &cluster->groups;
+    run->is_vacuous |= history->acked == 0 || history->rebalances < 2;
+    seed_count(run, "offsets committed", history->acked, 1);
+    seed_count(run, "offsets read", history->read, 1);
+    seed_count(run, "rebalances", history->rebalances, 1);
+    if (history->protocols != MEMBERS_CLASSIC) seed_count(run, "heartbeats of KIP-848", history->heartbeats, 3);
+    if (!cluster_has(cluster, WITH(COMPACTION)))
+        seed_count(run, "logs of coordinators compacted", sim_mark_count(cluster->sim, "a log was compacted"), 10);
+}
+
+const struct sim_feature with_group = {
+    "group",
+    25,
+    .has_coordinator = true,
+    .draw = draw_group,
+    .override = configure_group,
+    .begin_client = begin_member,
+    .has_progressed = has_group_committed,
+    .is_settled = is_group_stable,
+    .report = report_group,
+};

@@ -1,0 +1,42 @@
+/* The features that only change settings. The clients and checks of all others must hold with them. */
+#include "tests/sim/cluster/cluster.h"
+
+static void draw_disks(struct cluster *cluster, struct prng *prng)
+{
+    cluster->directory_count = (uint32_t)prng_range(prng, 2, CLUSTER_DIRECTORIES_MAX);
+}
+const struct sim_feature with_disks = {"disks", 33, .draw = draw_disks};
+
+/* faults_draw() leaves out the faults that this policy does not survive. */
+const struct sim_feature with_os_flush = {"os-flush", .percent = 12};
+
+/* Some seeds move a replica there and back before its broker knows of it. */
+static void draw_moves(struct cluster *cluster, struct prng *prng)
+{
+    const bool is_restless = prng_chance(prng, 1, cluster->is_enabled[FAULT_RECREATE] || cluster_has(cluster, WITH(GROUP)) ? 2 : 8);
+    cluster->workload.move_us = prng_range(prng, 300, 3000) * SIM_MS / (is_restless ? 15 : 1);
+}
+const struct sim_feature with_moves = {"moves", 50, .draw = draw_moves};
+
+static void draw_compaction(struct cluster *cluster, struct prng *prng)
+{
+    struct workload *workload = &cluster->workload;
+    workload->topics[prng_chance(prng, 1, 3) ? 0 : prng_below(prng, workload->topic_count)].is_compacted = true;
+    cluster->without_cleaner = 0;
+    cluster->segment_bytes = prng_range(prng, 1200, 8000);
+}
+
+static void report_compaction(struct cluster *cluster, struct seed_run *run)
+{
+    seed_count(run, "logs compacted", sim_mark_count(cluster->sim, "a log was compacted"), 4);
+}
+const struct sim_feature with_compaction = {"compaction", 33, .draw = draw_compaction, .report = report_compaction};
+
+static void draw_retention(struct cluster *cluster, struct prng *prng)
+{
+    struct workload_topic *topic = &cluster->workload.topics[prng_below(prng, cluster->workload.topic_count)];
+    if (topic->is_unclean) return;
+    topic->retention_ms = (int32_t)prng_range(prng, 1000, 5000);
+    cluster->segment_bytes = prng_range(prng, 1200, 8000);
+}
+const struct sim_feature with_retention = {"retention", 20, .draw = draw_retention};

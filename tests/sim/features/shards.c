@@ -1,0 +1,23 @@
+/* Nodes with several shards. Each start may ask for another number, and the shards of a node fall behind each other. */
+#include "tests/sim/cluster/faults_internal.h"
+
+static void draw_shards(struct cluster *cluster, struct prng *prng) { cluster->shard_draws = *prng; }
+
+static void configure_shards(const struct cluster_node *node, struct config *config)
+{
+    config->values[CONFIG_NUM_SHARDS].number = prng_range(&node->cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
+}
+
+/* Mostly for as long as a scheduler would hold a thread up. */
+static void hold_up_a_shard(struct cluster *cluster)
+{
+    struct prng *prng = &cluster->shard_draws;
+    const struct cluster_node *node = &cluster->nodes[prng_below(prng, cluster->node_count)];
+    if (!cluster->injects || !sim_node_is_running(node->node) || node->shard_count < 2 || !prng_chance(prng, 1, 5)) return;
+    const bool is_long = cluster->is_enabled[FAULT_PAUSE] && prng_chance(prng, 1, 50) && faults_allow(cluster, "pause-shard");
+    if (is_long) faults_tell(cluster, "pause-shard", node);
+    const int64_t duration_us = prng_range(prng, 0, (is_long ? 2 * cluster->session_timeout_ms : 10) * SIM_MS);
+    sim_env_hold_up(node->shard_envs[prng_below(prng, node->shard_count)], duration_us);
+}
+
+const struct sim_feature with_shards = {"shards", 33, .draw = draw_shards, .override = configure_shards, .tick = hold_up_a_shard};
