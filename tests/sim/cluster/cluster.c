@@ -118,7 +118,7 @@ static void fail_as_stuck(struct cluster *cluster)
     char why[256];
     cluster_explain(cluster, why, sizeof why);
     if (!rot_is_healed(cluster)) verdict_fail(&cluster->verdict, "L-ROT", "a flipped bit was not repaired");
-    verdict_fail(&cluster->verdict, "N-STUCK", "%s", why);
+    verdict_fail(&cluster->verdict, "N-STUCK", "%s%s", cluster->phase == PHASE_BIRTH ? "before any fault: " : "", why);
 }
 
 bool cluster_demand(struct cluster *cluster, bool (*holds)(struct cluster *cluster))

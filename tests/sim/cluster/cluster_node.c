@@ -22,6 +22,7 @@ const char *const cluster_directories[CLUSTER_DIRECTORIES_MAX] = {"/data", "/dat
 /* Memory of the process: goes with it. */
 struct process {
     struct config config;
+    struct config file; /* without the values that no user may set: the controller checks changes against it */
     struct listeners listeners;
     struct cluster_node *node;
     struct env_message stop;
@@ -92,17 +93,25 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
     }
 }
 
+static void read_config(const struct cluster_node *node, struct config *config)
+{
+    char text[2048];
+    print_config(node, text, sizeof text);
+    config_init(config, NULL, NULL);
+    enum err err = config_load(config, "simulated", slice_str(text));
+    ASSERT(err == ERR_OK);
+    if (node->cluster->has_coordinator) config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* to outlast a lost disk */
+    FEATURE_FOR_EACH (node->cluster, feature, configure) feature->configure(node, config);
+    err = config_finish(config);
+    ASSERT(err == ERR_OK);
+}
+
 static void load_config(struct process *process)
 {
-    char text[2048], reason[CONFIG_LINE_MAX];
+    char reason[CONFIG_LINE_MAX];
     struct cluster_node *node = process->node;
-    print_config(node, text, sizeof text);
-    config_init(&process->config, NULL, NULL);
-    enum err err = config_load(&process->config, "simulated", slice_str(text));
-    ASSERT(err == ERR_OK);
-    FEATURE_FOR_EACH (node->cluster, feature, configure) feature->configure(node, &process->config);
-    err = config_finish(&process->config);
-    ASSERT(err == ERR_OK);
+    read_config(node, &process->file);
+    read_config(node, &process->config);
     /* Smaller than a person may set: rolling segments must be frequent here. */
     process->config.values[CONFIG_LOG_SEGMENT_BYTES].number = node->cluster->segment_bytes;
     process->config.values[CONFIG_LOG_JOURNAL_BYTES].number = node->cluster->journal_bytes;
@@ -110,9 +119,8 @@ static void load_config(struct process *process)
     process->config.values[CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE].number = node->cluster->cleaner_bytes;
     process->config.values[CONFIG_LOG_CLEANER_ENABLE].number = !(node->cluster->without_cleaner >> node->index & 1);
     if (node->cluster->is_enabled[FAULT_ROT]) process->config.values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = 3000;
-    if (node->cluster->has_coordinator) process->config.values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* to outlast a lost disk */
     FEATURE_FOR_EACH (node->cluster, feature, override) feature->override(node, &process->config);
-    err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
+    enum err err = listeners_parse(&process->listeners, &process->config, sim_node_host(node->node), reason);
     ASSERT(err == ERR_OK);
 }
 
@@ -165,7 +173,7 @@ static void start_controller(struct process *process)
         .limits = broker_server_limits(config),
         .session_timeout_ms = node->cluster->session_timeout_ms,
         .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
-        .settings = {.file = cluster_has(node->cluster, WITH(TIERS)) ? config : NULL,
+        .settings = {.file = &process->file,
                      .default_partitions = 1,
                      .default_replication_factor = 1,
                      .unclean_recovery_ms = 5000,
