@@ -1,6 +1,7 @@
 #include "controller/control/undelete_control.h"
 
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_control.h"
@@ -72,12 +73,25 @@ static bool elect_undeleted(struct partition_edit *edit, const struct control *c
     return has_leader;
 }
 
-/* Without a complete replica the first try finds the last leader, if log.flush.policy=os lets that one lead (E4). */
+/* With log.flush.policy=os a partition without a complete replica elects its longest log (E4). Brokers report their logs only when the
+ * topic is back, so the partition must come back without a leader. */
+static bool awaits_longest_log(const struct control *control, const struct image_deleted_topic *deleted, int32_t partition)
+{
+    struct node_ids replicas = image_replicas(&deleted->topic->partitions[partition]);
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct image_broker *broker = image_broker_get(control->image, replicas.ids[i]);
+        if (broker && broker->is_flushing) return false;
+    }
+    return replicas.count > 1 && !topic_allows_unclean(control->image, deleted->topic, control->settings->file) &&
+           !MUTANT("undelete_elects_any_log");
+}
+
 static bool find_undeleted_leader(struct partition_edit *edit, const struct control *control, const struct image_deleted_topic *deleted,
                                   int32_t partition)
 {
     if (elect_undeleted(edit, control, deleted, partition, false)) return true;
-    return deleted->topic->partitions[partition].elr_count == 0 && elect_undeleted(edit, control, deleted, partition, true);
+    return deleted->topic->partitions[partition].elr_count == 0 && !awaits_longest_log(control, deleted, partition) &&
+           elect_undeleted(edit, control, deleted, partition, true);
 }
 
 static struct slice list_brokers_in_words(struct control *control, struct node_ids ids)
@@ -93,7 +107,7 @@ static struct refusal check_undeleted_leader(struct control *control, const stru
 {
     const struct image_partition *state = &deleted->topic->partitions[partition];
     struct partition_edit edit;
-    if (find_undeleted_leader(&edit, control, deleted, partition)) return NOT_REFUSED;
+    if (find_undeleted_leader(&edit, control, deleted, partition) || awaits_longest_log(control, deleted, partition)) return NOT_REFUSED;
     if (state->elr_count > 0 && !topic_allows_unclean(control->image, deleted->topic, control->settings->file)) return NOT_REFUSED;
     struct slice brokers = list_brokers_in_words(control, state->elr_count > 0 ? image_elr(state) : image_replicas(state));
     return REFUSE(control, ELIGIBLE_LEADERS_NOT_AVAILABLE,
