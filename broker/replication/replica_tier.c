@@ -217,7 +217,10 @@ int32_t replica_tier_epoch_at(const struct replica *replica, int64_t offset)
 bool replica_tier_epoch_end(const struct replica *replica, int32_t epoch, int32_t *found_epoch, int64_t *end_offset)
 {
     const struct replica_tier *tier = tier_part(replica)->tier;
-    return tier && tier->manifest.message && tier_epoch_end(tier->manifest.message, epoch, found_epoch, end_offset);
+    if (tier && tier->manifest.message) return tier_epoch_end(tier->manifest.message, epoch, found_epoch, end_offset);
+    /* The local log gives an end that is never too low. An error would stop consumers of new records while the store is down. */
+    env_mark(replica->manager->env, "the end of an epoch was told without the manifest");
+    return false;
 }
 
 /* ---- replicas come and go ---- */

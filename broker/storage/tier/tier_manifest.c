@@ -41,8 +41,8 @@ bool tier_epoch_end(const Skiff__TierManifest *manifest, int32_t epoch, int32_t 
 {
     size_t above = 0;
     while (above < manifest->n_epochs && manifest->epochs[above]->epoch <= epoch) above++;
-    if (above == 0 || above == manifest->n_epochs) return false;
-    *found_epoch = manifest->epochs[above - 1]->epoch;
+    if (above == manifest->n_epochs) return false;
+    *found_epoch = above == 0 ? epoch : manifest->epochs[above - 1]->epoch;
     *end_offset = manifest->epochs[above]->start;
     return true;
 }

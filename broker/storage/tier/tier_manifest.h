@@ -11,7 +11,7 @@ size_t tier_segment_at(const Skiff__TierManifest *manifest, int64_t offset);
 int64_t tier_stored_bytes(const Skiff__TierManifest *manifest, int64_t start);
 /* The leader epoch of the record at `offset`; -1: unknown. */
 int32_t tier_epoch_at(const Skiff__TierManifest *manifest, int64_t offset);
-/* As plog_epoch_end(). False: the manifest has no epoch up to `epoch`, or none above it. */
+/* As plog_epoch_end(). False: the manifest has no epoch above `epoch`. */
 bool tier_epoch_end(const Skiff__TierManifest *manifest, int32_t epoch, int32_t *found_epoch, int64_t *end_offset);
 
 struct tier_edit {

@@ -117,7 +117,8 @@ START_TEST(a_manifest_keeps_the_epochs_from_its_start_on)
     const Skiff__TierManifest *manifest = edited(&none, (struct tier_edit){0, 30, &segment, &epochs}, &first);
     ck_assert(tier_epoch_at(manifest, 9) == 1 && tier_epoch_at(manifest, 10) == 3 && tier_epoch_at(manifest, 30) == -1);
     ck_assert(tier_epoch_end(manifest, 4, &epoch, &end) && epoch == 3 && end == 20);
-    ck_assert(!tier_epoch_end(manifest, 0, &epoch, &end) && !tier_epoch_end(manifest, 5, &epoch, &end));
+    ck_assert(tier_epoch_end(manifest, 0, &epoch, &end) && epoch == 0 && end == 0);
+    ck_assert(!tier_epoch_end(manifest, 5, &epoch, &end));
     manifest = edited(manifest, (struct tier_edit){.start = 15}, &second);
     ck_assert(manifest->n_epochs == 2 && tier_epoch_at(manifest, 15) == 3);
     epoch_cache_deinit(&epochs);
