@@ -79,6 +79,8 @@ struct checker {
     const struct workload *workload;
     struct history *history; /* the workload's, for what it must forget */
     uint32_t node_count, voter_count;
+    bool has_full_disk; /* some disk has been full */
+    uint64_t trims;
     const char *traced; /* $SIM_TRACE */
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];

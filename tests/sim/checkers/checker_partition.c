@@ -151,7 +151,7 @@ static int32_t oldest_waiting_batch_ms(const struct workload *workload, uint32_t
     return (int32_t)(oldest_us / SIM_MS);
 }
 
-/* Allows the start of this log if all below it is old enough. A node's clock may run fast by a tenth. */
+/* Allows the start of this log if all below it is old enough, or if a full disk may trim it. A node's clock may run fast by a tenth. */
 static void allow_expiry(struct checker *checker, uint32_t partition, const struct replica_info *info, int32_t retention_ms)
 {
     struct checker_partition *p = &checker->partitions[partition];
@@ -160,7 +160,11 @@ static void allow_expiry(struct checker *checker, uint32_t partition, const stru
     while (p->written_end < info->log_end)
         *checker_slot(&p->written_ms, &p->written_capacity, p->written_end++) = oldest_waiting_batch_ms(checker->workload, partition);
     if (info->log_start <= known->trim_asked || info->log_start > p->written_end) return;
-    if (now_ms - p->written_ms[info->log_start - 1] < retention_ms * 9 / 10) return;
+    bool is_trimmed = workload_topic_of(checker->workload, partition)->is_trimmable && checker->has_full_disk;
+    if (now_ms - p->written_ms[info->log_start - 1] < retention_ms * 9 / 10) {
+        if (!is_trimmed) return;
+        checker->trims++;
+    }
     known->trim_asked = info->log_start;
     known->has_expired = true;
 }

@@ -202,6 +202,7 @@ void faults_fill_disk(struct cluster_node *node, int64_t until_us)
     if (!sim_node_is_running(node->node)) return;
     sim_disk_set_capacity(node->node, sim_disk_used(node->node) + prng_range(&node->cluster->faults, 0, 4000));
     node->undo_full_at = until_us;
+    node->cluster->checker.has_full_disk = true;
 }
 
 /* Equal nodes fill up together, and nobody is there to tidy up. */

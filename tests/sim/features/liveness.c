@@ -30,6 +30,8 @@ static const char *const lasting_names[LASTING_COUNT] = {
 
 struct liveness {
     uint32_t faulty, restarting, stalled; /* sets of nodes */
+    uint32_t far_end;                     /* of the link that is cut, as a set */
+    bool has_recovered;
     int64_t since_us;
     char stuck[96]; /* who has not progressed */
     uint64_t fault_counts[LASTING_COUNT], checked, excused;
@@ -57,7 +59,10 @@ static void begin_lasting_fault(struct cluster_node *node, enum lasting_fault fa
     case LASTING_ISOLATE:
     case LASTING_DEAF:
     case LASTING_MUTE: faults_isolate(node, fault != LASTING_MUTE, fault != LASTING_DEAF, prng_chance(&cluster->faults, 1, 2)); break;
-    case LASTING_LINK: sim_net_partition(cluster->sim, bit, UINT64_C(1) << other); break;
+    case LASTING_LINK:
+        sim_net_partition(cluster->sim, bit, UINT64_C(1) << other);
+        liveness_of(cluster)->far_end |= 1u << other;
+        break;
     case LASTING_STALL:
         sim_disk_stall_commits(node->node, sim_now_us(cluster->sim) + 10 * PROGRESS_US);
         liveness_of(cluster)->stalled |= bit;
@@ -84,9 +89,12 @@ static void begin_lasting_faults(struct cluster *cluster)
         if ((liveness_of(cluster)->faulty >> node->index & 1) || (voters + cluster_is_voter(node)) * 2 >= cluster->workload.voter_count)
             continue;
         voters += cluster_is_voter(node);
-        begin_lasting_fault(node, (enum lasting_fault)prng_below(&cluster->faults, LASTING_COUNT));
+        const enum lasting_fault fault = (enum lasting_fault)prng_below(&cluster->faults, LASTING_COUNT);
+        const bool is_alone = left == 1 && liveness_of(cluster)->faulty == 0;
+        begin_lasting_fault(node, fault == LASTING_LINK && !is_alone ? LASTING_ISOLATE : fault);
     }
-    /* Share groups may have a backlog in the store. */
+    /* A replica that is far behind needs the store to catch up, and so does a share group. */
+    if (!liveness_of(cluster)->has_recovered) return;
     if (!cluster_has(cluster, WITH(TIERS)) || cluster_has(cluster, WITH(SHARES)) || !prng_chance(&cluster->faults, 1, 3)) return;
     faults_tell(cluster, "lasting outage of the store", NULL);
     sim_store_faults(cluster->sim)->unanswered = SIM_STORE_EVERYBODY;
@@ -105,17 +113,24 @@ static void end_lasting_faults(struct cluster *cluster)
 
 /* ---- progress ---- */
 
-static int32_t count_sound(const struct cluster *cluster, struct node_ids nodes)
+static int32_t count_sound(uint32_t faulty, struct node_ids nodes)
 {
     int32_t count = 0;
-    for (uint32_t i = 0; i < nodes.count; i++) count += !(liveness_of(cluster)->faulty >> nodes.ids[i] & 1);
+    for (uint32_t i = 0; i < nodes.count; i++) count += !(faulty >> nodes.ids[i] & 1);
     return count;
 }
 
+static bool can_do_without(uint32_t faulty, const struct image_partition *state, int32_t min_insync)
+{
+    return count_sound(faulty, image_replicas(state)) >= min_i64(min_insync, state->replica_count) &&
+           count_sound(faulty, image_isr(state)) + count_sound(faulty, image_elr(state)) > 0;
+}
+
+/* Nobody can tell which end of a cut link is the faulty one, so the cluster may give up either. */
 static bool can_take_writes(const struct cluster *cluster, const struct image_partition *state, int32_t min_insync)
 {
-    return count_sound(cluster, image_replicas(state)) >= min_i64(min_insync, state->replica_count) &&
-           count_sound(cluster, image_isr(state)) + count_sound(cluster, image_elr(state)) > 0;
+    const struct liveness *liveness = liveness_of(cluster);
+    return can_do_without(liveness->faulty, state, min_insync) && can_do_without(liveness->far_end, state, min_insync);
 }
 
 static bool is_expendable(const struct workload *workload, struct uuid id)
@@ -163,7 +178,9 @@ static bool have_all_progressed(struct cluster *cluster)
     (void)snprintf(liveness->stuck, sizeof liveness->stuck, "the quorum");
     if (!image || image->index < cluster->checker.truth_index || !have_producers_progressed(cluster, image)) return false;
     FEATURE_FOR_EACH (cluster, feature, has_progressed) {
-        const bool is_owed = !feature->has_coordinator || can_coordinators_work(cluster, image);
+        /* As in Kafka, these two wait while a coordinator and a leader cannot reach each other, and the controller reaches both. */
+        const bool needs_link = liveness->far_end && (feature == &with_transactions || feature == &with_shares);
+        const bool is_owed = !needs_link && (!feature->has_coordinator || can_coordinators_work(cluster, image));
         ++*(is_owed ? &liveness->checked : &liveness->excused);
         if (!is_owed || feature->has_progressed(cluster, liveness->since_us)) continue;
         (void)snprintf(liveness->stuck, sizeof liveness->stuck, "the feature %s", feature->name);
@@ -196,6 +213,7 @@ static bool make_nodes_sound(struct cluster *cluster)
         must_recover |= cluster->checker.nodes[i].is_replaced || cluster->checker.nodes[i].has_rot;
         if (cluster->nodes[i].has_bad_disk) faults_crash(&cluster->nodes[i], SIM_CRASH_PROCESS);
     }
+    liveness_of(cluster)->has_recovered = must_recover;
     workload_resume_producers(&cluster->workload);
     cluster_pass(cluster, 2L * TICK_MS * SIM_MS);
     return cluster_demand(cluster, have_all_begun) && (!must_recover || cluster_demand(cluster, has_recovered));

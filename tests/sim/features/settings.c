@@ -40,3 +40,27 @@ static void draw_retention(struct cluster *cluster, struct prng *prng)
     cluster->segment_bytes = prng_range(prng, 1200, 8000);
 }
 const struct sim_feature with_retention = {"retention", 20, .draw = draw_retention};
+
+/* disk.priority. To the clients and checkers, what a full disk trims has expired. */
+static void draw_priorities(struct cluster *cluster, struct prng *prng)
+{
+    struct workload_topic *topic = &cluster->workload.topics[prng_below(prng, cluster->workload.topic_count)];
+    topic->is_trimmable = !topic->is_unclean && !topic->is_compacted && prng_chance(prng, 2, 3);
+    topic->has_low_priority = !topic->is_trimmable;
+    if (topic->is_trimmable && topic->retention_ms == 0) topic->retention_ms = 3600 * 1000;
+    cluster->segment_bytes = prng_range(prng, 1200, 8000);
+}
+
+static void report_priorities(struct cluster *cluster, struct seed_run *run)
+{
+    if (cluster->fault_counts[FAULT_FULL] > 0) seed_count(run, "logs trimmed for lack of space", cluster->checker.trims, 10);
+}
+const struct sim_feature with_priorities = {"priorities", 20, .draw = draw_priorities, .report = report_priorities};
+
+/* A large batch must fit into a segment, which it would not if a setting made the broker use another codec. */
+static void draw_compression(struct cluster *cluster, struct prng *prng)
+{
+    cluster->workload.compresses = true;
+    cluster->workload.has_large_batches = !cluster->is_enabled[FAULT_SETTING] && !cluster->workload.shares && prng_chance(prng, 1, 2);
+}
+const struct sim_feature with_compression = {"compression", 12, .draw = draw_compression};

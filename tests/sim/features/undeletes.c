@@ -12,6 +12,7 @@ static void draw_undeletes(struct cluster *cluster, struct prng *prng)
 {
     struct workload *workload = &cluster->workload;
     workload->undeletes = &cluster->undeletes;
+    cluster->undeletes.may_lack_proof = cluster->is_flushed_later;
     for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
         topic->is_undeletable =
             topic->is_expendable ? !cluster->is_enabled[FAULT_RECREATE] || prng_chance(prng, 2, 3) : !cluster->is_enabled[FAULT_FULL];

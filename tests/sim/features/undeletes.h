@@ -17,6 +17,7 @@ struct undelete_counts {
 
 struct undeletes {
     bool may_delete;
+    bool may_lack_proof; /* with log.flush.policy=os a killed broker cannot prove that it has all records */
     struct undelete_counts counts;
     /* What the cluster shows. */
     int64_t index;                      /* of the newest metadata that was seen */
@@ -26,6 +27,7 @@ struct undeletes {
     /* The admin. */
     struct client_call call;
     uint32_t topic; /* of the call */
+    bool is_unclean;
     int64_t next_us;
 };
 

@@ -20,6 +20,10 @@ static void give_up_topic(struct workload *workload, struct slice reason)
 {
     struct undeletes *undeletes = workload->undeletes;
     struct workload_topic *topic = &workload->topics[undeletes->topic];
+    if (!undeletes->has_drop[undeletes->topic] && undeletes->may_lack_proof && !undeletes->is_unclean) {
+        undeletes->is_unclean = true; /* as the message advises; the records are all there, and are still owed */
+        return;
+    }
     if (!undeletes->has_drop[undeletes->topic])
         verdict_fail(workload->verdict, "D-UNDELETE", "no broker has dropped %s, but: %.*s", topic->name, SLICE_ARG(reason));
     undeletes->counts.refusals++;
@@ -33,6 +37,7 @@ static void on_undeleted(struct client_call *call, enum err err, const void *mes
     const struct delete_topics_response *response = message;
     int16_t error = (int16_t)(err == ERR_OK ? response->skiff_error_code : KAFKA_NETWORK_EXCEPTION);
     workload->undeletes->next_us = now_us + client_pause_us(client, error == KAFKA_NONE ? DELETE_PAUSE_US : RETRY_PAUSE_US);
+    if (error == KAFKA_NONE) workload->undeletes->is_unclean = false;
     if (error == KAFKA_POLICY_VIOLATION && workload->undeletes->is_away[workload->undeletes->topic])
         give_up_topic(workload, response->skiff_error_message);
     if (error == KAFKA_UNKNOWN_TOPIC_ID)
@@ -46,7 +51,8 @@ static void send_about_topic(struct client *client, uint32_t t, bool is_undelete
     struct delete_topics_request_topics wanted = {.name = SLICE_NULL, .topic_id = topic->id};
     struct delete_topics_request request = {.topics = &wanted, .topics_count = !is_undelete, .timeout_ms = 2000};
     if (is_undelete) {
-        request.skiff_action = topic->is_unclean ? DELETED_UNDELETE_UNCLEAN : DELETED_UNDELETE;
+        request.skiff_action =
+            topic->is_unclean || (undeletes->is_unclean && !undeletes->has_drop[t]) ? DELETED_UNDELETE_UNCLEAN : DELETED_UNDELETE;
         request.skiff_topic_id = topic->id;
     }
     undeletes->topic = t;

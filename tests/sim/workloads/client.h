@@ -9,7 +9,15 @@
 #include "tests/sim/workloads/workload.h"
 
 /* A client has these connections to each broker, so that a request that waits does not hold up other features. */
-enum client_connection { CONNECTION_MAIN, CONNECTION_FETCH, CONNECTION_GROUP, CONNECTION_TXNS, CONNECTION_SHARES, CONNECTION_COUNT };
+enum client_connection {
+    CONNECTION_MAIN,
+    CONNECTION_FETCH,
+    CONNECTION_LOOKUPS,
+    CONNECTION_GROUP,
+    CONNECTION_TXNS,
+    CONNECTION_SHARES,
+    CONNECTION_COUNT
+};
 struct client_broker {
     struct client *client;
     struct channel *channel; /* NULL: none */

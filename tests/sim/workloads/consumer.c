@@ -121,7 +121,12 @@ static void on_batch(struct consumer *consumer, const struct record_batch *batch
     }
     enum err err = record_iterator_init(&it, batch, 1 << 20);
     ASSERT(err == ERR_OK);
-    while (record_iterator_next(&it, &record)) on_record(consumer, &record, high_watermark);
+    const struct workload *workload = consumer->client->workload;
+    while (record_iterator_next(&it, &record)) {
+        if (consumer->is_final && workload->on_final_record && record.offset >= consumer->offset)
+            workload->on_final_record(workload->context, batch, &record);
+        on_record(consumer, &record, high_watermark);
+    }
     record_iterator_deinit(&it);
     skip_compacted(consumer, record_batch_next_offset(batch));
 }

@@ -9,6 +9,7 @@
 
 #define RECORDS_PER_BATCH_MAX 4
 #define PADDING_MAX           200
+#define LARGE_PADDING         300000 /* a broker checks such a batch in its thread pool, while later ones wait */
 #define REQUEST_TIMEOUT_US    (3 * (int64_t)SIM_SECOND)
 #define BACKOFF_US            (30 * SIM_MS)
 
@@ -30,7 +31,8 @@ static struct buf *build_records(struct model_producer *producer, const struct b
     struct client *client = producer->client;
     struct record_batch_spec spec;
     struct record_batch_builder builder;
-    uint8_t bytes[8 + PADDING_MAX];
+    static uint8_t bytes[8 + LARGE_PADDING];
+    bool is_large = client->workload->has_large_batches && prng_chance(&client->prng, 1, 100);
     bool is_compacted = workload_topic_of(client->workload, producer->partition)->is_compacted;
     record_batch_spec_init(&spec);
     if (topic_is_idempotent(workload_topic_of(client->workload, producer->partition))) {
@@ -38,11 +40,13 @@ static struct buf *build_records(struct model_producer *producer, const struct b
         spec.producer_epoch = client->producer_epoch;
         spec.base_sequence = batch->base_sequence;
     }
+    if (client->workload->compresses)
+        spec.compression = is_large ? COMPRESSION_ZSTD : (enum compression)prng_range(&client->prng, COMPRESSION_NONE, COMPRESSION_ZSTD);
     record_batch_builder_init(&builder, &spec);
     for (uint32_t i = 0; i < batch->count; i++) {
         uint64_t value = record_value(client->index, producer->partition, batch->first_number + i);
-        size_t padding = (size_t)prng_below(&client->prng, PADDING_MAX + 1);
-        memset(bytes, 'x', sizeof bytes);
+        size_t padding = is_large && i == 0 ? LARGE_PADDING : (size_t)prng_below(&client->prng, PADDING_MAX + 1);
+        memset(bytes, 'x', sizeof value + padding);
         memcpy(bytes, &value, sizeof value);
         uint64_t key = record_key(value);
         struct record_header headers[2] = {{SLICE_LITERAL("id"), slice_make(bytes, sizeof value + padding)}};

@@ -119,6 +119,7 @@ struct workload_topic {
     int32_t retention_ms; /* 0: nothing expires */
     int32_t delete_delay_ms;
     bool is_kept;         /* retention was switched off, for the final read */
+    bool is_trimmable, has_low_priority; /* disk.priority is expendable, or low */
     bool is_tiered;
     int32_t local_retention_ms, local_retention_bytes; /* if it is */
     uint32_t first;                                    /* number of its partition 0 among all */
@@ -145,10 +146,12 @@ struct workload {
     struct workload_topic topics[WORKLOAD_TOPICS_MAX];
     uint32_t window;      /* batches under way of a producer */
     int64_t think_us;     /* mean pause between the steps of a transaction */
+    bool compresses, has_large_batches;
     int16_t produce_version, fetch_version, metadata_version;
     /* Whether that node leads the partition in that epoch, as committed metadata has it. */
     bool (*leads)(void *context, uint32_t partition, int32_t node, int32_t leader_epoch);
     void (*on_any_ack)(void *context, uint64_t value); /* optional; also for those that the history does not count */
+    workload_record_fn *on_final_record;               /* optional */
     void (*on_client_ready)(void *context, struct client *client);
     void *context;
     struct group_history *groups; /* NULL: no group; else every client is a member (member.h) */
