@@ -1,0 +1,204 @@
+#include "broker/cli/verify/run.h"
+
+#include "broker/cli/verify/exporter.h"
+#include "broker/cli/verify/own_topics.h"
+#include "broker/cli/verify/report.h"
+#include "broker/cli/verify/workloads.h"
+#include "common/checked.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#define CLIENT_THREADS_MAX (VERIFY_PRODUCERS_MAX + 5)
+#define CLIENTS_STOP_S     3
+
+struct verify_run {
+    struct verifier *v;
+    struct client_thread {
+        pthread_t thread;
+        struct verifier *v;
+        void (*work)(struct verifier *v, int32_t index);
+        int32_t index;
+    } threads[CLIENT_THREADS_MAX];
+    size_t thread_count;
+    sigset_t stop_signals;
+    struct judge_totals totals; /* at the last tick */
+    int64_t second;
+};
+
+static void *run_client_thread(void *user)
+{
+    const struct client_thread *thread = user;
+    while (thread->v->phase != VERIFY_ENDED) thread->work(thread->v, thread->index);
+    return NULL;
+}
+
+static bool start_client_threads(struct verify_run *run, void (*work)(struct verifier *v, int32_t index), int64_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        struct client_thread *thread = &run->threads[run->thread_count];
+        *thread = (struct client_thread){.v = run->v, .work = work, .index = i};
+        if (pthread_create(&thread->thread, NULL, run_client_thread, thread) != 0) return false;
+        run->thread_count++;
+    }
+    return true;
+}
+
+/* librdkafka can block for minutes while the cluster is down. */
+static bool join_client_threads(struct verify_run *run)
+{
+    struct timespec deadline = {.tv_sec = console_wall_ms() / 1000 + 1 + CLIENTS_STOP_S};
+    verifier_set_phase(run->v, VERIFY_ENDED);
+    while (run->thread_count > 0 && pthread_timedjoin_np(run->threads[run->thread_count - 1].thread, NULL, &deadline) == 0)
+        run->thread_count--;
+    return run->thread_count == 0;
+}
+
+/* Waits a moment, and shows what is new. Returns false after a signal. */
+static bool tick_run(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    bool is_signalled = sigtimedwait(&run->stop_signals, NULL, &(struct timespec){.tv_nsec = VERIFY_POLL_MS * 1000000L}) > 0;
+    size_t shown = run->totals.finding_count;
+    int64_t second = (verifier_now_ms() - v->began_ms) / 1000;
+    run->totals = verifier_totals(v);
+    for (; shown < run->totals.finding_count; shown++) verify_report_finding(v, &run->totals.findings[shown]);
+    if (second > run->second) verify_report_progress(v, &run->totals);
+    run->second = second;
+    return !is_signalled;
+}
+
+static const char *copy_client_error(struct verifier *v, const char *error)
+{
+    (void)verifier_lock(v);
+    const char *copy = *error ? CONSOLE_TEXT(&v->console, "%s", error) : NULL;
+    verifier_unlock(v);
+    return copy;
+}
+
+static const char *explain_client_error(struct verifier *v, const char *error)
+{
+    const char *text = copy_client_error(v, error);
+    if (!text || !strcasestr(text, "authoriz")) return text;
+    return CONSOLE_TEXT(&v->console, "%s (the user needs ACLs on the topics, groups and transactional ids with the prefix %s)", text,
+                        v->options.prefix);
+}
+
+static const char *explain_stall(struct verifier *v, const char *client)
+{
+    const char *error = explain_client_error(v, v->last_error);
+    return CONSOLE_TEXT(&v->console,
+                        "%s made no progress for %" PRId64
+                        " s (--timeout). Last error: %s. To find the cause: skiff doctor --bootstrap-server %s",
+                        client, v->options.timeout_ms / 1000, error ? error : "none", v->console.bootstrap.addresses);
+}
+
+static const char *find_unstarted_client(const struct judge_totals *totals)
+{
+    if (!totals->acked) return "the producers";
+    if (!totals->commits) return "the consumer group";
+    return totals->read[JUDGE_TAIL][JUDGE_OUTPUT] ? NULL : "the transactional pipeline";
+}
+
+/* Until each client has worked once, trouble ends the run. Later it is a pause: a canary must outlast an outage. */
+static const char *find_start_obstacle(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    const char *client = find_unstarted_client(&run->totals);
+    if (!client) return NULL;
+    return verifier_now_ms() - v->began_ms > v->options.timeout_ms ? explain_stall(v, client) : explain_client_error(v, v->refusal);
+}
+
+/* Sets *client to the first one that the others wait for. */
+static int64_t count_undrained(struct verifier *v, const char **client)
+{
+    const struct judge *judge = verifier_lock(v);
+    int64_t input = judge_remaining(judge, JUDGE_TAIL, JUDGE_INPUT), output = judge_remaining(judge, JUDGE_TAIL, JUDGE_OUTPUT);
+    int64_t final = judge_remaining(judge, JUDGE_FINAL, JUDGE_INPUT) + judge_remaining(judge, JUDGE_FINAL, JUDGE_OUTPUT);
+    *client = "the read from the log start";
+    if (output) *client = "the transactional pipeline";
+    if (input) *client = "the consumer group";
+    if (judge->totals.pauses[JUDGE_PRODUCE].current_ms > v->options.timeout_ms / 2) *client = "the producers";
+    verifier_unlock(v);
+    return input + output + final;
+}
+
+/* This function and the next return why the check is incomplete, or NULL. */
+static const char *drain_run(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    verify_report_event(v, "reading everything again; Ctrl-C skips this");
+    judge_set_goal(verifier_lock(v), JUDGE_TAIL);
+    judge_set_goal(&v->judge, JUDGE_FINAL);
+    verifier_unlock(v);
+    verifier_set_phase(v, VERIFY_DRAINING);
+    for (int64_t before = INT64_MAX, progress_ms = 0; before > 0 || find_unstarted_client(&run->totals);) {
+        if (!tick_run(run)) return "the last read was interrupted";
+        const char *client = NULL, *obstacle = find_start_obstacle(run);
+        if (obstacle) return obstacle;
+        int64_t remaining = count_undrained(v, &client);
+        if (remaining < before) progress_ms = verifier_now_ms();
+        if (verifier_now_ms() - progress_ms > v->options.timeout_ms) return explain_stall(v, client);
+        before = remaining;
+    }
+    int64_t expired = verifier_totals(v).expired;
+    return expired ? CONSOLE_TEXT(&v->console,
+                                  "retention deleted %" PRId64 " records before their first read: raise it with --topic-config", expired)
+                   : NULL;
+}
+
+static const char *run_workloads(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    const struct verify_options *options = &v->options;
+    verify_report_event(v, "topics %s-{in,out}: partitions %" PRId64 ", replication factor %" PRId64, v->name, options->partitions,
+                        options->replication_factor);
+    if (!start_client_threads(run, workload_produce, min_i64(options->partitions, VERIFY_PRODUCERS_MAX)) ||
+        !start_client_threads(run, workload_consume, 2) || !start_client_threads(run, workload_pipeline, 1) ||
+        !start_client_threads(run, workload_read_output, 1) || !start_client_threads(run, workload_read_history, 1))
+        return "the system has no thread left: raise ulimit -u";
+    while (tick_run(run) && !console_signal() && verifier_now_ms() - v->began_ms < options->duration_ms) {
+        const char *obstacle = find_start_obstacle(run);
+        if (obstacle) return obstacle;
+    }
+    return drain_run(run);
+}
+
+static void clean_up_topics(struct verifier *v, int status)
+{
+    bool keeps = status == CLI_FAILED || v->options.keeps_topics;
+    if (!keeps && own_topics_delete(v)) return;
+    cli_note(v->console.command, "the topics %s. To delete them: skiff topics --bootstrap-server %s --delete --topic '%s-.*'",
+             keeps ? "are kept" : "could not be deleted", v->console.bootstrap.addresses, v->name);
+}
+
+/* Threads inherit the mask, so only tick_run() gets these signals. */
+static void block_stop_signals(sigset_t *signals)
+{
+    struct sigaction hangup;
+    (void)sigemptyset(signals);
+    (void)sigaddset(signals, SIGINT);
+    (void)sigaddset(signals, SIGTERM);
+    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN) (void)sigaddset(signals, SIGHUP);
+    (void)pthread_sigmask(SIG_BLOCK, signals, NULL);
+    (void)signal(SIGPIPE, SIG_IGN); /* Ctrl-C also ends a `| tee` */
+}
+
+int verify_run(struct verifier *v)
+{
+    struct verify_run run = {.v = v};
+    struct exporter exporter = {0};
+    if (!console_connect(&v->console)) return verify_report_verdict(v, "no connection to the cluster");
+    if (!verifier_configure(v)) return CLI_MISUSED;
+    block_stop_signals(&run.stop_signals);
+    const char *obstacle = exporter_start(&exporter, v);
+    if (!obstacle && !own_topics_create(v)) obstacle = explain_client_error(v, v->last_error);
+    v->began_ms = verifier_now_ms();
+    int status = verify_report_verdict(v, obstacle ? obstacle : run_workloads(&run));
+    bool has_stopped = join_client_threads(&run);
+    if (!obstacle) clean_up_topics(v, status);
+    exporter_stop(&exporter);
+    if (!has_stopped) _exit(status);
+    return status;
+}
