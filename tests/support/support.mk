@@ -4,7 +4,7 @@ wrap = $(foreach function,$1,-Wl,--wrap=$(function))
 # The linker gives every allocation to the simulated node that makes it (tests/sim/kernel/memory.c).
 SIM_WRAP := $(call wrap,$(addprefix mem_,alloc calloc realloc free strndup strdup))
 SIM_ARCHIVES := $(B)/tests/sim.a $(B)/tests/node/fixture.a
-$(B)/tests/sim.a: $(call objects,$(patsubst %,tests/sim/%/*.c,kernel cluster features workloads checkers))
+$(B)/tests/sim.a: $(call objects,$(patsubst %,tests/sim/%/*.c,kernel cluster features features/* workloads checkers))
 $(B)/tests/node/fixture.a: $(call objects,tests/node/fixture/*.c)
 
 # $(call tool, SOURCE, ARCHIVES, LINKER FLAGS): a program that scripts call. group_watch.c becomes $(B)/group-watch.

@@ -22,6 +22,7 @@ void checker_deinit(struct checker *checker)
         sim_free(checker->partitions[p].leaders);
         sim_free(checker->partitions[p].written_ms);
     }
+    sim_free(checker->electors);
     sim_free(checker->raft_leaders);
     sim_free(checker->committed_in_term);
     sim_free(checker->votes);
@@ -42,6 +43,27 @@ int32_t *checker_slot(int32_t **array, int64_t *count, int64_t index)
 
 /* ---- Raft ---------------------------------------------------------------------------------------------------------- */
 
+uint32_t checker_set_of(const struct raft_voters *voters)
+{
+    uint32_t set = 0;
+    for (uint32_t i = 0; i < voters->count; i++) set |= 1u << voters->voters[i].id;
+    return set;
+}
+
+/* A bit for each voter. Above them, during a change, one for each of the old voters. */
+static int32_t voters_of(const struct checker *checker, const struct raft_status *raft)
+{
+    if (!checker->workload->do_voters_change) return (1 << checker->voter_count) - 1;
+    return (int32_t)(checker_set_of(&raft->membership.current) | checker_set_of(&raft->membership.outgoing) << WORKLOAD_NODES_MAX);
+}
+
+static bool is_majority(int32_t voters, int32_t nodes)
+{
+    const uint32_t current = (uint32_t)voters & ((1u << WORKLOAD_NODES_MAX) - 1), outgoing = (uint32_t)voters >> WORKLOAD_NODES_MAX;
+    return __builtin_popcount(current & (uint32_t)nodes) * 2 > __builtin_popcount(current) &&
+           (!outgoing || __builtin_popcount(outgoing & (uint32_t)nodes) * 2 > __builtin_popcount(outgoing));
+}
+
 /* The greatest index that was committed before `term` began. A candidate may sleep on its votes while later terms commit: it
  * leads for nobody, and needs nothing of theirs. */
 static int64_t committed_before(struct checker *checker, int64_t term)
@@ -61,6 +83,7 @@ static void check_leader(struct checker *checker, uint32_t node, const struct ra
     }
     if (node >= checker->voter_count) verdict_fail(checker->verdict, "R-ELEC", "node %u leads, and is no voter", node);
     *leader = (int32_t)node;
+    *checker_slot(&checker->electors, &checker->elector_count, raft->term) = voters_of(checker, raft);
     checker->elections++;
     int64_t committed = committed_before(checker, raft->term);
     if (raft->last_index < committed) {
@@ -69,18 +92,19 @@ static void check_leader(struct checker *checker, uint32_t node, const struct ra
     }
 }
 
-static void check_commit(struct checker *checker, const struct raft_status *raft)
+/* A leader may commit and then change the voters in one turn. */
+static void check_commit(struct checker *checker, int32_t voters_before, const struct raft_status *raft)
 {
     if (raft->commit_index <= checker->committed) return;
     checker->committed = raft->commit_index;
     ASSERT(raft->commit_index <= INT32_MAX);
     *checker_slot(&checker->committed_in_term, &checker->committed_count, raft->term) = (int32_t)raft->commit_index;
-    uint32_t holders = 0;
+    int32_t holders = 0;
     for (uint32_t i = 0; i < checker->voter_count; i++)
-        holders += max_i64(checker->nodes[i].durable, checker->nodes[i].lost) >= raft->commit_index;
-    if (holders * 2 > checker->voter_count) return;
-    verdict_fail(checker->verdict, "R-HW", "index %lld is committed and durable on %u of %u voters only", (long long)raft->commit_index,
-                 holders, checker->voter_count);
+        holders |= (max_i64(checker->nodes[i].durable, checker->nodes[i].lost) >= raft->commit_index) << i;
+    if (is_majority(voters_of(checker, raft), holders) || is_majority(voters_before, holders)) return;
+    verdict_fail(checker->verdict, "R-HW", "index %lld is committed and durable on %d of %u voters only", (long long)raft->commit_index,
+                 __builtin_popcount((uint32_t)holders), raft->membership.current.count);
 }
 
 /* ---- votes --------------------------------------------------------------------------------------------------------- */
@@ -92,33 +116,34 @@ static int32_t *votes_for(struct checker *checker, int64_t term, uint32_t candid
     return votes;
 }
 
-/* A new disk has cast none of the old one's votes. */
-static int32_t voter_bit(const struct checker *checker, uint32_t node)
+/* A new disk has cast none of the old one's votes. Those move to the upper bits. */
+static void retire_votes(struct checker *checker, uint32_t node)
 {
-    return 1 << (node + (checker->nodes[node].is_replaced ? WORKLOAD_NODES_MAX : 0));
+    for (int64_t i = 0; i < checker->vote_count; i++) {
+        int32_t *votes = &checker->votes[i];
+        if (*votes > 0 && (*votes >> node & 1)) *votes = (*votes & ~(1 << node)) | 1 << (node + WORKLOAD_NODES_MAX);
+    }
 }
 
 /* Terms that came and went in one turn: it may have voted for anybody in them. */
 static void see_skipped_terms(struct checker *checker, uint32_t node, const struct checker_node *known, int64_t term)
 {
     for (int64_t t = known->vote == RAFT_NOBODY ? known->term : known->term + 1; t < term; t++) {
-        for (uint32_t candidate = 0; candidate < checker->voter_count; candidate++)
-            *votes_for(checker, t, candidate) |= voter_bit(checker, node);
+        for (uint32_t candidate = 0; candidate < checker->voter_count; candidate++) *votes_for(checker, t, candidate) |= 1 << node;
     }
 }
 
-static bool is_majority(const struct checker *checker, int32_t votes)
+static bool do_elect(const struct checker *checker, int64_t term, int32_t votes)
 {
-    uint32_t nodes = ((uint32_t)votes | (uint32_t)votes >> WORKLOAD_NODES_MAX) & ((1u << WORKLOAD_NODES_MAX) - 1);
-    return (uint32_t)__builtin_popcount(nodes) * 2 > checker->voter_count;
+    return is_majority(checker->electors[term], votes | votes >> WORKLOAD_NODES_MAX);
 }
 
 static void forget_vote(struct checker *checker, uint32_t node, int64_t term, uint32_t candidate)
 {
     int32_t *votes = votes_for(checker, term, candidate), before = *votes;
-    *votes &= ~voter_bit(checker, node);
+    *votes &= ~(1 << node);
     if (*checker_slot(&checker->raft_leaders, &checker->raft_term_count, term) != (int32_t)candidate) return;
-    if (!is_majority(checker, before) || is_majority(checker, *votes)) return;
+    if (!do_elect(checker, term, before) || do_elect(checker, term, *votes)) return;
     verdict_fail(checker->verdict, "R-VOTE", "node %u has forgotten its vote in term %lld, which node %u leads by it", node,
                  (long long)term, candidate);
 }
@@ -139,7 +164,7 @@ static void check_votes(struct checker *checker, uint32_t node, const struct raf
     if (node >= checker->voter_count) return;
     if (!known->is_seen && known->is_known) check_restarted_votes(checker, node, known, raft);
     if (known->is_seen && raft->term > known->term) see_skipped_terms(checker, node, known, raft->term);
-    if (raft->vote.id != RAFT_NOBODY) *votes_for(checker, raft->term, (uint32_t)raft->vote.id) |= voter_bit(checker, node);
+    if (raft->vote.id != RAFT_NOBODY) *votes_for(checker, raft->term, (uint32_t)raft->vote.id) |= 1 << node;
 }
 
 /* After a restart a replica calls less durable than is: what was durable once stays so until it is cut. A log that ends in another
@@ -173,7 +198,31 @@ static void check_raft(struct checker *checker, uint32_t node, const struct raft
     known->vote = raft->vote.id;
     known->commit = raft->commit_index;
     if (raft->role == RAFT_LEADER) check_leader(checker, node, raft);
-    check_commit(checker, raft);
+    check_commit(checker, known->voters, raft);
+    known->voters = voters_of(checker, raft);
+}
+
+/* `skiff recover` begins a log far beyond the old one. Nothing of the old quorum counts from then on. */
+static void begin_next_generation(struct checker *checker, const struct raft_snapshot *first)
+{
+    checker->term_base = first->term;
+    checker->index_base = first->index;
+    checker->committed = checker->committed_count = checker->raft_term_count = checker->vote_count = checker->image_count = 0;
+    for (struct checker_node *node = checker->nodes; node < checker->nodes + checker->node_count; node++) {
+        node->is_seen = node->is_known = false;
+        node->lost = node->durable = node->owed = 0;
+    }
+}
+
+static void look_at_raft(struct checker *checker, uint32_t node, struct raft_status raft)
+{
+    if (raft.snapshot.index - checker->index_base > INT32_MAX) begin_next_generation(checker, &raft.snapshot);
+    if (raft.last_index < checker->index_base) return;
+    raft.term -= checker->term_base;
+    raft.commit_index -= checker->index_base;
+    raft.durable_index -= checker->index_base;
+    raft.last_index -= checker->index_base;
+    check_raft(checker, node, &raft);
 }
 
 /* ---- images -------------------------------------------------------------------------------------------------------- */
@@ -181,15 +230,16 @@ static void check_raft(struct checker *checker, uint32_t node, const struct raft
 static void check_image(struct checker *checker, uint32_t node, const struct image *image)
 {
     struct checker_node *known = &checker->nodes[node];
-    if (image->index == known->image_index) return;
+    const int64_t place = image->index - checker->index_base;
+    if (image->index == known->image_index || place < 0) return;
     known->image_index = image->index;
-    if (image->index >= checker->image_count) {
-        int64_t grown = image->index * 2 + 64;
+    if (place >= checker->image_count) {
+        int64_t grown = place * 2 + 64;
         checker->image_hashes = sim_realloc(checker->image_hashes, (size_t)grown * sizeof *checker->image_hashes);
         memset(checker->image_hashes + checker->image_count, 0, (size_t)(grown - checker->image_count) * sizeof *checker->image_hashes);
         checker->image_count = grown;
     }
-    uint64_t *hash = &checker->image_hashes[image->index], is = image_hash(image) | 1;
+    uint64_t *hash = &checker->image_hashes[place], is = image_hash(image) | 1;
     if (*hash == 0) {
         *hash = is;
         image_check(image);
@@ -206,7 +256,7 @@ void checker_look(struct checker *checker, uint32_t node, const struct checker_v
     checker->current = *view;
     checker->current_node = node;
     checker->newest = newest;
-    if (view->raft) check_raft(checker, node, view->raft);
+    if (view->raft) look_at_raft(checker, node, *view->raft);
     if (view->image) check_image(checker, node, view->image);
     if (view->shard_count > 0) checker_look_at_replicas(checker);
     if (newest && newest->index > checker->truth_index) {
@@ -229,6 +279,7 @@ void checker_on_crash(struct checker *checker, uint32_t node, bool is_power)
 void checker_on_wipe(struct checker *checker, uint32_t node)
 {
     int64_t epoch = checker->nodes[node].broker_epoch;
+    retire_votes(checker, node);
     checker->nodes[node] = (struct checker_node){
         .is_replaced = true, .lost = checker->nodes[node].durable, .vote = RAFT_NOBODY, .broker_epoch = epoch};
     checker_on_lost_records(checker, node);

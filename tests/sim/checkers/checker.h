@@ -72,6 +72,7 @@ struct checker_node {
     int64_t broker_epoch; /* of its committed registration */
     int64_t lost_epoch;   /* the one that it had when its disk was lost: a newer one must count on nothing of then */
     int32_t vote;         /* in `term`; RAFT_NOBODY: none */
+    int32_t voters;       /* as it last knew them: see voters_of() */
     int64_t image_index;
 };
 struct checker {
@@ -85,6 +86,9 @@ struct checker {
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];
     struct checker_partition partitions[WORKLOAD_PARTITIONS_MAX];
+    int64_t term_base, index_base; /* where `skiff recover` began the log anew: the terms and indexes here count from there */
+    int32_t *electors;             /* by term: the voters as its leader knew them */
+    int64_t elector_count;
     int32_t *raft_leaders; /* by term */
     int64_t raft_term_count;
     int64_t committed;          /* the greatest commit index of any replica */
@@ -111,6 +115,8 @@ void checker_on_wipe(struct checker *checker, uint32_t node);
 void checker_on_lost_records(struct checker *checker, uint32_t node);
 /* Something happened on the node. `newest`: the newest image of any node that runs. */
 void checker_look(struct checker *checker, uint32_t node, const struct checker_view *view, const struct image *newest);
+/* Their node ids, as bits. */
+uint32_t checker_set_of(const struct raft_voters *voters);
 /* By the newest committed metadata that was seen. */
 bool checker_is_leader(const struct checker *checker, uint32_t partition, int32_t node, int32_t leader_epoch);
 /* Nothing was acknowledged that could be lost. */

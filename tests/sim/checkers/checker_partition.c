@@ -6,6 +6,7 @@
 #include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/salvage.h"
 #include "tests/sim/features/undeletes.h"
 #include "tests/sim/workloads/client.h"
 
@@ -111,7 +112,9 @@ static void check_new_leader(struct checker *checker, uint32_t partition, const 
 {
     struct checker_partition *p = &checker->partitions[partition];
     int64_t count = p->epoch_count;
-    int32_t *leader = checker_slot(&p->leaders, &count, info->leader_epoch);
+    /* The epochs after a recovery of the quorum get the odd slots. */
+    const int32_t first = salvage_first_epoch(info->leader_epoch);
+    int32_t *leader = checker_slot(&p->leaders, &count, (info->leader_epoch - first) * 2L + (first > 0));
     p->epoch_count = (int32_t)count;
     if (*leader >= 0 && *leader != (int32_t)checker->current_node) {
         verdict_fail(checker->verdict, "L-EPOCH", "partition %u: leader epoch %d has the leaders %d and %u", partition, info->leader_epoch,

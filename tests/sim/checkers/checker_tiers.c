@@ -4,6 +4,7 @@
 #include "broker/server/broker_node.h"
 #include "broker/storage/tier/tier_manifest.h"
 #include "common/checked.h"
+#include "controller/metadata/salvage.h"
 #include "tests/sim/kernel/sim_internal.h"
 
 #include <stdio.h>
@@ -132,7 +133,13 @@ static void check_no_hole(struct cluster *cluster, uint32_t partition, const Ski
                      partition, (long long)state->start, (long long)state->end, (long long)covered);
 }
 
-/* O-WHOLE. Returns the number of objects that the partition needs. */
+/* No sweep takes what was written before `skiff recover`: the lost quorum may have committed it (broker/storage/tier/DESIGN.md). */
+static bool may_be_swept(const struct cluster *cluster, uint32_t partition, int32_t epoch)
+{
+    return epoch >= salvage_first_epoch(cluster->checker.partitions[partition].leader_epoch);
+}
+
+/* O-WHOLE. Returns how many of the objects that may be swept the partition needs. */
 static size_t check_store_is_whole(struct cluster *cluster, uint32_t partition)
 {
     struct arena arena;
@@ -141,7 +148,8 @@ static size_t check_store_is_whole(struct cluster *cluster, uint32_t partition)
     if (manifest) tier_objects_add_segments(&needed, manifest);
     for (size_t i = 0; i < needed.count; i++) (void)needed_object(cluster, partition, needed.items[i]);
     check_no_hole(cluster, partition, manifest);
-    size_t count = needed.count + (manifest != NULL);
+    size_t count = manifest && may_be_swept(cluster, partition, cluster->tiers.states[partition].manifest_epoch);
+    for (size_t i = 0; i < needed.count; i++) count += may_be_swept(cluster, partition, needed.items[i].name.epoch);
     tier_objects_deinit(&needed);
     arena_deinit(&arena);
     return count;
@@ -322,7 +330,11 @@ static void check_partition_is_tidy(struct cluster *cluster, uint32_t partition,
     char prefix[STORE_KEY_MAX];
     size_t count = 0, needed = topic->is_deleted ? 0 : check_store_is_whole(cluster, partition);
     tier_partition_prefix(place_in_store(cluster, partition), prefix);
-    (void)sim_store_list(cluster->sim, prefix, &count);
+    const struct sim_object *objects = sim_store_list(cluster->sim, prefix, &count);
+    for (size_t i = count; !topic->is_deleted && i-- > 0;) {
+        struct tier_object named;
+        count -= tier_parse_key(slice_str(objects[i].key), &named) && !may_be_swept(cluster, partition, named.name.epoch);
+    }
     if (count != needed && !(topic->is_deleted && topic->is_undeletable)) /* that one is kept for an hour */
         verdict_fail(verdict, "O-TIDY", "partition %u%s has %zu objects, and needs %zu", partition,
                      topic->is_deleted ? " of a deleted topic" : "", count, needed);

@@ -10,6 +10,7 @@
 #include "tests/sim/checkers/txn_history.h"
 #include "tests/sim/features/feature.h"
 #include "tests/sim/features/mistakes.h"
+#include "tests/sim/features/operator/operator.h"
 #include "tests/sim/features/tiers.h"
 #include "tests/sim/features/undeletes.h"
 #include "tests/sim/workloads/member.h"
@@ -84,6 +85,7 @@ struct cluster_node {
     struct broker_node *broker;
     struct process *process; /* of cluster_node.c */
     bool is_stopping;
+    bool may_end;       /* an operator is removing it, or has replaced its quorum */
     int64_t restart_at; /* when it is dead */
     bool was_running;   /* the supervisor saw it so */
     bool has_bad_disk;  /* something failed there since the process began: it may end */
@@ -124,6 +126,7 @@ struct cluster {
     struct share_history shares;
     struct cluster_tiers tiers;
     struct cluster_mistakes mistakes;
+    struct cluster_operator ops;
     struct undeletes undeletes;
     struct checker checker;
     int32_t members_epoch[WORKLOAD_PARTITIONS_MAX]; /* the partition epoch whose members' logs were read */
@@ -154,6 +157,7 @@ struct cluster {
 static inline bool cluster_has(const struct cluster *cluster, uint64_t features) { return cluster->features & features; }
 static inline void *cluster_state(const struct cluster *cluster, enum sim_feature_id feature) { return cluster->states[feature]; }
 static inline bool cluster_is_voter(const struct cluster_node *node) { return node->index < node->cluster->workload.voter_count; }
+static inline bool cluster_is_absent(const struct cluster_node *node) { return node->cluster->workload.absent >> node->index & 1; }
 static inline bool cluster_is_broker(const struct cluster_node *node) { return node->index >= node->cluster->workload.first_broker; }
 
 #define CLUSTER_DIRECTORIES_MAX 3

@@ -29,17 +29,20 @@ static uint64_t draw_feature_set(const struct cluster *cluster)
     }
     for (int i = 0; i < SIM_FEATURE_COUNT; i++)
         if (set >> i & 1) set &= ~SIM_FEATURES[i]->excluded;
+    if (options->shape.node_count && options->shape.node_count - options->shape.first_broker < 4) set &= ~WITH(NODES);
     return options->is_calm ? set & ~WITH(LIVENESS) : set;
 }
 
-static void draw_shape(struct cluster *cluster, bool needs_three_brokers)
+static void draw_shape(struct cluster *cluster, bool needs_three_brokers, bool needs_four)
 {
+    static const struct cluster_shape with_four_brokers[] = {{4, 3, 0}, {4, 4, 0}, {4, 3, 0}, {4, 4, 0}, {5, 5, 0}, {4, 1, 0}, {6, 3, 2}};
     static const struct cluster_shape shapes[] = {{5, 5, 0}, {5, 3, 0}, {6, 3, 3}, {3, 1, 0}, {5, 5, 0}, {5, 3, 3}};
     struct workload *workload = &cluster->workload;
     struct prng prng = sim_prng(cluster->sim, "shape");
     struct cluster_shape shape = shapes[prng_below(&prng, sizeof shapes / sizeof *shapes)];
     if (prng_chance(&prng, 3, 5) || (needs_three_brokers && shape.node_count - shape.first_broker < 3))
         shape = (struct cluster_shape){3, 3, 0};
+    if (needs_four) shape = with_four_brokers[prng_below(&prng, sizeof with_four_brokers / sizeof *with_four_brokers)];
     if (cluster->options->shape.node_count) shape = cluster->options->shape;
     workload->node_count = cluster->node_count = shape.node_count;
     workload->voter_count = shape.voter_count;
@@ -64,7 +67,7 @@ static void draw_features_and_shape(struct cluster *cluster)
         cluster->states[i] = sim_alloc(feature->state_size);
         cluster->has_coordinator |= feature->has_coordinator;
     }
-    draw_shape(cluster, needs_three_brokers);
+    draw_shape(cluster, needs_three_brokers, drawn & WITH(NODES));
 }
 
 static void draw_node_settings(struct cluster *cluster, struct prng *prng)

@@ -177,6 +177,7 @@ static void start_controller(struct process *process)
                      .default_partitions = 1,
                      .default_replication_factor = 1,
                      .unclean_recovery_ms = 5000,
+                     .internal_replicas = cluster_has(node->cluster, WITH(NODES)) ? 3 : 0,
                      .is_topic_deletion_enabled = true},
         .defaults = {.min_insync_replicas = node->cluster->has_coordinator ? 2 : 1, .is_flushing = true},
         .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
@@ -191,6 +192,7 @@ static void start_controller(struct process *process)
         voter->port = listeners->voters[i].port;
         (void)snprintf(voter->host, sizeof voter->host, "%s", listeners->voters[i].host);
     }
+    FEATURE_FOR_EACH (node->cluster, feature, before_quorum) feature->before_quorum(node, &options.raft);
     if (controller_node_create(node->controller_env, &options, &node->controller) != ERR_OK) on_failed(node, "the controller cannot start");
 }
 
@@ -301,7 +303,8 @@ static bool is_whole(const struct cluster *cluster, const struct image *image)
     for (uint32_t t = 0; t < cluster->workload.topic_count; t++) {
         if (!is_topic_whole(image, &cluster->workload.topics[t])) return false;
     }
-    return map_count(&image->reassignments) == 0 && active == cluster->node_count - cluster->workload.first_broker;
+    const uint32_t absent = (uint32_t)__builtin_popcount(cluster->workload.absent >> cluster->workload.first_broker);
+    return map_count(&image->reassignments) == 0 && active + absent == cluster->node_count - cluster->workload.first_broker;
 }
 
 /* All know the same, and it is what was wanted. */
@@ -310,6 +313,7 @@ bool cluster_is_converged(struct cluster *cluster)
     int64_t index = -1;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
+        if (cluster_is_absent(node)) continue;
         if (!sim_node_is_running(node->node) || node->is_stopping || !node->controller) return false;
         if (!is_whole(cluster, controller_node_image(node->controller))) return false;
         if (index < 0) index = controller_node_image(node->controller)->index;
@@ -328,6 +332,7 @@ bool cluster_has_all_voters(struct cluster *cluster)
         struct raft_status raft;
         cluster_view(node, &view, &raft);
         if (!cluster_is_voter(node)) continue;
+        if (view.raft && raft.membership.current.count < cluster->workload.voter_count) return false;
         if (!view.raft || raft.role == RAFT_LEARNER || raft.membership.outgoing.count > 0 || raft.commit_index < raft.last_index)
             return false;
     }
@@ -357,6 +362,7 @@ void cluster_explain(struct cluster *cluster, char *text, size_t size)
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
         const char *host = sim_node_host(node->node);
+        if (cluster_is_absent(node)) continue;
         if (!sim_node_is_running(node->node) || !node->controller) {
             (void)snprintf(text, size, "%s does not run: %s", host, node->ended_by);
             return;

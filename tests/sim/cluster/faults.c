@@ -135,7 +135,14 @@ static void make_space(struct cluster_node *node)
 bool faults_may_lose_disk(const struct cluster_node *node)
 {
     bool is_only_voter = cluster_is_voter(node) && node->cluster->workload.voter_count == 1;
-    return !node->cluster->has_lost_disk && !is_only_voter;
+    return !node->cluster->has_lost_disk && !is_only_voter && !node->may_end;
+}
+
+void faults_empty_disk(struct cluster_node *node)
+{
+    sim_disk_wipe(node->node);
+    make_space(node);
+    checker_on_wipe(&node->cluster->checker, node->index);
 }
 
 void faults_wipe(struct cluster_node *node)
@@ -143,9 +150,7 @@ void faults_wipe(struct cluster_node *node)
     struct cluster *cluster = node->cluster;
     ASSERT(faults_may_lose_disk(node));
     faults_crash(node, SIM_CRASH_POWER);
-    sim_disk_wipe(node->node);
-    make_space(node);
-    checker_on_wipe(&cluster->checker, node->index);
+    faults_empty_disk(node);
     cluster->has_lost_disk = true;
 }
 
@@ -348,7 +353,7 @@ static void on_ended(struct cluster_node *node)
     bool is_rotten_and_full = cluster->checker.nodes[node->index].has_rot && node->undo_full_at;
     /* A start must also write the records that a power cut has left only in the journal (broker/storage/disks/DESIGN.md). */
     bool cannot_replay = node->undo_full_at && strstr(node->ended_by, "lacks records that the journal has, and there is no space");
-    if (!node->is_stopping && !node->has_bad_disk && !node->has_changed_files && !is_rotten_and_full && !cannot_replay)
+    if (!node->is_stopping && !node->may_end && !node->has_bad_disk && !node->has_changed_files && !is_rotten_and_full && !cannot_replay)
         verdict_fail(&cluster->verdict, "N-END", "node %u ended, and its disk was well: %s", node->index, node->ended_by);
     checker_on_crash(&cluster->checker, node->index, false);
     node->controller = NULL;
@@ -363,7 +368,7 @@ static void supervise(struct cluster_node *node)
     bool is_running = sim_node_is_running(node->node);
     if (!is_running && node->was_running) on_ended(node);
     node->was_running = is_running;
-    if (!is_running && now >= node->restart_at && !node->is_held_down) {
+    if (!is_running && now >= node->restart_at && !node->is_held_down && !cluster_is_absent(node)) {
         repair_disk(node);
         node->has_bad_disk = false;
         sim_node_start(node->node);

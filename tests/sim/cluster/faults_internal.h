@@ -18,6 +18,8 @@ int64_t faults_later(struct cluster *cluster, int64_t least_ms, int64_t most_ms)
 void faults_crash(struct cluster_node *node, enum sim_crash how);
 /* Power loss, and an empty disk. */
 void faults_wipe(struct cluster_node *node);
+/* For a node that does not run. This does not count as the run's lost disk. */
+void faults_empty_disk(struct cluster_node *node);
 /* Nothing reaches the node (`in`) or leaves it (`out`), until undo_network_at. */
 void faults_isolate(const struct cluster_node *node, bool in, bool out, bool from_clients);
 /* The promise covers one lost disk in a run, and not that of the only voter. */

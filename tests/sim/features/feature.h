@@ -9,6 +9,7 @@
 struct client;
 struct cluster;
 struct cluster_node;
+struct raft_node_config;
 
 enum sim_feature_id {
 #define SIM_FEATURE(id, variable) SIM_FEATURE_##id,
@@ -32,6 +33,8 @@ struct sim_feature {
     /* At each start of a node: before its config is checked, and afterwards, for values that no user may set. */
     void (*configure)(const struct cluster_node *node, struct config *config);
     void (*override)(const struct cluster_node *node, struct config *config);
+    /* And just before it opens its metadata log. */
+    void (*before_quorum)(const struct cluster_node *node, struct raft_node_config *raft);
     /* In the process of each client, when it has connected. */
     void (*begin_client)(struct cluster *cluster, struct client *client);
     /* Whether the faults may begin. */

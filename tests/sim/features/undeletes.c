@@ -20,7 +20,10 @@ static void draw_undeletes(struct cluster *cluster, struct prng *prng)
     }
 }
 
-static void allow_deletions(struct cluster *cluster) { cluster->undeletes.may_delete = cluster->phase == PHASE_FAULTS; }
+static void allow_deletions(struct cluster *cluster)
+{
+    cluster->undeletes.may_delete = cluster->phase == PHASE_FAULTS && !cluster->ops.is_calm;
+}
 
 static bool takes_any_for_deleted(const struct cluster_node *node)
 {

@@ -26,7 +26,7 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
     client_refresh(broker->client);
 }
 
-struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler)
+struct channel *client_dial(struct client *client, int32_t broker, const struct channel_handler *handler)
 {
     const struct workload *workload = client->workload;
     return channel_open(client->env, NULL, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
@@ -38,7 +38,7 @@ static struct channel *channel_to(struct client *client, int32_t id, enum client
     if (broker->channel) return broker->channel;
     const struct channel_handler handler = {.on_closed = on_channel_closed, .user = broker};
     broker->client = client;
-    broker->channel = client_connect(client, id, &handler);
+    broker->channel = client_dial(client, id, &handler);
     return broker->channel;
 }
 
@@ -67,7 +67,8 @@ static void on_answer(struct channel_call *base, enum err err, struct buf *frame
 static int32_t draw_broker(struct client *client)
 {
     const struct workload *workload = client->workload;
-    return (int32_t)(workload->first_broker + prng_below(&client->prng, workload->node_count - workload->first_broker));
+    const uint64_t id = workload->first_broker + prng_below(&client->prng, workload->node_count - workload->first_broker);
+    return (int32_t)(workload->absent >> id & 1 ? workload->first_broker : id);
 }
 
 struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16_t version, const void *request)

@@ -124,7 +124,7 @@ struct client {
     struct share_client *shares; /* the same */
 };
 
-struct channel *client_connect(struct client *client, int32_t broker, const struct channel_handler *handler);
+struct channel *client_dial(struct client *client, int32_t broker, const struct channel_handler *handler);
 /* Returns the body of the request, and sets what `call` needs for its header. */
 struct env_piece client_encode(struct channel_call *call, int16_t api_key, int16_t version, const void *request);
 /* `broker` -1: any. The call must not be under way. */

@@ -284,8 +284,7 @@ static void send_on_link(struct share_link *link, int16_t api_key, const void *r
 {
     struct workload *workload = link_workload(link);
     if (!link->channel)
-        link->channel =
-            client_connect(link->member->client, link->node, &(struct channel_handler){.on_closed = on_link_closed, .user = link});
+        link->channel = client_dial(link->member->client, link->node, &(struct channel_handler){.on_closed = on_link_closed, .user = link});
     workload->shares->on_request(workload->context, api_key, link->node);
     client_send_on(&link->call, link->channel, api_key, SHARE_VERSION, request, REQUEST_TIMEOUT_US);
 }

@@ -47,7 +47,7 @@ static void on_late_timer(struct env_timer *timer, int64_t now_us)
     struct late_request *late = CONTAINER_OF(timer, struct late_request, timer);
     (void)now_us;
     log_line(env_logger(late->client->env), LOG_INFO, "txn", "a late %s leaves for node %d", api_name(late->call.api_key), late->node);
-    late->channel = client_connect(late->client, late->node, &(struct channel_handler){.on_closed = on_late_closed, .user = late});
+    late->channel = client_dial(late->client, late->node, &(struct channel_handler){.on_closed = on_late_closed, .user = late});
     channel_send(late->channel, &late->call, &late->body, 1, REQUEST_TIMEOUT_US);
 }
 

@@ -137,6 +137,8 @@ struct workload {
     uint32_t node_count;
     uint32_t voter_count;  /* the nodes before this one are controllers ... */
     uint32_t first_broker; /* ... and those from this one on brokers: some are both */
+    uint32_t absent;       /* the nodes that an operator has switched off or not yet added, as bits */
+    bool do_voters_change; /* a controller may have no vote for a while */
     char hosts[WORKLOAD_NODES_MAX][16];
     uint16_t port;
     const char *const *directories; /* log.dirs of each broker */
