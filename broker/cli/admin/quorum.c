@@ -8,6 +8,7 @@
 #include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/errors.h"
@@ -182,14 +183,33 @@ static enum kafka_error ask_to_remove_voter(const struct quorum *quorum, const s
     return answer ? note_change_error(quorum, answer->error_code, answer->error_message) : KAFKA_REQUEST_TIMED_OUT;
 }
 
+/* Where the log of a leader ended when it first showed the wanted voters. */
+struct quorum_sighting {
+    int32_t term; /* 0: it has not */
+    int64_t log_end;
+};
+
+/* DescribeQuorum shows a change as soon as the leader has appended it. Until it is committed, the next leader can undo it. */
+static enum kafka_error check_voters_committed(const struct quorum *quorum, struct quorum_sighting *first)
+{
+    const struct describe_quorum_response_replica_state *leader = find_quorum_voter(quorum, quorum->log->leader_id);
+    if (leader && first->term != quorum->log->leader_epoch)
+        *first = (struct quorum_sighting){quorum->log->leader_epoch, leader->log_end_offset};
+    if ((leader && quorum->log->high_watermark >= first->log_end) || MUTANT("uncommitted_vote_is_reported")) return KAFKA_NONE;
+    return note_change_error(quorum, KAFKA_REQUEST_TIMED_OUT,
+                             SLICE_LITERAL("the change is not committed: start the voters that `skiff quorum status` shows as silent"));
+}
+
 /* Succeeds if the node is as wanted in the end, whoever made it so: an answer can be lost with the active controller. */
 static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
 {
     int64_t began_us = client_now_us(quorum->client);
+    struct quorum_sighting first = {0};
     while (load_quorum(quorum)) {
         const struct describe_quorum_response_replica_state *voter = find_quorum_voter(quorum, id);
-        if ((voter != NULL) == is_wanted) return true;
-        enum kafka_error error = voter ? ask_to_remove_voter(quorum, voter) : ask_to_add_voter(quorum, id);
+        enum kafka_error error = (voter != NULL) == is_wanted ? check_voters_committed(quorum, &first)
+                                 : voter                      ? ask_to_remove_voter(quorum, voter)
+                                                              : ask_to_add_voter(quorum, id);
         if (error == KAFKA_NONE) return true;
         bool may_pass = error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_DUPLICATE_VOTER || error == KAFKA_VOTER_NOT_FOUND;
         if (!may_pass || !client_may_try_again(quorum->client, began_us)) break;
