@@ -159,7 +159,7 @@ static struct refusal check_registration(struct control *control, const Skiff__R
         return REFUSE(control, INVALID_REQUEST, "The registration of broker %d lacks a valid incarnation, listener or log directory.",
                       request->broker_id);
     const struct image_broker *before = image_broker_get(image, request->broker_id);
-    if (!before && was_removed(image, request))
+    if (!before && was_removed(image, request) && !MUTANT("removed_broker_registers"))
         return REFUSE(control, INVALID_REGISTRATION,
                       "Broker %d was drained and removed from the cluster. To add it again, empty its log.dirs.", request->broker_id);
     if (!before && map_count(&image->brokers) >= BROKERS_MAX)

@@ -11,6 +11,7 @@
 #include "broker/cli/backup/repack.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 /* Not a power of two: sequence numbers wrap at 2^31, and a gap would be taken for a repetition of one shortly before it. */
 #define GAP_SPAN 2000000000
@@ -202,5 +203,5 @@ bool restore_records(struct job *job, const Skiff__BackupTopic *topic, struct to
         if (!upload_partition(job, &u, topic)) return job_fail(job, "partition %d: %s", u.partition, job->reason);
     /* DeleteRecords names the topic by its name. Looking the leaders up again checks that this is still our topic. */
     route->connects = 0;
-    return job_run(job, step_remove_gaps, &(struct gap_removal){topic, route});
+    return MUTANT("restore_keeps_gaps") || job_run(job, step_remove_gaps, &(struct gap_removal){topic, route});
 }

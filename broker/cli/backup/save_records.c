@@ -13,6 +13,7 @@
 #include "broker/cli/backup/backup_internal.h"
 #include "broker/cli/backup/repack.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #define FETCH_BYTES     (1 << 20)
@@ -148,6 +149,7 @@ static bool save_repacked(struct job *job, void *out, const struct record_batch 
 static bool save_live_records(struct job *job, struct download *d, const struct record_batch *batch)
 {
     if (!aborted_filter_passes(&d->aborted, batch) || batch->count == 0) return true;
+    if (batch->base_offset < d->next_offset && MUTANT("backup_skips_first_batch")) return true;
     if (batch->base_offset < d->next_offset) return repack_split(job, batch, d->next_offset, save_repacked, &d->out);
     return record_batch_is_transactional(batch) ? repack_without_txn(job, batch, save_repacked, &d->out)
                                                 : archive_file_add(job, &d->out, batch);

@@ -67,10 +67,15 @@ static void look_at_voters(struct cluster *cluster, const struct raft_status *ra
 {
     struct node_changes *changes = node_changes_of(cluster);
     struct raft_node *node = controller_node_raft(cluster->nodes[cluster->checker.current_node].controller);
-    if (raft->commit_index <= changes->voters_index || !raft_membership_is_settled(raft_node_raft(node))) return;
+    const uint32_t voters = checker_set_of(&raft->membership.current);
+    if (raft->commit_index <= changes->voters_index || raft->membership.outgoing.count > 0) return;
+    /* The first entry of the change is committed, so nobody can undo it. */
+    changes->facts_seen[FACT_VOTER] |= voters;
+    changes->facts_seen[FACT_NO_VOTER] |= ~voters;
+    if (!raft_membership_is_settled(raft_node_raft(node))) return;
     changes->voters_index = raft->commit_index;
-    changes->facts[FACT_VOTER] = checker_set_of(&raft->membership.current);
-    changes->facts[FACT_NO_VOTER] = ~changes->facts[FACT_VOTER];
+    changes->facts[FACT_VOTER] = voters;
+    changes->facts[FACT_NO_VOTER] = ~voters;
 }
 
 void nodes_look(struct cluster *cluster, const struct checker_view *view, const struct image *newest)

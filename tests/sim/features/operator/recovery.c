@@ -26,7 +26,7 @@ static struct node_ids lost_nodes(const struct quorum_loss *loss) { return (stru
 static void draw_recovery(struct cluster *cluster, struct prng *prng)
 {
     (void)prng;
-    cluster->has_lost_disk |= cluster->workload.voter_count > 1; /* the other faults lose none */
+    cluster->has_lost_disk = true; /* no other one may be lost */
     cluster->workload.do_voters_change = true;
 }
 
@@ -145,11 +145,13 @@ static void report_recovery(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "quorums recovered", quorum_loss_of(cluster)->recoveries, 8);
 }
 
-/* With log.flush.policy=os a survivor cannot prove what it holds, and its election is unclean. */
+/* With log.flush.policy=os a survivor cannot prove what it holds, and its election is unclean. The faults could hit the last copy. */
 const struct sim_feature with_recovery = {
     "recovery",
     10,
     .excluded = WITH(OS_FLUSH),
+    .excluded_faults =
+        FAULT_BIT(FAULT_WIPE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_RESTORE) | FAULT_BIT(FAULT_UNREGISTER) | FAULT_BIT(FAULT_ROT),
     .state_size = sizeof(struct quorum_loss),
     .draw = draw_recovery,
     .before_quorum = recover_if_due,
