@@ -112,13 +112,23 @@ static enum txn_verdict begin_producer_epoch(const struct txn_shard *shard, cons
     return TXN_WRITE;
 }
 
+/* The client gets the epoch that the end of its transaction, or its first try, has begun. Its timeout counts from now on. */
+static enum txn_verdict resume_producer_epoch(const struct txn_request *request, struct txn_value *value)
+{
+    if (value->state == TXN_ONGOING || (value->state == TXN_EMPTY && value->timeout_ms == request->timeout_ms)) return TXN_ANSWER;
+    value->state = TXN_EMPTY;
+    value->timeout_ms = request->timeout_ms;
+    value->started_ms = -1;
+    return TXN_WRITE;
+}
+
 static enum txn_verdict judge_txn_init(const struct txn_shard *shard, struct txn_request *request, struct txn_value *value)
 {
     bool is_newcomer = request->producer.id < 0;
     if (value->state == TXN_DEAD && pool_percent_used(shard->config.pool, NULL, request->user, 0) >= 100)
         return answer_txn(request, KAFKA_COORDINATOR_NOT_AVAILABLE);
     if (value->state != TXN_DEAD && !is_newcomer && !is_same_producer(value->producer, request->producer))
-        return answer_txn(request, is_one_epoch_behind(value, request) ? KAFKA_NONE : KAFKA_PRODUCER_FENCED);
+        return is_one_epoch_behind(value, request) ? resume_producer_epoch(request, value) : answer_txn(request, KAFKA_PRODUCER_FENCED);
     if (value->state != TXN_ONGOING) return begin_producer_epoch(shard, request, value);
     if (txn_force_abort(shard, value) == TXN_NEEDS_ID) return TXN_NEEDS_ID;
     if (is_newcomer && !MUTANT("txn_zombie_learns_epoch")) value->last.epoch = -1;

@@ -51,8 +51,8 @@ static const struct {
     struct outcome in[4];
 } RULES[] = {
     {TXN_INIT, V1, NEWCOMER, {{OK, EMPTY, 1}, {OK, EMPTY, 2}, {OK, EMPTY, 1}, {OK, EMPTY, 1}}},
-    {TXN_INIT, V1, CURRENT, {{OK, EMPTY, 1}, {OK, UNDONE, 1}, {OK, EMPTY, 1}, {OK, EMPTY, 1}}},
-    {TXN_INIT, V1, BEHIND, {SAME, NO(FENCED), SAME, SAME}},
+    {TXN_INIT, V1, CURRENT, {{OK, EMPTY, 1}, {OK, EMPTY, 1}, {OK, EMPTY, 1}, {OK, EMPTY, 1}}},
+    {TXN_INIT, V1, BEHIND, {SAME, NO(FENCED), {OK, EMPTY, 0}, {OK, EMPTY, 0}}},
     {TXN_INIT, V1, ZOMBIE, NEVER(FENCED)},
     {TXN_INIT, V1, STRANGER, NEVER(FENCED)},
     {TXN_ADD, V1, CURRENT, {{OK, OPEN, 0}, SAME, {OK, OPEN, 0}, {OK, OPEN, 0}}},
