@@ -11,19 +11,10 @@
 
 /* ---- OffsetCommit ---- */
 
-/* Kafka counts UTF-16 units. */
-static size_t utf16_length(struct slice text)
-{
-    size_t units = 0;
-    for (size_t i = 0; i < text.n; i++) units += (text.p[i] & 0xc0) == 0x80 ? 0u : text.p[i] >= 0xf0 ? 2u : 1u;
-    return units;
-}
-
 static enum kafka_error check_offset_partition(const struct group_shard *shard, const struct group_topic *topic,
                                                const struct offset_commit_request_partitions *in)
 {
-    size_t length_max = (size_t)max_i32(shard->config->offset_metadata_max_bytes, 0);
-    if (utf16_length(in->committed_metadata) > length_max) return KAFKA_OFFSET_METADATA_TOO_LARGE;
+    if (offset_metadata_is_too_large(shard, in->committed_metadata)) return KAFKA_OFFSET_METADATA_TOO_LARGE;
     if (!shard_is_full(shard)) return KAFKA_NONE;
     struct committed_offset known;
     if (!group_offsets_find(topic, in->partition_index, &known)) return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
@@ -147,13 +138,15 @@ static void fill_fetched(struct group_request *request, const struct committed_o
     out->error_code = KAFKA_NONE;
 }
 
-/* False for an offset of an earlier topic of the same name, which was deleted. */
-static bool is_of_topic(const struct committed_offset *offset, struct uuid id)
+/* False for an offset of an earlier topic of the same name, which was deleted. `id` is zero if no topic has the name now. */
+static bool is_of_topic(const struct group_shard *shard, const struct committed_offset *offset, struct uuid id)
 {
-    return uuid_is_zero(id) || uuid_is_zero(offset->topic_id) || uuid_equal(id, offset->topic_id);
+    struct known_topic deleted;
+    if (uuid_is_zero(offset->topic_id)) return true;
+    return uuid_is_zero(id) ? !cluster_has_deleted(shard->config->cluster, offset->topic_id, &deleted) : uuid_equal(id, offset->topic_id);
 }
 
-static void fetch_asked(const struct group *group, struct group_request *request)
+static void fetch_asked(const struct group_shard *shard, const struct group *group, struct group_request *request)
 {
     const struct offset_fetch_request_groups *in = request->in.fetch;
     struct offset_fetch_response_groups *out = &request->out.fetch;
@@ -169,7 +162,7 @@ static void fetch_asked(const struct group *group, struct group_request *request
         to->partitions = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics_partitions, (size_t)to->partitions_count);
         for (int32_t k = 0; k < to->partitions_count; k++) {
             struct committed_offset offset;
-            bool is_known = group_offsets_find(topic, asked->partition_indexes[k], &offset) && is_of_topic(&offset, asked->topic_id);
+            bool is_known = group_offsets_find(topic, asked->partition_indexes[k], &offset) && is_of_topic(shard, &offset, asked->topic_id);
             fill_fetched(request, is_known ? &offset : NULL, asked->partition_indexes[k], &to->partitions[k]);
         }
     }
@@ -224,7 +217,7 @@ void answer_offset_fetch(struct group_shard *shard, struct group_request *reques
     }
     request->out.fetch.group_id = request->group_id;
     if (request->in.fetch->topics_count >= 0)
-        fetch_asked(group, request);
+        fetch_asked(shard, group, request);
     else
         fetch_all(group, request);
     if (group && group->staged_count > 0 && request->require_stable) withhold_unstable(group, request);
@@ -235,8 +228,8 @@ void on_offset_fetch(struct group_shard *shard, struct group_request *request)
 {
     const struct group *group = group_get(shard, request->group_id);
     struct group_batch *batch = group && group->batch_count > 0 && request->require_stable ? batch_newest(shard, group) : NULL;
-    enum kafka_error error = group && group->type->check_fetch ? group->type->check_fetch(group, request->in.fetch) : KAFKA_NONE;
-    if (group && !group->type->has_offsets) error = KAFKA_GROUP_ID_NOT_FOUND;
+    bool checks_member = group && group->type->has_offsets && group->type->check_fetch;
+    enum kafka_error error = checks_member ? group->type->check_fetch(group, request->in.fetch) : KAFKA_NONE;
     if (error != KAFKA_NONE)
         request_fail(shard, request, error);
     else if (batch)

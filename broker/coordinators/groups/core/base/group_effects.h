@@ -24,6 +24,8 @@ uint32_t request_fail_all(struct group_shard *shard, struct list *requests, enum
  * either. */
 bool shard_is_full(const struct group_shard *shard);
 bool shard_is_exhausted(const struct group_shard *shard);
+/* The limit is offset.metadata.max.bytes, which Kafka counts in UTF-16 units. */
+bool offset_metadata_is_too_large(const struct group_shard *shard, struct slice metadata);
 /* Brings the shard's count of memory up to date. To be called after every change of what the group holds. */
 void group_account(struct group_shard *shard, struct group *group);
 /* Keeps the request if the group is being deleted, until the outcome is known. Returns false if it is not being deleted. */

@@ -83,6 +83,13 @@ bool request_waits(struct group_shard *shard, struct group *group, struct group_
     return true;
 }
 
+bool offset_metadata_is_too_large(const struct group_shard *shard, struct slice metadata)
+{
+    int64_t units = 0;
+    for (size_t i = 0; i < metadata.n; i++) units += (metadata.p[i] & 0xc0) == 0x80 ? 0 : metadata.p[i] >= 0xf0 ? 2 : 1;
+    return units > 0 && units > shard->config->offset_metadata_max_bytes;
+}
+
 bool cluster_has_deleted(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
 {
     return cluster && cluster->deleted_by_id && cluster->deleted_by_id(cluster, id, out);

@@ -17,7 +17,7 @@ struct logged_record {
 
 struct group_type {
     const char *name; /* as ListGroups has it */
-    bool has_offsets; /* false: requests for offsets do not find the group, and it never expires */
+    bool has_offsets; /* false: commits and deletions of offsets do not find the group, and it never expires */
 
     /* Applies a committed record of this type. May create the group, destroy it or change its type. False: the record is malformed. */
     bool (*replay)(const struct group_type *type, struct group_shard *shard, const struct group_record_key *key,

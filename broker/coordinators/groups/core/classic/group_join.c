@@ -245,7 +245,7 @@ static void join_known(const struct join *join)
         if (slice_is_null(in->group_instance_id))
             add_member(join, in->member_id);
         else
-            refuse_join(join, in->member_id, KAFKA_UNKNOWN_SERVER_ERROR); /* ids are given out to dynamic members only */
+            refuse_join(join, SLICE_LITERAL(""), KAFKA_UNKNOWN_SERVER_ERROR); /* ids are given out to dynamic members only */
         return;
     }
     enum kafka_error error = group_check_member(group, in->member_id, in->group_instance_id);

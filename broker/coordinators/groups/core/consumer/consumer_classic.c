@@ -23,11 +23,13 @@ static bool fits_classic_members(const struct group_shard *shard, const struct g
 
 static enum kafka_error check_classic_join(const struct group_shard *shard, const struct group *group, const struct join_group_request *in)
 {
+    bool is_known = consumer_find_member(group, in->member_id) || consumer_find_instance(group, in->group_instance_id);
+    enum kafka_error room = is_known ? KAFKA_NONE : consumer_check_room(shard, group, shard->config->group_consumer_max_size);
+    if (room == KAFKA_GROUP_MAX_SIZE_REACHED) return room;
     if (!fits_classic_members(shard, group, in)) return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     if (in->member_id.n > 0 && !slice_is_null(in->group_instance_id))
         return consumer_check_member(group, in->member_id, in->group_instance_id);
-    if (consumer_find_member(group, in->member_id) || consumer_find_instance(group, in->group_instance_id)) return KAFKA_NONE;
-    return consumer_check_room(shard, group, shard->config->group_consumer_max_size);
+    return room;
 }
 
 /* The caller frees the topics and the protocols. */
@@ -215,8 +217,10 @@ static enum kafka_error leave_consumer_group(struct group_shard *shard, struct g
 void refuse_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     (void)group;
-    if (request->type == GROUP_JOIN) request->out.join.member_id = request->in.join->member_id;
-    request_fail(shard, request, request->type == GROUP_JOIN ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_UNKNOWN_MEMBER_ID);
+    if (request->type == GROUP_JOIN)
+        request_fail(shard, request, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    else
+        classic_group_type.on_classic_request(shard, NULL, request); /* as if there were no group */
 }
 
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)

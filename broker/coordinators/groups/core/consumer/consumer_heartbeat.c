@@ -73,6 +73,12 @@ static enum kafka_error refuse_other_kind(const struct beat *beat)
     return EXPLAINED(beat->request, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group.", SLICE_ARG(beat->in->group_id));
 }
 
+static enum kafka_error refuse_for_capacity(const struct beat *beat)
+{
+    return EXPLAINED(beat->request, KAFKA_GROUP_MAX_SIZE_REACHED, "The consumer group has reached its maximum capacity of %u members.",
+                     beat->group ? group_size(beat->group) : 0);
+}
+
 static enum kafka_error check_beat_member(const struct beat *beat)
 {
     const struct consumer_group_heartbeat_request *in = beat->in;
@@ -87,6 +93,8 @@ static enum kafka_error check_beat_member(const struct beat *beat)
     if (holder)
         return EXPLAINED(request, error, "Static member %.*s with instance id %.*s was fenced by member %.*s.", SLICE_ARG(in->member_id),
                          SLICE_ARG(in->instance_id), SLICE_ARG(holder->id));
+    bool is_full = (int64_t)group_size(beat->group) >= beat->shard->config->group_consumer_max_size;
+    if (is_full && in->member_epoch > 0 && !consumer_find_member(beat->group, in->member_id)) return refuse_for_capacity(beat);
     if (!slice_is_null(in->instance_id)) return EXPLAINED(request, error, "Instance id %.*s is unknown.", SLICE_ARG(in->instance_id));
     return EXPLAINED(request, error, "Member %.*s is not a member of group %.*s.", SLICE_ARG(in->member_id), SLICE_ARG(in->group_id));
 }
@@ -121,13 +129,16 @@ static enum kafka_error check_beat_join(const struct beat *beat)
                          "Static member %.*s with instance id %.*s cannot join the group because the instance id is owned by %.*s member.",
                          SLICE_ARG(beat->member_id), SLICE_ARG(beat->in->instance_id), SLICE_ARG(holder->id));
     if (member || holder) return KAFKA_NONE;
+    if (beat->group && !beat->group->consumer && (int64_t)group_size(beat->group) > beat->shard->config->group_consumer_max_size)
+        return EXPLAINED(
+            beat->request, KAFKA_GROUP_ID_NOT_FOUND,
+            "Cannot upgrade classic group %.*s to consumer group because it has %u members, and group.consumer.max.size is %d.",
+            SLICE_ARG(beat->group->id), group_size(beat->group), beat->shard->config->group_consumer_max_size);
     if (beat->group && group_find_member(beat->group, beat->member_id))
         return EXPLAINED(beat->request, KAFKA_INVALID_REQUEST, "MemberId %.*s belongs to a classic member. Choose another one.",
                          SLICE_ARG(beat->member_id));
     enum kafka_error error = consumer_check_room(beat->shard, beat->group, beat->shard->config->group_consumer_max_size);
-    if (error != KAFKA_GROUP_MAX_SIZE_REACHED) return error;
-    return EXPLAINED(beat->request, error, "The consumer group has reached its maximum capacity of %u members.",
-                     beat->group ? group_size(beat->group) : 0);
+    return error == KAFKA_GROUP_MAX_SIZE_REACHED ? refuse_for_capacity(beat) : error;
 }
 
 static enum kafka_error check_beat_regex(const struct beat *beat)

@@ -104,15 +104,17 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
 
 /* ---- offsets ---- */
 
-static bool holds_topic_since(const struct group_cluster *cluster, const struct consumer_member *member,
+static bool holds_topic_since(const struct group_shard *shard, const struct consumer_member *member,
                               const struct offset_commit_request_topics *in, int32_t epoch)
 {
     const struct consumer_group *consumer = member->group->consumer;
     const struct consumer_holding *holding = &member->holding;
     struct known_topic topic;
-    if (!cluster->topic_by_name(cluster, in->name, &topic)) return false;
-    if (consumer->type->key_of_topic && !consumer->type->key_of_topic(member->group, in->name, &topic.id)) return false;
+    bool is_known = shard->config->cluster->topic_by_name(shard->config->cluster, in->name, &topic) &&
+                    (!consumer->type->key_of_topic || consumer->type->key_of_topic(member->group, in->name, &topic.id));
     for (int32_t i = 0; i < in->partitions_count; i++) {
+        if (offset_metadata_is_too_large(shard, in->partitions[i].committed_metadata)) continue; /* it gets that error instead */
+        if (!is_known) return false;
         const struct held_partition *held = held_set_find(&holding->assigned, topic.id, in->partitions[i].partition_index);
         if (!held) held = held_set_find(&holding->revoking, topic.id, in->partitions[i].partition_index);
         if (!held || held->since_epoch > epoch) return false;
@@ -122,13 +124,13 @@ static bool holds_topic_since(const struct group_cluster *cluster, const struct 
 
 /* A heartbeat may raise the epoch while a commit is on its way. So an older epoch is good for partitions that the member has held ever
  * since (KIP-1251). */
-static bool is_commit_epoch_good(const struct group_cluster *cluster, const struct consumer_member *member,
+static bool is_commit_epoch_good(const struct group_shard *shard, const struct consumer_member *member,
                                  const struct offset_commit_request *in)
 {
     int32_t epoch = in->generation_id_or_member_epoch;
     if (epoch >= member->holding.epoch) return epoch == member->holding.epoch;
     for (int32_t i = 0; i < in->topics_count && !MUTANT("consumer_commits_stale"); i++)
-        if (!holds_topic_since(cluster, member, &in->topics[i], epoch)) return false;
+        if (!holds_topic_since(shard, member, &in->topics[i], epoch)) return false;
     return true;
 }
 
@@ -142,7 +144,7 @@ enum kafka_error consumer_check_commit(struct group_shard *shard, const struct g
     if (!member || slice_is_null(member->profile_bytes)) return KAFKA_UNKNOWN_MEMBER_ID;
     bool knows_generations_only = request->is_transactional || consumer_member_is_classic(member);
     if (!knows_generations_only && request->version < MEMBER_EPOCH_TOLD_FROM) return KAFKA_UNSUPPORTED_VERSION;
-    if (is_commit_epoch_good(shard->config->cluster, member, in)) return KAFKA_NONE;
+    if (is_commit_epoch_good(shard, member, in)) return KAFKA_NONE;
     return knows_generations_only ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
 }
 

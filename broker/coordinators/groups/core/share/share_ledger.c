@@ -387,7 +387,8 @@ static void alter_named_topic(const struct group_cluster *cluster, const struct 
     }
 }
 
-/* It creates the group, as in Kafka. The epoch rises, so that the new states are newer than those that leaders still have in memory. */
+/* New offsets create the group, as in Kafka. The epoch rises, so that the new states are newer than those that leaders still have in
+ * memory. */
 void on_share_alter(struct group_shard *shard, struct group_request *request)
 {
     const struct alter_share_group_offsets_request *in = request->in.share_alter;
@@ -398,15 +399,20 @@ void on_share_alter(struct group_shard *shard, struct group_request *request)
         request_fail(shard, request, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    if (!group) group = share_create(shard, request->group_id);
-    enum kafka_error error = check_share_is_idle(shard, group);
+    enum kafka_error error = group ? check_share_is_idle(shard, group) : KAFKA_NONE;
     if (!error) {
         out->responses_count = in->topics_count;
         out->responses = CODEC_NEW(&request->arena, alter_share_group_offsets_response_responses, (size_t)in->topics_count);
         for (int32_t i = 0; i < in->topics_count; i++)
             alter_named_topic(shard->config->cluster, &in->topics[i], request, &out->responses[i]);
-        if (!MUTANT("share_reset_keeps_epoch")) consumer_raise_epoch(shard, group);
-        if (request->order.count > 0) begin_order(shard, group, request, false);
     }
-    consumer_answer(shard, group, request, error);
+    if (request->order.count > 0) {
+        if (!group) group = share_create(shard, request->group_id);
+        if (!MUTANT("share_reset_keeps_epoch")) consumer_raise_epoch(shard, group);
+        begin_order(shard, group, request, false);
+    }
+    if (group)
+        consumer_answer(shard, group, request, error);
+    else
+        request_complete(shard, request);
 }

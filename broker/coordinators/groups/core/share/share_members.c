@@ -50,11 +50,10 @@ static enum kafka_error check_share_member(const struct group_shard *shard, cons
     const struct share_group_heartbeat_request *in = request->in.share_heartbeat;
     const struct consumer_member *member = consumer_find_member(group, in->member_id);
     int32_t epoch = in->member_epoch;
-    if (epoch == CONSUMER_EPOCH_JOIN) {
-        enum kafka_error error = member ? KAFKA_NONE : consumer_check_room(shard, group, shard->config->group_share_max_size);
-        if (error != KAFKA_GROUP_MAX_SIZE_REACHED) return error;
-        return EXPLAINED(request, error, "The share group has reached its maximum capacity of %u members.", group ? group_size(group) : 0);
-    }
+    enum kafka_error room = member || epoch < 0 ? KAFKA_NONE : consumer_check_room(shard, group, shard->config->group_share_max_size);
+    if (room == KAFKA_GROUP_MAX_SIZE_REACHED)
+        return EXPLAINED(request, room, "The share group has reached its maximum capacity of %u members.", group ? group_size(group) : 0);
+    if (epoch == CONSUMER_EPOCH_JOIN) return room;
     if (!group)
         return EXPLAINED(request, KAFKA_GROUP_ID_NOT_FOUND, "%s %.*s not found.", epoch < 0 ? "Group" : "Share group",
                          SLICE_ARG(in->group_id));
