@@ -61,10 +61,10 @@ static void start_one(struct list_offsets_call *l, const struct list_offsets_req
         answer->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
     else if (is_duplicate(topic, at))
         answer->error_code = KAFKA_INVALID_REQUEST;
-    else if (!known)
-        answer->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     else if (!is_known_time(call, from->timestamp))
         answer->error_code = KAFKA_UNSUPPORTED_VERSION;
+    else if (!known)
+        answer->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (answer->error_code) return;
     struct list_offsets_item *item = arena_alloc(&call->arena, sizeof *item);
     item->answer = answer;

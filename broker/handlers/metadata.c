@@ -84,8 +84,8 @@ static enum kafka_error error_of_missing_topic(struct call *call, const struct m
     return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-static void fill_refused_topic(struct call *call, const struct metadata_request_topics *wanted, enum kafka_error error,
-                               struct metadata_response_topics *out)
+static void fill_refused_topic(struct call *call, const struct metadata_request *request, const struct metadata_request_topics *wanted,
+                               enum kafka_error error, struct metadata_response_topics *out)
 {
     bool has_id = is_by_id(wanted);
     *out = (struct metadata_response_topics){.error_code = (int16_t)error,
@@ -95,6 +95,8 @@ static void fill_refused_topic(struct call *call, const struct metadata_request_
                                              .topic_id = wanted->topic_id,
                                              .is_internal = !has_id && is_internal_topic(wanted->name),
                                              .topic_authorized_operations = OPERATIONS_UNKNOWN};
+    if (request->include_topic_authorized_operations && !has_id && error != KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        out->topic_authorized_operations = access_operations(&call->access, ACL_TOPIC, wanted->name);
 }
 
 static void add_all_topics(struct call *call, const struct metadata_request *request, struct metadata_response *response)
@@ -134,8 +136,8 @@ static void add_wanted_topics(struct call *call, const struct metadata_request *
         if (topic)
             fill_topic(call, request, topic, out);
         else
-            fill_refused_topic(call, wanted, is_denied ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error_of_missing_topic(call, request, wanted),
-                               out);
+            fill_refused_topic(call, request, wanted,
+                               is_denied ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error_of_missing_topic(call, request, wanted), out);
     }
     map_deinit(&told);
 }

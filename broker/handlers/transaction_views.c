@@ -140,7 +140,7 @@ enum request_progress handle_list_transactions(struct call *call, const void *me
     for (const struct txn_shard *shard; !error && (shard = txn_coordinator_next(coordinator, &position));)
         error = list_txn_shard(&listing, shard);
     listing.response.error_code = (int16_t)error;
-    if (error) listing.response.transaction_states_count = 0;
+    if (error) listing.response.transaction_states_count = listing.response.unknown_state_filters_count = 0;
     if (!error && listing.request->skiff_include_offices)
         producer_search_name_offices(txn_coordinator_shell(coordinator), &call->arena, &listing.response);
     call_respond(call, &listing.response);

@@ -39,7 +39,7 @@ struct config_edit {
     int8_t type; /* enum config_resource; records have the same numbers */
     struct setting_table table;
     const char *resource_name;
-    const struct image_topic *topic; /* NULL: of another resource */
+    const struct image_topic *topic; /* NULL: it is missing, or the resource is no topic */
     const struct image_configs *now;
     bool is_min_isr_changed;
     int64_t min_isr;
@@ -71,15 +71,16 @@ static void read_stored(const struct config_edit *edit, struct slice own[static 
     }
 }
 
+/* As in Kafka, a missing topic is refused only after its values are checked: see check_config_changes(). */
 static struct refusal begin_topic(struct config_edit *edit, struct slice name)
 {
+    static const struct image_configs none;
     struct refusal refusal = topic_check_name(edit->control->arena, name);
     if (name.n == 0) return REFUSE(edit->control, INVALID_REQUEST, "Default topic resources are not allowed.");
     if (is_refused(refusal)) return refusal;
     edit->topic = image_topic_by_name(edit->control->image, name);
-    if (!edit->topic) return REFUSE(edit->control, UNKNOWN_TOPIC_OR_PARTITION, "The topic '%.*s' does not exist.", SLICE_ARG(name));
-    edit->resource_name = edit->topic->name;
-    edit->now = &edit->topic->configs;
+    edit->resource_name = arena_text(edit->control->arena, name);
+    edit->now = edit->topic ? &edit->topic->configs : &none;
     read_stored(edit, edit->own);
     return NOT_REFUSED;
 }
@@ -263,7 +264,7 @@ static struct refusal check_unknown_of_broker(const struct config_edit *edit, st
 /* The broker that forwards the request has checked broker configs with its own table. That of an older version allows more. */
 static struct refusal check_named(const struct config_edit *edit, struct slice name, struct slice value)
 {
-    if (edit->topic) return check_topic_value(edit->control, name, value);
+    if (edit->type == CONFIG_RESOURCE_TOPIC) return check_topic_value(edit->control, name, value);
     if (edit->type == CONFIG_RESOURCE_CLIENT_METRICS) return check_client_metrics_value(edit, name, value);
     const struct setting *setting = setting_of(edit, name);
     if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
@@ -354,7 +355,7 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     const char *key = arena_text(edit->control->arena, name);
     const char *now = image_configs_get(edit->now, key);
     bool is_same = now ? slice_equal_str(value, now) : slice_is_null(value);
-    if (is_same) return NOT_REFUSED;
+    if (is_same || (edit->type == CONFIG_RESOURCE_TOPIC && !edit->topic)) return NOT_REFUSED;
     refusal = check_min_isr_alone(edit, name);
     if (is_refused(refusal)) return refusal;
     edit->control->records->omits_repeated_group = image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
@@ -383,7 +384,7 @@ static struct refusal check_config_changes(struct config_edit *edit)
         return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
     if (edit->type == CONFIG_RESOURCE_GROUP)
         return group_settings_admit(edit->control, &edit->alteration->usage, edit->resource_name, edit->own);
-    if (!edit->topic) return NOT_REFUSED;
+    if (edit->type != CONFIG_RESOURCE_TOPIC) return NOT_REFUSED;
     if (!edit->alteration->defaults) edit->alteration->defaults = topic_defaults_find(edit->control);
     read_stored(edit, before);
     if (topic_flag_is_on(before[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]) && !topic_flag_is_on(edit->own[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]) &&
@@ -391,9 +392,11 @@ static struct refusal check_config_changes(struct config_edit *edit)
         return REFUSE(edit->control, INVALID_CONFIG,
                       "Without remote.storage.enable the records that only the object store has are deleted. To keep them, set "
                       "remote.log.copy.disable=true instead. To delete them, also set remote.log.delete.on.disable=true.");
-    if (go_together(edit->own, edit->alteration->defaults, after)) return NOT_REFUSED;
-    if (!go_together(before, edit->alteration->defaults, now) && strcmp(now, after) == 0) return NOT_REFUSED;
-    return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
+    if (!go_together(edit->own, edit->alteration->defaults, after) &&
+        (go_together(before, edit->alteration->defaults, now) || strcmp(now, after) != 0))
+        return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
+    if (!edit->topic) return REFUSE(edit->control, UNKNOWN_TOPIC_OR_PARTITION, "The topic '%s' does not exist.", edit->resource_name);
+    return NOT_REFUSED;
 }
 
 /* ---- lists ----------------------------------------------------------------------------------------------------------- */
@@ -475,9 +478,6 @@ static struct refusal refusal_by_rules(struct slice reason)
 static struct refusal alter_one_config(struct config_edit *edit, const struct incremental_alter_configs_request_configs *change)
 {
     struct control *control = edit->control;
-    bool needs_value = change->config_operation != CONFIG_DELETE;
-    if (needs_value && slice_is_null(change->value))
-        return REFUSE(control, INVALID_REQUEST, "Null value not supported for : %.*s", SLICE_ARG(change->name));
     switch (change->config_operation) {
     case CONFIG_SET: return put_config(edit, change->name, change->value);
     case CONFIG_DELETE: return put_config(edit, change->name, SLICE_NULL);
@@ -488,8 +488,17 @@ static struct refusal alter_one_config(struct config_edit *edit, const struct in
     }
 }
 
+/* As in Kafka, this error comes before any about the resource or the other values. */
+static struct refusal refuse_null_value(struct control *control, struct slice name)
+{
+    return REFUSE(control, INVALID_REQUEST, "Null value not supported for : %.*s", SLICE_ARG(name));
+}
+
 static struct refusal alter_incrementally(struct config_edit *edit, const struct incremental_alter_configs_request_resources *resource)
 {
+    for (int32_t i = 0; i < resource->configs_count; i++)
+        if (resource->configs[i].config_operation != CONFIG_DELETE && slice_is_null(resource->configs[i].value))
+            return refuse_null_value(edit->control, resource->configs[i].name);
     struct refusal refusal = begin_config(edit, resource->resource_type, resource->resource_name, resource->configs_count);
     if (!is_refused(refusal) && edit->control->asked)
         refusal = refusal_by_rules(dynamic_rules_check_incremental(edit->control->asked, resource));
@@ -529,14 +538,14 @@ void config_incremental_alter(struct control *control, const struct incremental_
 /* AlterConfigs, the old request: settings that it does not name go back to their defaults. */
 static struct refusal alter_whole(struct config_edit *edit, const struct alter_configs_request_resources *resource)
 {
+    for (int32_t i = 0; i < resource->configs_count; i++)
+        if (slice_is_null(resource->configs[i].value)) return refuse_null_value(edit->control, resource->configs[i].name);
     struct refusal refusal = begin_config(edit, resource->resource_type, resource->resource_name, resource->configs_count);
     if (!is_refused(refusal) && edit->control->asked) refusal = refusal_by_rules(dynamic_rules_check_whole(edit->control->asked, resource));
     for (int32_t i = 0; !is_refused(refusal) && i < resource->configs_count; i++) {
         const struct alter_configs_request_configs *config = &resource->configs[i];
         if (has_key_before(&resource->configs->name, i, sizeof *resource->configs, config->name))
             refusal = REFUSE(edit->control, INVALID_REQUEST, "Error due to duplicate config keys");
-        else if (slice_is_null(config->value))
-            refusal = REFUSE(edit->control, INVALID_REQUEST, "Null value not supported for : %.*s", SLICE_ARG(config->name));
         else
             refusal = put_config(edit, config->name, config->value);
     }
