@@ -148,11 +148,14 @@ static void expire_stored(struct tier_keeper *keeper, const Skiff__TierManifest 
 /* A replica may have fetched its log from one that was compacted further than it has been itself. */
 static int64_t compacted_end(const struct plog *log) { return max_i64(plog_cleaned_end(log), plog_gaps_end(log)); }
 
-/* Whether the log has lost records of this segment since it was copied. */
-static bool is_outdated_copy(const struct plog *log, const Skiff__TierSegment *copy, int64_t from)
+/* Whether the log has lost records of this segment since it was copied. A copy by this leader has the gaps that were fetched already. */
+static bool is_outdated_copy(const struct tier_keeper *keeper, const Skiff__TierSegment *copy, int64_t from)
 {
+    const struct plog *log = keeper->tier->replica->log;
     struct plog_closed_segment local;
-    bool is_cleaned = compacted_end(log) > max_i64(copy->cleaned_end, from) || plog_purged_end(log) > max_i64(copy->purged_end, from);
+    bool is_own = copy->leader_epoch == keeper->epoch && !MUTANT("tier_copies_gaps_for_ever");
+    bool is_cleaned = (is_own ? plog_cleaned_end(log) : compacted_end(log)) > max_i64(copy->cleaned_end, from) ||
+                      plog_purged_end(log) > max_i64(copy->purged_end, from);
     if (!is_cleaned || from < plog_start(log) || !plog_closed_segment_at(log, from, &local)) return false;
     return local.base_offset != copy->from || local.end != copy->end || local.bytes != copy->bytes;
 }
@@ -175,7 +178,7 @@ static int64_t first_offset_to_copy(const struct tier_keeper *keeper, const Skif
         int64_t from = max_i64(manifest->segments[i]->from, state->start);
         bool is_missing = tier_objects_have(&keeper->missing, tier_object_of(manifest->segments[i], TIER_LOG));
         if (is_missing && from >= plog_start(log) && !MUTANT("tier_copies_nothing_again")) return from;
-        if (is_outdated_copy(log, manifest->segments[i], from) && !MUTANT("tier_ignores_compaction")) return from;
+        if (is_outdated_copy(keeper, manifest->segments[i], from) && !MUTANT("tier_ignores_compaction")) return from;
     }
     return state->end;
 }
