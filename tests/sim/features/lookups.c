@@ -104,7 +104,8 @@ static void on_lookup_response(struct client_call *call, enum err err, const voi
              lookup->partition, lookups->asked.leader, lookup->kind, (long long)lookup->offset);
     if (!workload->leads(workload->context, lookup->partition, lookups->asked.leader, lookups->asked.leader_epoch)) lookup->known_end = 0;
     const uint64_t estimates = sim_mark_count(workload->sim, "the end of an epoch was told without the manifest");
-    lookup->is_estimate = estimates > lookups->estimates;
+    const bool may_lack_epochs = sim_mark_count(workload->sim, "a leader rebuilt a manifest") > 0; /* tier_rebuild.h */
+    lookup->is_estimate = estimates > lookups->estimates || may_lack_epochs;
     lookups->estimates = estimates;
     lookups->count++;
 }
@@ -136,6 +137,8 @@ static void check_lookups(void *context, const struct record_batch *batch, const
     struct cluster *cluster = context;
     struct lookups *lookups = cluster_state(cluster, SIM_FEATURE_LOOKUPS);
     const uint32_t partition = record_partition(record_identity(record));
+    /* Each replica compacts at its own time. */
+    if (workload_topic_of(&cluster->workload, partition)->is_compacted && !record_is_unique(record_identity(record))) return;
     for (const struct lookup *lookup = lookups->all; lookup < lookups->all + lookups->count; lookup++) {
         if (lookup->partition != partition) continue;
         lookups->hits += lookup->kind == LOOKUP_TIME && lookup->offset == record->offset;

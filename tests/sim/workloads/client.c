@@ -302,19 +302,21 @@ static bool is_all_read(void *context)
     return true;
 }
 
-bool workload_final_read(struct workload *workload, int64_t timeout_us)
+void workload_final_read(struct workload *workload, int64_t timeout_us)
 {
     struct client *client = workload->clients[0];
     for (uint32_t p = 0; p < workload->partition_count; p++)
         if (!workload_topic_of(workload, p)->is_transactional) consumer_begin_final(&client->consumers[p]);
-    if (!sim_wait(workload->sim, is_all_read, workload, timeout_us) || workload->verdict->id) return false;
-    for (uint32_t p = 0; p < workload->partition_count; p++) {
+    (void)sim_wait(workload->sim, is_all_read, workload, timeout_us);
+    for (uint32_t p = 0; p < workload->partition_count && !workload->verdict->id; p++) {
         const struct workload_topic *topic = workload_topic_of(workload, p);
         const struct consumer *read = &client->consumers[p];
+        if (!read->is_done && !topic->is_deleted && !topic->is_transactional)
+            verdict_fail(workload->verdict, "N-STUCK", "partition %u: the final read stays at offset %lld of %lld", p,
+                         (long long)read->offset, (long long)workload->history.partitions[p].count);
         /* After an unclean election the history no longer knows what was in the gaps. */
         if (topic->is_deleted || topic->is_transactional || (topic->is_compacted && !topic_is_idempotent(topic))) continue;
         if (topic->is_compacted) history_fill_gaps(&workload->history, p, read->values, read->start, read->count, "the final read");
         if (!workload->verdict->id) history_check_final(&workload->history, p, read->values, read->start, read->count, topic);
     }
-    return true;
 }

@@ -188,7 +188,7 @@ void workload_learn(struct workload *workload, struct slice name, struct uuid id
 const struct workload_topic *workload_topic_of(const struct workload *workload, uint32_t partition);
 /* Someone found no records in [from, to) of a compacted partition. */
 void workload_check_gap(struct workload *workload, uint32_t partition, int64_t from, int64_t to);
-/* Reads every partition from the start to the high watermark and checks it. Drives the simulation; false: not done in time. */
-bool workload_final_read(struct workload *workload, int64_t timeout_us);
+/* Reads every partition from the start to the high watermark and checks it. Drives the simulation. */
+void workload_final_read(struct workload *workload, int64_t timeout_us);
 
 #endif
