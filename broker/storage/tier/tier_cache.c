@@ -13,6 +13,7 @@
 #define CACHE_TICK_US    100000   /* while there are items */
 #define UNUSED_US        2000000  /* an item that nobody has asked for so long makes room for another */
 #define FORGOTTEN_US     20000000 /* and after this time it goes anyway */
+#define HELD_US          10000000 /* a chunk that has been here so long makes room, too, though it is still read */
 #define LOAD_AGAIN_US    ((struct backoff){100000, 3200000})
 
 /* Each state has a list. READY and SPENT are in the order of their last use. */
@@ -31,6 +32,7 @@ struct cached {
     int32_t partition;
     int64_t cost, segment_bytes;
     int64_t used_us; /* FAILED: when it may be loaded again */
+    int64_t loaded_us;
     uint32_t crc;
     struct store_call call;
     struct arena arena;
@@ -131,7 +133,7 @@ static void on_cached_loaded(struct store_call *call, enum err err, int64_t now_
         cache->options.on_error(cache->options.user, call->key, reason);
         return;
     }
-    cached->used_us = now_us;
+    cached->used_us = cached->loaded_us = now_us;
     cache->failures = 0;
     cache->loaded_bytes += (uint64_t)call->size;
     cache->options.on_change(cache->options.user, cached->topic_id, cached->partition);
@@ -141,7 +143,12 @@ static struct cached *droppable_cached(const struct tier_cache *cache, int64_t n
 {
     struct cached *oldest = first_cached(cache, CACHED_READY);
     if (cache->counts[CACHED_SPENT] > 0) return first_cached(cache, CACHED_SPENT);
-    return oldest && now_us - oldest->used_us > UNUSED_US ? oldest : NULL;
+    if (!oldest || now_us - oldest->used_us > UNUSED_US) return oldest;
+    LIST_FOR_EACH (&cache->lists[CACHED_READY], node) {
+        struct cached *cached = CONTAINER_OF(node, struct cached, node);
+        if (is_held_chunk(cached) && now_us - cached->loaded_us > HELD_US && !MUTANT("tier_cache_is_held_for_ever")) return cached;
+    }
+    return NULL;
 }
 
 /* Fresh memory costs more than the read itself, so the buffer of a dropped chunk is used again. One chunk always has room,

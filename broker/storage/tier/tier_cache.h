@@ -1,7 +1,9 @@
 /* The indexes and chunks that consumers read from the store, in memory, with a limit. One owner thread: the env's.
  *
  * A reader asks for an item. If that is not here, it is loaded, and the reader asks again after on_change(). An item is dropped for another
- * only when it was read to its end, or not for a while. So if there are more readers than fit, some wait, and nothing is loaded in vain. */
+ * only when it was read to its end, or not for a while. So if there are more readers than fit, some wait, and nothing is loaded in vain.
+ * The exception is a chunk that stays in use for many seconds: consumers that fetch one offset again and again must not starve all others.
+ */
 #ifndef SKIFF_BROKER_STORAGE_TIER_TIER_CACHE_H
 #define SKIFF_BROKER_STORAGE_TIER_TIER_CACHE_H
 

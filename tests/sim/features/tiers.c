@@ -10,7 +10,8 @@ static void draw_tiers(struct cluster *cluster, struct prng *prng)
     struct cluster_tiers *tiers = &cluster->tiers;
     tiers->prng = sim_prng(cluster->sim, "store");
     tiers->interval_ms = prng_range(prng, 100, 400);
-    tiers->cache_bytes = INT64_C(32768) << prng_below(prng, 4);
+    /* A dozen readers of transactions jump about, and each chunk that they leave stays for 2 s: a cache of one chunk would take minutes. */
+    tiers->cache_bytes = INT64_C(32768) << prng_range(prng, cluster->workload.txns ? 2 : 0, 3);
     tiers->copiers = prng_range(prng, 1, 3);
     tiers->fault_mean_us = prng_chance(prng, 1, 5) ? 0 : prng_range(prng, 300, 4000) * SIM_MS;
     cluster->segment_bytes = prng_range(prng, 1200, 8000);

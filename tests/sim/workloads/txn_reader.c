@@ -159,7 +159,7 @@ static void on_committed_fetch(struct txn_reader *reader, const struct fetch_res
     see_stable_end(reader, answer->last_stable_offset, answer->high_watermark);
     if (is_final_read(reader))
         reader->is_done = reader->offset >= max_i64(answer->high_watermark, txn_history_end(client->workload->txns, reader->partition));
-    else if (txn_chance(&reader->call, 15))
+    else if (!client->workload->is_stopping && txn_chance(&reader->call, 15))
         reader->offset = prng_range(&client->prng, 0, answer->high_watermark);
 }
 
