@@ -53,7 +53,7 @@ static enum attempt step_list_groups(struct job *job, void *context)
 {
     struct writer *names = context;
     buf_unref(writer_take(names));
-    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, OFFSETS_TOPIC);
+    const struct metadata_response *answer = job_ask_whole_metadata(job, OFFSETS_TOPIC);
     if (!answer) return ATTEMPT_AGAIN;
     if (answer->topics->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return ATTEMPT_DONE; /* the cluster never had a group */
     enum attempt attempt = job_judge(job, answer->topics->error_code, SLICE_NULL);

@@ -4,7 +4,9 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
+#include "common/map.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -161,6 +163,39 @@ const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker
     if (!topic || answer->topics_count == 1) return answer;
     job_misfit(job, API_METADATA);
     return NULL;
+}
+
+/* `known` has the topics of another broker's answer, by name. */
+static bool knows_more_partitions(struct job *job, int32_t broker, const char *topic, const struct map *known)
+{
+    const struct metadata_response *answer = job_ask_metadata(job, broker, topic);
+    for (int32_t t = 0; answer && t < answer->topics_count; t++) {
+        const struct metadata_response_topics *told = &answer->topics[t], *same = map_get(known, told->name);
+        if (told->partitions_count <= (same ? same->partitions_count : 0)) continue;
+        job_fail(job, "brokers %d and %d disagree about the topic %s: see whether both reach the controllers", router_node(&job->router),
+                 broker, job_printable(job, told->name));
+        return true;
+    }
+    return false;
+}
+
+const struct metadata_response *job_ask_whole_metadata(struct job *job, const char *topic)
+{
+    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, topic);
+    if (!answer || MUTANT("backup_believes_stale_broker")) return answer;
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(job->client, &count);
+    struct map known;
+    map_init(&known, env_random64(client_env(job->client)));
+    for (int32_t t = 0; t < answer->topics_count; t++)
+        if (!map_get(&known, answer->topics[t].name)) map_put(&known, answer->topics[t].name, &answer->topics[t]);
+    for (size_t i = 0; answer && i < count; i++) {
+        struct arena_mark mark = arena_mark(job_scratch(job));
+        if (nodes[i].id != router_node(&job->router) && knows_more_partitions(job, nodes[i].id, topic, &known)) answer = NULL;
+        arena_rewind(job_scratch(job), mark);
+    }
+    map_deinit(&known);
+    return answer;
 }
 
 /* ---- leaders ------------------------------------------------------------------------------------------------------- */

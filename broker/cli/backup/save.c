@@ -42,7 +42,7 @@ static enum attempt step_list_topics(struct job *job, void *context)
 {
     Skiff__Backup *backup = context;
     struct list_partition_reassignments_request all = {.timeout_ms = JOB_BROKER_WAIT_MS, .topics_count = -1};
-    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
+    const struct metadata_response *answer = job_ask_whole_metadata(job, NULL);
     const struct list_partition_reassignments_response *moves = job_ask(job, JOB_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &all);
     if (!answer || !moves) return ATTEMPT_AGAIN;
     if (moves->error_code) return job_judge(job, moves->error_code, moves->error_message);
