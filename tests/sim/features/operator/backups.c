@@ -2,16 +2,19 @@
 #include "tests/sim/features/operator/backups.h"
 
 #include "common/checked.h"
+#include "tests/sim/cluster/faults_internal.h"
 #include "tests/sim/kernel/sim_internal.h"
 
 #include <ftw.h>
 #include <stdlib.h>
 
-#define COPY "restored" /* the name of the restored topic, and the prefix of its groups */
+#define COPY "topic9" /* the name of the restored topic, and the prefix of its groups */
 /* The copy must keep all its records, and outlast a lost disk. The nodes' default segments are smaller than a user may set. */
 #define COPY_SETTINGS                                                                                                                      \
     "--config retention.ms=-1 --config cleanup.policy=delete --config min.insync.replicas=2 --config file.delete.delay.ms=0 "              \
     "--config unclean.leader.election.enable=false --config segment.bytes=1048576"
+
+_Static_assert(WORKLOAD_TOPICS_MAX <= 9, "no topic of the clients has the name of the copy");
 
 static int remove_inner_entry(const char *path, const struct stat *status, int type, struct FTW *place)
 {
@@ -22,13 +25,13 @@ static int remove_inner_entry(const char *path, const struct stat *status, int t
 static void empty_folder(const char *folder) { ASSERT(nftw(folder, remove_inner_entry, 4, FTW_DEPTH | FTW_PHYS) == 0); }
 
 /* Returns the manifest, or NULL if the run has failed. */
-static Skiff__Backup *back_up(struct cluster *cluster, struct job *job, const char *topics)
+static Skiff__Backup *back_up(struct cluster *cluster, struct job *job)
 {
     struct backups *backups = backups_of(cluster);
     for (;;) {
         empty_folder(backups->folder);
         backups_note_beginning(cluster);
-        if (operator_run(cluster, "backup %s --timeout 5 --topic %s", backups->folder, topics)) break;
+        if (operator_run(cluster, "backup %s --timeout 5 --topic topic[0-9]", backups->folder)) break;
         backups->failed_backups++;
         if (!operator_may_retry(cluster)) return NULL;
         if (operator_run(cluster, "restore %s --verify", backups->folder))
@@ -65,10 +68,24 @@ static void delete_copy(struct cluster *cluster, struct client *client)
     (void)router_ask_any(&(struct router){.client = client}, API_DELETE_TOPICS, 6, &request);
 }
 
+/* The broker does not learn of the copy, and still answers the backup that follows. */
+static void cut_off_broker(struct cluster *cluster, const struct cluster_node *node)
+{
+    faults_isolate(node, true, true, false);
+    cluster->undo_network_at = sim_now_us(cluster->sim) + 10L * SIM_SECOND;
+    cluster->ops.lag_us = 0;
+    cluster_pass(cluster, cluster->session_timeout_ms * SIM_MS);
+}
+
 static void restore_and_compare(struct cluster *cluster, struct job *job, Skiff__Backup *manifest)
 {
     struct backups *backups = backups_of(cluster);
-    const int factor = (int)min_i64(cluster->node_count - cluster->workload.first_broker, 3);
+    const struct cluster_node *second = &cluster->nodes[cluster->workload.first_broker + 1]; /* which a command asks first */
+    int factor = (int)min_i64(cluster->node_count - cluster->workload.first_broker, 3);
+    if (factor == 3 && cluster->injects && operator_decides(cluster, 30, "stale-broker", second)) {
+        cut_off_broker(cluster, second);
+        factor = 2;
+    }
     keep_one_topic_renamed(cluster, job, manifest);
     const struct topic_digest saved = backups_digest(cluster, job, manifest->topics[0]);
     while (!operator_run(cluster, "restore %s --timeout 5 --replication-factor %d " COPY_SETTINGS, backups->folder, factor)) {
@@ -77,9 +94,14 @@ static void restore_and_compare(struct cluster *cluster, struct job *job, Skiff_
         operator_ask(cluster, delete_copy);
     }
     cluster->ops.lag_us = 0;
-    const Skiff__Backup *again = back_up(cluster, job, COPY);
+    const Skiff__Backup *again = back_up(cluster, job);
     if (!again) return;
-    const struct topic_digest restored = backups_digest(cluster, job, again->topics[0]);
+    const Skiff__BackupTopic *copy = manifest_find(again, SLICE_LITERAL(COPY));
+    if (!copy) {
+        verdict_fail(&cluster->verdict, "A-WHOLE", "the backup lacks a topic that was filled before it began");
+        return;
+    }
+    const struct topic_digest restored = backups_digest(cluster, job, copy);
     if (restored.records != saved.records || restored.offsets != saved.offsets)
         verdict_fail(&cluster->verdict, "A-RESTORED", "the restored topic has other %s than the backup",
                      restored.records != saved.records ? "records" : "committed offsets");
@@ -98,7 +120,7 @@ static void back_up_and_restore(struct cluster *cluster)
     operator_begin(cluster, "backup and restore");
     cluster->ops.lag_us *= 10;
     operator_rest(cluster, 5000);
-    Skiff__Backup *manifest = operator_decides(cluster, 100, "back-up", NULL) ? back_up(cluster, &job, "topic[0-9]*") : NULL;
+    Skiff__Backup *manifest = operator_decides(cluster, 100, "back-up", NULL) ? back_up(cluster, &job) : NULL;
     if (manifest) backups_check_archive(cluster, &job, manifest);
     if (manifest && operator_decides(cluster, 70, "restore-backup", NULL)) restore_and_compare(cluster, &job, manifest);
     operator_end(cluster);

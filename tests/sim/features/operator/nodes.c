@@ -39,11 +39,21 @@ static void insist_on(const struct cluster_node *node, enum node_fact claim, con
     while (!nodes_run(node, claim, verb, options) && operator_may_retry(node->cluster)) continue;
 }
 
+/* So the node's vote is appended, and the request for it times out before it is committed. */
+static void stall_other_disks(const struct cluster_node *node)
+{
+    const struct cluster *cluster = node->cluster;
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        if (i != node->index) sim_disk_stall_commits(cluster->nodes[i].node, sim_now_us(cluster->sim) + 7L * SIM_SECOND);
+}
+
 static void add_to_cluster(struct cluster_node *node)
 {
-    faults_tell(node->cluster, "add", node);
+    struct cluster *cluster = node->cluster;
+    faults_tell(cluster, "add", node);
+    if (cluster_is_voter(node) && cluster->injects && operator_decides(cluster, 15, "slow-vote", node)) stall_other_disks(node);
     operator_switch_on(node);
-    operator_rest(node->cluster, 1000);
+    operator_rest(cluster, 1000);
     if (cluster_is_voter(node)) insist_on(node, FACT_VOTER, "quorum add", "");
 }
 
