@@ -187,6 +187,7 @@ static void change_nodes(struct cluster *cluster)
         prepare_to_take_vote(cluster);
         insist_on(leaver, FACT_NO_VOTER, "quorum remove", "");
     }
+    if (operator_decides(cluster, 50, "elect-preferred", NULL)) operator_ask(cluster, nodes_elect_preferred_leaders);
     let_leave(leaver);
     operator_give_votes(cluster);
     /* N-LIVE judges by replicas that stay where they are. */

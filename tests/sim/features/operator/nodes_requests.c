@@ -1,4 +1,4 @@
-/* Requests that other tools than Skiff's may send: M-REFUSED (nodes.h). Each is wrong whenever it arrives. */
+/* Requests that other tools than Skiff's may send: M-REFUSED (nodes.h). The wrong ones are so whenever they arrive. */
 #include "tests/sim/features/operator/nodes.h"
 
 #include "broker/client/cluster_view.h"
@@ -118,6 +118,19 @@ void nodes_send_wrong_requests(struct cluster *cluster, struct client *client)
     for (int32_t i = 0; i < response->nodes_count; i++)
         if (response->nodes[i].node_id == quorum->leader_id) move_active_controller(&asker, quorum, response->nodes[i].listeners);
     change_wrong_partitions(&asker, &cluster->workload.topics[0]);
+}
+
+/* Q-LEADER judges those who are elected. */
+void nodes_elect_preferred_leaders(struct cluster *cluster, struct client *client)
+{
+    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
+    const struct elect_leaders_request request = {.topic_partitions_count = -1, .timeout_ms = 1000};
+    const struct elect_leaders_response *response = router_ask_any(&asker.router, API_ELECT_LEADERS, 2, &request);
+    for (int32_t t = 0; response && t < response->replica_election_results_count; t++)
+        for (int32_t i = 0; i < response->replica_election_results[t].partition_result_count; i++) {
+            const int16_t error = response->replica_election_results[t].partition_result[i].error_code;
+            if (error) expect_refusal(&asker, "the election of a replica that lags", error, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
+        }
 }
 
 void nodes_shrink_offsets_topic(struct cluster *cluster, struct client *client)
