@@ -63,7 +63,7 @@ extern const struct sim_feature *const SIM_FEATURES[SIM_FEATURE_COUNT];
 
 /* Goes through the features of a cluster that have the hook. */
 #define FEATURE_FOR_EACH(cluster, feature, hook)                                                                                           \
-    for (const struct sim_feature *const *at_ = (cluster)->active, *feature = NULL; (feature = *at_) != NULL; at_++)                       \
-        if (feature->hook)
+    for (const struct sim_feature *const *at_ = (cluster)->active, *(feature) = NULL; ((feature) = *at_) != NULL; at_++)                   \
+        if ((feature)->hook)
 
 #endif
