@@ -1,4 +1,4 @@
-# The client of the failover demo: librdkafka and OpenSSL, no part of the broker but common/.
-$(call program, failover-client, deploy/demo/*.c, $(B)/common.a, -lrdkafka -lcrypto)
+# The client of the failover demo: librdkafka, and the judge of `skiff verify`.
+$(call program, failover-client, deploy/demo/*.c, $(call archives,broker/cli/verify/core), -lrdkafka)
 DEMO_NEEDS += $(B)/failover-client
 CHECK_NEEDS += $(B)/failover-client

@@ -5,8 +5,7 @@
 #
 # Runs on the cluster of deploy/local-cluster.sh in DIR (its default when absent); when none runs there, it starts one of
 # three nodes and stops it at the end: in DIR-demo, on other ports, where one is in use. The exit status is 0 only when
-# every acknowledged record was read back from its one offset, in order within its key, with equal SHA-256 of each key's
-# input and output.
+# every acknowledged record was read back from its one offset, in order and unchanged.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

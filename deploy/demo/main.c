@@ -26,8 +26,9 @@ enum { AWAIT_TIMEOUT_MS = 60000 };
 static void print_counts(struct stream *s, FILE *out)
 {
     (void)pthread_mutex_lock(&s->lock);
-    (void)fprintf(out, "sent %u  acked %llu  read %llu", s->verdict.record_count, (unsigned long long)s->verdict.acked,
-                  (unsigned long long)s->verdict.readers[READER_LIVE].read);
+    const struct judge_totals *totals = &s->judge.totals;
+    (void)fprintf(out, "sent %lld  acked %lld  read %lld", (long long)totals->sent, (long long)totals->acked,
+                  (long long)totals->read[JUDGE_TAIL][JUDGE_INPUT]);
     (void)pthread_mutex_unlock(&s->lock);
 }
 
@@ -118,7 +119,7 @@ static bool parse_options(int argc, char **argv, struct stream_options *o)
             o->request_timeout_ms = optarg;
         else if (c == 'X' && strchr(optarg, '=') && o->setting_count < STREAM_SETTINGS_MAX)
             add_stream_setting(o, optarg);
-        else if (c == 'p' && parse_count(optarg, VERDICT_PARTITIONS_MAX, &number) && number > 0)
+        else if (c == 'p' && parse_count(optarg, STREAM_PARTITIONS_MAX, &number) && number > 0)
             o->partitions = (int32_t)number;
         else if (c == 'r' && parse_count(optarg, 99, &number))
             o->replicas = (int32_t)number;

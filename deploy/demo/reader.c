@@ -1,6 +1,8 @@
 /* One consumer of one partition, by assignment, from offset 0. */
 #include "deploy/demo/stream.h"
 
+#include "common/crc32c.h"
+
 enum { READ_AT_ONCE = 1000, POLL_MS = 100 };
 
 static rd_kafka_t *consumer_create(const struct stream *s)
@@ -25,16 +27,14 @@ static void assign(rd_kafka_t *consumer, const char *topic, int32_t partition)
     rd_kafka_topic_partition_list_destroy(wanted);
 }
 
-static uint32_t number_of(const rd_kafka_message_t *message)
+static bool decode_stamp_header(const rd_kafka_message_t *message, struct stamp *stamp)
 {
     rd_kafka_headers_t *headers = NULL;
     const void *bytes = NULL;
     size_t size = 0;
-    uint32_t number = UINT32_MAX;
-    if (rd_kafka_message_headers(message, &headers) == RD_KAFKA_RESP_ERR_NO_ERROR &&
-        rd_kafka_header_get_last(headers, "n", &bytes, &size) == RD_KAFKA_RESP_ERR_NO_ERROR && size == sizeof number)
-        memcpy(&number, bytes, size);
-    return number;
+    if (rd_kafka_message_headers(message, &headers) || rd_kafka_header_get_last(headers, STREAM_STAMP_HEADER, &bytes, &size)) return false;
+    return stamp_decode(slice_make(bytes, size), crc32c(slice_make(message->key, message->key_len)),
+                        slice_make(message->payload, message->len), stamp);
 }
 
 /* Notes the messages and moves the position past them; false when the reader is to stop. */
@@ -47,8 +47,9 @@ static bool note(struct stream_reader *reader, rd_kafka_message_t **messages, ss
         if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
             (void)fprintf(stderr, "the reader of partition %d stops: %s\n", reader->partition, rd_kafka_message_errstr(m));
         if (m->err) continue; /* after other errors librdkafka goes on by itself */
-        verdict_read(&s->verdict, reader->id, number_of(m), m->partition, m->offset, slice_make(m->key, m->key_len),
-                     slice_make(m->payload, m->len));
+        struct stamp stamp;
+        struct judge_place place = {JUDGE_INPUT, m->partition, m->offset};
+        judge_read(&s->judge, &(struct judge_record){reader->pass, place, decode_stamp_header(m, &stamp) ? &stamp : NULL, 0});
         *position = m->offset + 1;
     }
     reader->complete = reader->end >= 0 && *position >= reader->end;

@@ -1,6 +1,7 @@
 #include "deploy/demo/stream.h"
 
 #include "common/assert.h"
+#include "common/crc32c.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -18,12 +19,12 @@ int64_t stream_now_us(void)
 
 /* ---- acknowledgements ---- */
 
-static void note_ack(struct stream *s, uint32_t number, int32_t partition, int64_t offset)
+static void note_ack(struct stream *s, int64_t sequence, int32_t partition, int64_t offset)
 {
     struct stream_gap *gap = &s->gaps[partition];
     int64_t now_us = stream_now_us();
-    verdict_acked(&s->verdict, number, partition, offset == RD_KAFKA_OFFSET_INVALID ? VERDICT_UNTOLD_OFFSET : offset);
-    if (number >= s->awaited) gap->acked_awaited = true;
+    judge_acked(&s->judge, partition, sequence, offset);
+    if (sequence >= s->awaited[partition]) gap->acked_awaited = true;
     if (now_us - gap->last_ack_us > gap->longest_us) gap->longest_us = now_us - gap->last_ack_us;
     gap->last_ack_us = now_us;
 }
@@ -34,10 +35,12 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
     (void)client;
     s->unanswered[message->partition]--;
     (void)pthread_mutex_lock(&s->lock);
+    int64_t sequence = (int64_t)(uintptr_t)message->_private;
     if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-        note_ack(s, (uint32_t)(uintptr_t)message->_private, message->partition, message->offset);
-    } else if (s->failed++ == 0) {
-        (void)fprintf(stderr, "\na record was refused: %s\n", rd_kafka_err2str(message->err));
+        note_ack(s, sequence, message->partition, message->offset);
+    } else {
+        judge_failed(&s->judge, message->partition, sequence);
+        if (s->judge.totals.unknown == 1) (void)fprintf(stderr, "\na record was refused: %s\n", rd_kafka_err2str(message->err));
     }
     (void)pthread_mutex_unlock(&s->lock);
 }
@@ -171,16 +174,18 @@ bool stream_await_isr(struct stream *s, int members, int timeout_ms)
 
 /* ---- producing ---- */
 
-static rd_kafka_resp_err_t produce(struct stream *s, int32_t partition, struct slice key, struct slice line, uint32_t number)
+static rd_kafka_resp_err_t produce(struct stream *s, const struct stamp *stamp, struct slice key, struct slice line)
 {
+    uint8_t header[STAMP_SIZE];
+    stamp_encode(stamp, crc32c(key), line, header);
     rd_kafka_vu_t parts[] = {
         {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = s->options.topic},
-        {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = partition},
+        {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = stamp->partition},
         {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)(uintptr_t)key.p, key.n}},
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)(uintptr_t)line.p, line.n}},
-        {.vtype = RD_KAFKA_VTYPE_HEADER, .u.header = {"n", &number, sizeof number}},
+        {.vtype = RD_KAFKA_VTYPE_HEADER, .u.header = {STREAM_STAMP_HEADER, header, sizeof header}},
         {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
-        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = (void *)(uintptr_t)number},
+        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = (void *)(uintptr_t)stamp->sequence},
     };
     rd_kafka_error_t *error = rd_kafka_produceva(s->producer, parts, sizeof parts / sizeof *parts);
     rd_kafka_resp_err_t code = error ? rd_kafka_error_code(error) : RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -194,15 +199,15 @@ static bool send_line(struct stream *s, int32_t partition, size_t *size)
     lines_next(&s->lines, (uint32_t)partition, (uint32_t)s->options.partitions, &key, &line);
     *size = key.n + line.n;
     (void)pthread_mutex_lock(&s->lock);
-    uint32_t number = verdict_sent(&s->verdict, key, line);
+    struct stamp stamp = judge_send(&s->judge, partition);
     (void)pthread_mutex_unlock(&s->lock);
-    rd_kafka_resp_err_t error = produce(s, partition, key, line, number);
+    rd_kafka_resp_err_t error = produce(s, &stamp, key, line);
     if (error) {
         char why[512] = "";
         bool is_fatal = rd_kafka_fatal_error(s->producer, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR;
         (void)fprintf(stderr, "\ncannot produce: %s\n", is_fatal ? why : rd_kafka_err2str(error));
         (void)pthread_mutex_lock(&s->lock);
-        s->failed++;
+        judge_failed(&s->judge, partition, stamp.sequence);
         s->aborted = true;
         (void)pthread_mutex_unlock(&s->lock);
     }
@@ -261,9 +266,9 @@ static void *produce_run(void *argument)
 bool stream_init(struct stream *s, const struct stream_options *options)
 {
     *s = (struct stream){.options = *options};
-    ASSERT(options->partitions > 0 && options->partitions <= VERDICT_PARTITIONS_MAX);
+    ASSERT(options->partitions > 0 && options->partitions <= STREAM_PARTITIONS_MAX);
     (void)pthread_mutex_init(&s->lock, NULL);
-    verdict_init(&s->verdict);
+    judge_init(&s->judge, options->partitions, INT64_MAX);
     if (!lines_init(&s->lines)) {
         (void)fprintf(stderr, "this machine has no text files to stream\n");
         return false;
@@ -276,13 +281,13 @@ void stream_deinit(struct stream *s)
 {
     if (s->producer) rd_kafka_destroy(s->producer);
     lines_deinit(&s->lines);
-    verdict_deinit(&s->verdict);
+    judge_deinit(&s->judge);
     (void)pthread_mutex_destroy(&s->lock);
 }
 
-static void reader_start(struct stream *s, struct stream_reader *reader, enum reader_id id, int32_t partition, int64_t end)
+static void reader_start(struct stream *s, struct stream_reader *reader, enum judge_pass pass, int32_t partition, int64_t end)
 {
-    *reader = (struct stream_reader){.stream = s, .id = id, .partition = partition, .end = end};
+    *reader = (struct stream_reader){.stream = s, .pass = pass, .partition = partition, .end = end};
     ASSERT(pthread_create(&reader->thread, NULL, stream_reader_run, reader) == 0);
 }
 
@@ -291,7 +296,7 @@ void stream_start(struct stream *s)
     s->started_us = stream_now_us();
     stream_mark(s);
     ASSERT(pthread_create(&s->thread, NULL, produce_run, s) == 0);
-    for (int32_t p = 0; p < s->options.partitions; p++) reader_start(s, &s->live[p], READER_LIVE, p, -1);
+    for (int32_t p = 0; p < s->options.partitions; p++) reader_start(s, &s->live[p], JUDGE_TAIL, p, -1);
 }
 
 void stream_mark(struct stream *s)
@@ -306,8 +311,10 @@ bool stream_await_acks(struct stream *s, int timeout_ms)
 {
     int64_t deadline_us = stream_now_us() + (int64_t)timeout_ms * 1000;
     (void)pthread_mutex_lock(&s->lock);
-    s->awaited = s->verdict.record_count;
-    for (int32_t p = 0; p < s->options.partitions; p++) s->gaps[p].acked_awaited = false;
+    for (int32_t p = 0; p < s->options.partitions; p++) {
+        s->awaited[p] = s->judge.partitions[p].sent;
+        s->gaps[p].acked_awaited = false;
+    }
     (void)pthread_mutex_unlock(&s->lock);
     for (bool all = false; !all;) {
         if (stream_now_us() > deadline_us) return false;
@@ -375,7 +382,7 @@ static rd_kafka_resp_err_t query_offsets(struct stream *s, int32_t partition, in
 
 static bool read_everything(struct stream *s, FILE *out)
 {
-    struct stream_reader final[VERDICT_PARTITIONS_MAX];
+    struct stream_reader final[STREAM_PARTITIONS_MAX];
     int64_t deadline_us = stream_now_us() + (int64_t)DRAIN_TIMEOUT_MS * 1000;
     for (int32_t p = 0; p < s->options.partitions; p++) {
         int64_t low, high;
@@ -388,27 +395,30 @@ static bool read_everything(struct stream *s, FILE *out)
         (void)pthread_mutex_lock(&s->lock);
         s->live[p].end = high;
         (void)pthread_mutex_unlock(&s->lock);
-        reader_start(s, &final[p], READER_FINAL, p, high);
+        reader_start(s, &final[p], JUDGE_FINAL, p, high);
     }
     bool live = readers_join(s, s->live, deadline_us);
     return readers_join(s, final, deadline_us) && live;
 }
 
-static bool print_verdict(struct stream *s, enum reader_id reader, FILE *out)
+/* Stricter than `skiff verify`: each record must be acknowledged, and read in both passes. */
+static bool print_verdict(struct stream *s, FILE *out)
 {
-    struct verdict_result r;
-    bool ok = verdict_judge(&s->verdict, reader, &r);
-    (void)fprintf(out, "%s: %llu keys, %llu sent, %llu acked, %llu read; ",
-                  reader == READER_LIVE ? "read while it ran" : "read again from offset 0", (unsigned long long)r.keys,
-                  (unsigned long long)r.sent, (unsigned long long)r.acked, (unsigned long long)r.read);
-    (void)fprintf(out,
-                  "lost %llu, duplicated %llu, out of order %llu, at another offset %llu, strange %llu, keys with another SHA-256 %llu\n",
-                  (unsigned long long)r.lost, (unsigned long long)r.duplicates, (unsigned long long)r.reordered,
-                  (unsigned long long)r.misplaced, (unsigned long long)r.strangers, (unsigned long long)r.digests_bad);
-    if (r.misplaced > 0)
-        (void)fprintf(out, "the first was acknowledged at offset %lld and read at %lld\n", (long long)r.misplaced_acked,
-                      (long long)r.misplaced_read);
-    return ok;
+    const struct judge_totals *totals = &s->judge.totals;
+    (void)pthread_mutex_lock(&s->lock);
+    judge_settle(&s->judge);
+    (void)pthread_mutex_unlock(&s->lock);
+    long long sent = totals->sent, live = totals->read[JUDGE_TAIL][JUDGE_INPUT], final = totals->read[JUDGE_FINAL][JUDGE_INPUT];
+    (void)fprintf(out, "%lld sent, %lld acked, %lld read while it ran, %lld read again from offset 0\n", sent, (long long)totals->acked,
+                  live, final);
+    for (size_t i = 0; i < ANOMALY_COUNT; i++)
+        if (i != ANOMALY_ABORTED_READ && i != ANOMALY_COMMIT_REWIND)
+            (void)fprintf(out, "%s%s %lld", i ? ", " : "", ANOMALY_NAMES[i], (long long)totals->anomalies[i]);
+    (void)fprintf(out, "\n");
+    for (const struct judge_finding *f = totals->findings; f < totals->findings + totals->finding_count; f++)
+        (void)fprintf(out, "%s: first at offset %lld of partition %d\n", ANOMALY_NAMES[f->anomaly], (long long)f->place.offset,
+                      f->place.partition);
+    return judge_anomaly_count(totals) == 0 && sent > 0 && totals->acked == sent && live == sent && final == sent;
 }
 
 bool stream_finish(struct stream *s, FILE *out)
@@ -420,6 +430,5 @@ bool stream_finish(struct stream *s, FILE *out)
     if (!s->flushed) (void)fprintf(out, "not every record was acknowledged in time\n");
     bool read = read_everything(s, out);
     if (!read) (void)fprintf(out, "not every record could be read within %d s\n", DRAIN_TIMEOUT_MS / 1000);
-    bool live_ok = print_verdict(s, READER_LIVE, out);
-    return print_verdict(s, READER_FINAL, out) && live_ok && read && s->flushed && s->failed == 0;
+    return print_verdict(s, out) && read && s->flushed;
 }

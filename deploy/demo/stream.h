@@ -1,17 +1,19 @@
 /* A stream of lines into one topic, and the readers beside it: the demo's client, built on librdkafka.
  *
  * Threads: one produces (and receives the acknowledgements), one per partition and reader consumes, and the caller's asks
- * and steers.  The lock guards the verdict and every counter below it. */
+ * and steers.  The lock guards the judge and every counter below it. */
 #ifndef SKIFF_DEPLOY_DEMO_STREAM_H
 #define SKIFF_DEPLOY_DEMO_STREAM_H
 
+#include "broker/cli/verify/core/judge.h"
 #include "deploy/demo/lines.h"
-#include "deploy/demo/verdict.h"
 
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
 
 #define STREAM_SETTINGS_MAX 16
+#define STREAM_PARTITIONS_MAX LINES_OPEN
+#define STREAM_STAMP_HEADER   "n"
 
 struct stream_options {
     const char *bootstrap, *topic;
@@ -26,7 +28,7 @@ struct stream_options {
 
 struct stream_reader {
     struct stream *stream;
-    enum reader_id id;
+    enum judge_pass pass;
     int32_t partition;
     pthread_t thread;
     int64_t end; /* stop before this offset; -1: not known yet */
@@ -43,15 +45,14 @@ struct stream {
     struct stream_options options;
     rd_kafka_t *producer;
     struct lines lines;
-    uint64_t sent[VERDICT_PARTITIONS_MAX], unanswered[VERDICT_PARTITIONS_MAX]; /* only the producing thread uses these */
+    uint64_t sent[STREAM_PARTITIONS_MAX], unanswered[STREAM_PARTITIONS_MAX]; /* only the producing thread uses these */
     pthread_t thread;
-    struct stream_reader live[VERDICT_PARTITIONS_MAX];
+    struct stream_reader live[STREAM_PARTITIONS_MAX];
 
     pthread_mutex_t lock;
-    struct verdict verdict;
-    struct stream_gap gaps[VERDICT_PARTITIONS_MAX];
-    uint32_t awaited; /* number of the first record that stream_await_acks() waits for */
-    uint64_t failed;
+    struct judge judge;
+    struct stream_gap gaps[STREAM_PARTITIONS_MAX];
+    int64_t awaited[STREAM_PARTITIONS_MAX]; /* sequence of the first record that stream_await_acks() waits for */
     bool finishing, flushed, aborted;
     int64_t started_us;
 };

@@ -27,7 +27,7 @@ allowed=(
   cli/backup/archive.c:create_archive_file cli/backup/archive.c:write_manifest cli/offline/audit_files.c:audit_replace
   cli/offline/check_log.c:open_audited_lock cli/server_stop.c:remove_pid_file process/audit_file.c:rotate_audit_file
   # The user has asked for a data directory that goes with the process.
-  process/data_place.c:remove_throwaway_entry
+  process/data_place.c:remove_throwaway_entry cli/command/local_cluster.c:remove_visited_path
 )
 
 # Prints FILE:FUNCTION for each use. A function begins in the first column, as clang-format puts it.

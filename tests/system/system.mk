@@ -13,7 +13,8 @@ DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/
                 $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a runbook/jobs \
                          runbook/alerts tier/released_store)
-COMPAT_RUN += $(call system,registry/confluent security/keycloak security/clients security/rights_beside_kafka \
+DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes)
+COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))

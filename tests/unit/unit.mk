@@ -12,8 +12,6 @@ UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off error_versio
 LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync)
 # Its crashes take the process's memory, too.
 LINK_test_raft_store := $(SIM_WRAP)
-LINK_test_verdict := -lcrypto
-$(call named,verdict): $(B)/deploy/demo/verdict.o
 
 # All other tests of tests/unit are links to one program (tests/support/suite_main.h), and so are those of tests/node.
 UNIT_APART := $(UNIT_SLOW) $(foreach test,$(UNIT),$(if $(LINK_$(notdir $(test))),$(test)))

@@ -78,7 +78,7 @@ static const char *fill_console_settings(struct console *console)
     return NULL;
 }
 
-static bool load_console_settings(struct console *console)
+bool console_load_settings(struct console *console)
 {
     const struct cli_command *command = console->command;
     for (size_t i = 0; i < command->word_count; i++) console->client_properties.at[console->client_properties.count++] = command->words[i];
@@ -101,7 +101,7 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
     console->settings.arena = &console->arena;
     console->client_properties.at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
     console->format_properties.at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
-    if (cli_parse(command, argc, argv, &status)) status = load_console_settings(console) ? run(console) : CLI_FAILED;
+    if (cli_parse(command, argc, argv, &status)) status = console_load_settings(console) ? run(console) : CLI_FAILED;
     arena_deinit(&console->arena);
     return status == CLI_OK && ending_signal ? STATUS_AFTER_SIGNAL + ending_signal : status;
 }

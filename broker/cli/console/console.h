@@ -46,6 +46,8 @@ struct console {
 
 /* Reads the options and settings, and calls `run`. Returns the exit status. */
 int console_run(struct console *console, struct cli_command *command, int argc, char **argv, int (*run)(struct console *console));
+/* The part of console_run() that reads the settings, for a command that has parsed its options and set up the arenas. */
+NODISCARD bool console_load_settings(struct console *console);
 /* Loads the library and finds the brokers. From then on ^C only sets console_signal(). */
 NODISCARD bool console_connect(struct console *console);
 /* Takes `conf`, and adds the settings. The opaque pointer of callbacks is the console. */

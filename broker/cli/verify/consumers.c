@@ -1,4 +1,5 @@
 #include "broker/cli/verify/workloads.h"
+#include "common/mem.h"
 
 #define COMMIT_PERIOD_MS 1000
 #define MEMBER_STAYS_MS  15000
@@ -124,6 +125,7 @@ static void read_history_once(struct verifier *v)
     }
     v->history_passes += is_complete;
     v->rd->destroy(consumer);
+    mem_give_back(); /* each new client may use other arenas of malloc, and each arena would stay at its peak */
 }
 
 void workload_read_history(struct verifier *v, int32_t index)

@@ -1,5 +1,6 @@
 #include "broker/cli/verify/run.h"
 
+#include "broker/cli/verify/chaos.h"
 #include "broker/cli/verify/exporter.h"
 #include "broker/cli/verify/own_topics.h"
 #include "broker/cli/verify/report.h"
@@ -25,6 +26,9 @@ struct verify_run {
     sigset_t stop_signals;
     struct judge_totals totals; /* at the last tick */
     int64_t second;
+    struct chaos chaos;
+    bool has_started; /* each client has worked once */
+    bool is_interrupted;
 };
 
 static void *run_client_thread(void *user)
@@ -46,13 +50,12 @@ static bool start_client_threads(struct verify_run *run, void (*work)(struct ver
 }
 
 /* librdkafka can block for minutes while the cluster is down. */
-static bool join_client_threads(struct verify_run *run)
+static void join_client_threads(struct verify_run *run)
 {
     struct timespec deadline = {.tv_sec = console_wall_ms() / 1000 + 1 + CLIENTS_STOP_S};
     verifier_set_phase(run->v, VERIFY_ENDED);
     while (run->thread_count > 0 && pthread_timedjoin_np(run->threads[run->thread_count - 1].thread, NULL, &deadline) == 0)
         run->thread_count--;
-    return run->thread_count == 0;
 }
 
 /* Waits a moment, and shows what is new. Returns false after a signal. */
@@ -101,12 +104,21 @@ static const char *find_unstarted_client(const struct judge_totals *totals)
     return totals->read[JUDGE_TAIL][JUDGE_OUTPUT] ? NULL : "the transactional pipeline";
 }
 
-/* Until each client has worked once, trouble ends the run. Later it is a pause: a canary must outlast an outage. */
-static const char *find_start_obstacle(struct verify_run *run)
+/* Returns why the run cannot go on, or NULL. Until each client has worked once, trouble ends the run. Later it is a pause: a canary must
+ * outlast an outage. */
+static const char *supervise_run(struct verify_run *run)
 {
     struct verifier *v = run->v;
+    const char *failure = v->options.is_chaos ? chaos_step(&run->chaos, v, run->has_started && v->phase == VERIFY_RUNNING) : NULL;
+    if (failure || run->has_started) return failure;
     const char *client = find_unstarted_client(&run->totals);
-    if (!client) return NULL;
+    if (!client) {
+        run->has_started = true;
+        judge_reset_pauses(verifier_lock(v));
+        verifier_unlock(v);
+        verify_report_event(v, "all clients are running");
+        return NULL;
+    }
     return verifier_now_ms() - v->began_ms > v->options.timeout_ms ? explain_stall(v, client) : explain_client_error(v, v->refusal);
 }
 
@@ -133,9 +145,10 @@ static const char *drain_run(struct verify_run *run)
     judge_set_goal(&v->judge, JUDGE_FINAL);
     verifier_unlock(v);
     verifier_set_phase(v, VERIFY_DRAINING);
-    for (int64_t before = INT64_MAX, progress_ms = 0; before > 0 || find_unstarted_client(&run->totals);) {
-        if (!tick_run(run)) return "the last read was interrupted";
-        const char *client = NULL, *obstacle = find_start_obstacle(run);
+    for (int64_t before = INT64_MAX, progress_ms = 0; before > 0 || !run->has_started;) {
+        run->is_interrupted = !tick_run(run);
+        if (run->is_interrupted) return "the last read was interrupted";
+        const char *client = NULL, *obstacle = supervise_run(run);
         if (obstacle) return obstacle;
         int64_t remaining = count_undrained(v, &client);
         if (remaining < before) progress_ms = verifier_now_ms();
@@ -159,7 +172,7 @@ static const char *run_workloads(struct verify_run *run)
         !start_client_threads(run, workload_read_output, 1) || !start_client_threads(run, workload_read_history, 1))
         return "the system has no thread left: raise ulimit -u";
     while (tick_run(run) && !console_signal() && verifier_now_ms() - v->began_ms < options->duration_ms) {
-        const char *obstacle = find_start_obstacle(run);
+        const char *obstacle = supervise_run(run);
         if (obstacle) return obstacle;
     }
     return drain_run(run);
@@ -185,20 +198,40 @@ static void block_stop_signals(sigset_t *signals)
     (void)signal(SIGPIPE, SIG_IGN); /* Ctrl-C also ends a `| tee` */
 }
 
-int verify_run(struct verifier *v)
+static int check_cluster(struct verify_run *run)
 {
-    struct verify_run run = {.v = v};
+    struct verifier *v = run->v;
     struct exporter exporter = {0};
     if (!console_connect(&v->console)) return verify_report_verdict(v, "no connection to the cluster");
     if (!verifier_configure(v)) return CLI_MISUSED;
-    block_stop_signals(&run.stop_signals);
+    block_stop_signals(&run->stop_signals);
     const char *obstacle = exporter_start(&exporter, v);
     if (!obstacle && !own_topics_create(v)) obstacle = explain_client_error(v, v->last_error);
     v->began_ms = verifier_now_ms();
-    int status = verify_report_verdict(v, obstacle ? obstacle : run_workloads(&run));
-    bool has_stopped = join_client_threads(&run);
-    if (!obstacle) clean_up_topics(v, status);
+    int status = verify_report_verdict(v, obstacle ? obstacle : run_workloads(run));
+    join_client_threads(run);
+    if (!obstacle && !v->options.is_chaos) clean_up_topics(v, status);
     exporter_stop(&exporter);
-    if (!has_stopped) _exit(status);
+    return status;
+}
+
+static int check_local_cluster(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    struct local_cluster *cluster = &run->chaos.cluster;
+    const char *failure = chaos_start(&run->chaos, v);
+    int status = failure ? verify_report_verdict(v, failure) : check_cluster(run);
+    bool is_broken = failure || (status == VERIFY_UNKNOWN && run->totals.sent > 0 && !run->is_interrupted);
+    bool keeps = cluster->directory && (status == CLI_FAILED || is_broken || v->options.keeps_topics);
+    if (keeps) cli_note(v->console.command, "the logs and data of the nodes are kept in %s", cluster->directory);
+    local_cluster_destroy(cluster, keeps);
+    return status;
+}
+
+int verify_run(struct verifier *v)
+{
+    struct verify_run run = {.v = v};
+    int status = v->options.is_chaos ? check_local_cluster(&run) : check_cluster(&run);
+    if (run.thread_count > 0) _exit(status);
     return status;
 }

@@ -11,7 +11,7 @@
     "max.in.flight.requests.per.connection,transactional.id,transaction.timeout.ms,group.id,group.instance.id,enable.auto.commit,"         \
     "auto.offset.reset,isolation.level,check.crcs"
 
-/* Short timeouts, so that a pause is the cluster's and not the client's. */
+/* Short timeouts, so that the clients soon give up on a node that hangs. */
 static const char *const DEFAULT_SETTINGS[][2] = {
     {"client.id", "skiff-verify"},   {"metadata.max.age.ms", "3000"},   {"socket.timeout.ms", "10000"},    {"request.timeout.ms", "8000"},
     {"session.timeout.ms", "10000"}, {"heartbeat.interval.ms", "1000"}, {"max.poll.interval.ms", "45000"}, {"fetch.max.wait.ms", "250"},

@@ -3,19 +3,14 @@
 #include "broker/cli/verify/run.h"
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/mem.h"
 #include "common/str.h"
+
+#include <stdlib.h>
 
 #define DURATION_MS_MAX   (365 * 86400000LL)
 #define CLOCK_SKEW_MS     60000 /* how far a broker's clock may be ahead of ours */
 #define PREFIX_MAX        200
 #define PREFIX_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-
-struct verify_command {
-    struct verifier verifier; /* first: the console's owner is both */
-    struct cli_texts topic_config;
-    int status; /* not console_run()'s, for which a signal is no regular end */
-};
 
 static bool parse_time_option(const struct cli_command *command, const char *option, int64_t *ms)
 {
@@ -39,6 +34,8 @@ static int check_verify_options(const struct cli_command *command, struct verify
     const char *acks = cli_value(command, "--acks");
     struct slice host;
     uint16_t port = 0;
+    if (command->word_count)
+        return cli_misused(command, "'%s' belongs to no option: an address goes after --bootstrap-server", command->words[0]);
     if (!parse_time_option(command, "--duration", &options->duration_ms) || !parse_time_option(command, "--timeout", &options->timeout_ms))
         return CLI_MISUSED;
     if (acks && !str_list_has(SLICE_LITERAL("all,-1,1"), slice_str(acks)))
@@ -66,14 +63,14 @@ static int64_t choose_retention(struct pairs *config)
     return retention_ms < 0 ? INT64_MAX : max_i64(0, retention_ms - CLOCK_SKEW_MS);
 }
 
-static int start_verifier(struct console *console)
+static int start_verifier(struct verifier *v, struct cli_texts topic_config)
 {
-    struct verify_command *verify = console->owner;
-    struct verifier *v = &verify->verifier;
+    struct console *console = &v->console;
+    console->settings.arena = &console->arena;
     v->options.topic_config.arena = &console->arena;
-    verify->status = CLI_MISUSED;
-    if (!pairs_load(&v->options.topic_config, console->command, NULL, verify->topic_config) ||
-        check_verify_options(console->command, &v->options) != CLI_OK)
+    if (v->options.is_chaos) (void)unsetenv("SKIFF_COMMAND_CONFIG"); /* it is for another cluster */
+    if (!pairs_load(&v->options.topic_config, console->command, NULL, topic_config) ||
+        check_verify_options(console->command, &v->options) != CLI_OK || !console_load_settings(console))
         return CLI_MISUSED;
     console->bootstrap.start_wait_ms = min_i64(v->options.timeout_ms, VERIFY_REQUEST_MS);
     v->rd = &console->rd;
@@ -85,20 +82,22 @@ static int start_verifier(struct console *console)
     v->pipeline = CONSOLE_TEXT(console, "%s-pipeline", v->name);
     v->began_ms = verifier_now_ms();
     judge_init(&v->judge, (int32_t)v->options.partitions, choose_retention(&v->options.topic_config));
-    verify->status = verify_run(v);
+    int status = verify_run(v);
     if (v->conf) v->rd->conf_destroy(v->conf);
     judge_deinit(&v->judge);
-    return verify->status;
+    return status;
 }
 
 int command_verify(int argc, char **argv)
 {
-    struct verify_command verify = {.verifier = {.mutex = PTHREAD_MUTEX_INITIALIZER, .phase_changed = PTHREAD_COND_INITIALIZER},
-                                    .status = -1};
-    struct console *console = &verify.verifier.console;
-    struct verify_options *to = &verify.verifier.options;
+    struct verifier v = {.mutex = PTHREAD_MUTEX_INITIALIZER, .phase_changed = PTHREAD_COND_INITIALIZER};
+    struct console *console = &v.console;
+    struct verify_options *to = &v.options;
+    struct cli_texts topic_config = {0};
+    int status = CLI_OK;
     *to = (struct verify_options){
         .duration_ms = INT64_MAX, .timeout_ms = 120000, .rate = 200, .record_size = 100, .partitions = 3, .prefix = "skiff-verify"};
+    to->seed = console_random();
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&console->bootstrap.servers),
         CLI_OPTION_CLIENT_CONFIG(&console->bootstrap.config_path),
@@ -108,12 +107,15 @@ int command_verify(int argc, char **argv)
         {"--partitions", "N", "of each topic (3)", .integer = &to->partitions, .min = 1, .max = VERIFY_PARTITIONS_MAX},
         {"--replication-factor", "N", "of each topic (3, or all brokers if fewer)", .integer = &to->replication_factor, .min = 1,
          .max = 100},
-        {"--topic-config", "KEY=VALUE", "a setting of the topics; may be repeated", .texts = &verify.topic_config},
+        {"--topic-config", "KEY=VALUE", "a setting of the topics; may be repeated", .texts = &topic_config},
         {"--acks", "all|1", .help = "of the producers (all); 1 turns idempotence off"},
         {"--prefix", "NAME", "of the topics, groups and transactional id (skiff-verify)", .text = &to->prefix},
         {"--keep-topics", NULL, "keep the topics even if nothing was found", .flag = &to->keeps_topics},
         {"--timeout", "TIME", .help = "how long to wait for progress at the start and the end (2m)"},
         {"--metrics", "HOST:PORT", "serve /metrics for Prometheus", .text = &to->metrics},
+        {"--chaos", NULL, "check three local nodes under kills, pauses, full disks and restarts", .flag = &to->is_chaos,
+         .not_with = "--bootstrap-server --command-config"},
+        {"--seed", "N", "of the faults (random)", .integer = &to->seed, .only_with = "--chaos"},
         CLI_OPTION_JSON(&console->is_json),
     };
     struct cli_command command = {
@@ -125,11 +127,12 @@ int command_verify(int argc, char **argv)
             "Exit status: 0 no anomaly; 1 anomalies; 2 misuse; 3 could not check.\n",
         .options = options,
         .option_count = ARRAY_COUNT(options),
-        .example = "--bootstrap-server kafka1:9092 --duration 10m"};
-    console->owner = &verify;
-    verify.topic_config.at = mem_calloc((size_t)argc, sizeof(char *));
-    int status = console_run(console, &command, argc, argv, start_verifier);
-    mem_free(verify.topic_config.at);
-    if (verify.status >= 0) return verify.status;
-    return status == CLI_OK ? CLI_OK : CLI_MISUSED;
+        .example = "--bootstrap-server kafka1:9092 --duration 10m\n--chaos --duration 1m"};
+    console->owner = &v;
+    console->command = &command;
+    arena_init(&console->arena, SIZE_MAX);
+    topic_config.at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
+    if (cli_parse(&command, argc, argv, &status)) status = start_verifier(&v, topic_config);
+    arena_deinit(&console->arena);
+    return status;
 }

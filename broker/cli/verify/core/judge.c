@@ -57,6 +57,14 @@ static void end_pause(struct judge *judge, int32_t partition, enum judge_stage s
     judge->partitions[partition].waiting_since_ms[stage] = has_more ? judge->now_ms : 0;
 }
 
+void judge_reset_pauses(struct judge *judge)
+{
+    for (int32_t i = 0; i < judge->partition_count; i++)
+        for (enum judge_stage stage = 0; stage < JUDGE_STAGES; stage++)
+            end_pause(judge, i, stage, judge->partitions[i].waiting_since_ms[stage] != 0);
+    memset(judge->totals.pauses, 0, sizeof judge->totals.pauses);
+}
+
 /* ---- writes ---- */
 
 struct stamp judge_send(struct judge *judge, int32_t partition)

@@ -115,6 +115,8 @@ void judge_commit_rewound(struct judge *judge, int32_t partition, int64_t offset
 
 /* Counts the gaps as lost, and updates the pauses. Call it now and then, and before using the totals. */
 void judge_settle(struct judge *judge);
+/* Pauses count from now on. */
+void judge_reset_pauses(struct judge *judge);
 /* The pass will read from the log start again. */
 void judge_restart(struct judge *judge, enum judge_pass pass);
 /* The pass must read a record that is sent after this call. Only that proves that it has seen all earlier ones: an end offset may come
