@@ -157,7 +157,7 @@ static const char *await_local_nodes(struct local_cluster *cluster)
     return failure;
 }
 
-const char *local_cluster_create(struct local_cluster *cluster, int32_t node_count, const char *settings)
+const char *local_cluster_create(struct local_cluster *cluster, int32_t node_count, const char *const *settings)
 {
     arena_init(&cluster->arena, SIZE_MAX);
     const char *failure = make_cluster_directory(cluster);
@@ -172,7 +172,7 @@ const char *local_cluster_create(struct local_cluster *cluster, int32_t node_cou
     }
     for (int32_t i = 0; i < node_count && !failure; i++)
         failure =
-            write_local_config(cluster, i, settings) ? local_cluster_start_node(cluster, i) : explain_errno(cluster, "write a config");
+            write_local_config(cluster, i, settings[i]) ? local_cluster_start_node(cluster, i) : explain_errno(cluster, "write a config");
     return failure ? failure : await_local_nodes(cluster);
 }
 

@@ -27,9 +27,9 @@ struct local_cluster {
     int cleanup_fd;
 };
 
-/* Call it before there are threads. `settings` are lines for each node's server.properties. Returns NULL when all nodes serve, or else what
+/* Call it before there are threads. `settings` has further config lines for each node. Returns NULL when all nodes serve, or else what
  * went wrong. local_cluster_destroy() follows in both cases. */
-const char *local_cluster_create(struct local_cluster *cluster, int32_t node_count, const char *settings);
+const char *local_cluster_create(struct local_cluster *cluster, int32_t node_count, const char *const *settings);
 void local_cluster_destroy(struct local_cluster *cluster, bool keeps_directory);
 /* Does not wait until the node serves. Returns NULL, or what went wrong. */
 const char *local_cluster_start_node(struct local_cluster *cluster, int32_t id);

@@ -20,6 +20,10 @@
     "replica.lag.time.max.ms=3000\ngroup.initial.rebalance.delay.ms=0\nlog.retention.check.interval.ms=5000\n"                             \
     "leader.imbalance.check.interval.seconds=5\noffsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3\n"
 
+/* Only the disk of node 0 gets full, and that node has no journal. Unlike a full ext4 or XFS, set_disk_full() would refuse overwrites of
+ * the journal, and so stop the node. */
+static const char *const CHAOS_NODE_SETTINGS[CHAOS_NODES] = {(CHAOS_SETTINGS "log.journal.bytes=0\n"), (CHAOS_SETTINGS), (CHAOS_SETTINGS)};
+
 static const struct chaos_fault {
     const char *name;
     int signal_number; /* 0: the disk is full */
@@ -54,11 +58,10 @@ static const struct chaos_fault *draw_chaos_fault(struct chaos *chaos)
 static const char *begin_chaos_fault(struct chaos *chaos, const struct verifier *v)
 {
     const struct chaos_fault *fault = draw_chaos_fault(chaos);
-    int32_t id = (int32_t)prng_below(&chaos->prng, CHAOS_NODES);
+    int32_t id = fault->signal_number ? (int32_t)prng_below(&chaos->prng, CHAOS_NODES) : 0;
     int64_t seconds = prng_range(&chaos->prng, 1, FAULT_S_MAX);
     chaos->fault = fault;
     chaos->victims = fault->hits_all ? (1u << CHAOS_NODES) - 1 : 1u << id;
-    chaos->refused = fault->signal_number ? 0 : chaos->victims;
     chaos->due_ms = verifier_now_ms() + seconds * 1000;
     if (fault->hits_all)
         verify_report_event(v, "all nodes: %s, for %" PRId64 " s", fault->name, seconds);
@@ -90,23 +93,11 @@ static bool is_exit_expected(const struct chaos *chaos, int32_t id)
     return status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == chaos->fault->signal_number);
 }
 
-/* The file size limit also refuses overwrites, as a copy-on-write file system may. A node stops if that hits its journal. */
-static const char *watch_chaos_node(struct chaos *chaos, const struct verifier *v, int32_t id)
-{
-    struct local_cluster *cluster = &chaos->cluster;
-    if (local_cluster_is_running(cluster, id) || is_exit_expected(chaos, id)) return NULL;
-    if (chaos->refused != 1u << id || cluster->nodes[id].wait_status != W_EXITCODE(1, 0)) return local_cluster_explain_exit(cluster, id);
-    chaos->refused = 0;
-    verify_report_event(v, "node %d stopped while it could not write, and is started again", id);
-    return local_cluster_start_node(cluster, id);
-}
-
 const char *chaos_step(struct chaos *chaos, struct verifier *v, bool wants_faults)
 {
-    for (int32_t i = 0; i < CHAOS_NODES; i++) {
-        const char *failure = watch_chaos_node(chaos, v, i);
-        if (failure) return failure;
-    }
+    for (int32_t i = 0; i < CHAOS_NODES; i++)
+        if (!local_cluster_is_running(&chaos->cluster, i) && !is_exit_expected(chaos, i))
+            return local_cluster_explain_exit(&chaos->cluster, i);
     if (wants_faults && verifier_now_ms() < chaos->due_ms) return NULL;
     if (!chaos->fault) return wants_faults ? begin_chaos_fault(chaos, v) : NULL;
     for (int32_t i = 0; i < CHAOS_NODES; i++) {
@@ -123,7 +114,7 @@ const char *chaos_start(struct chaos *chaos, struct verifier *v)
 {
     (void)signal(SIGXFSZ, SIG_IGN); /* the nodes inherit this */
     prng_init(&chaos->prng, (uint64_t)v->options.seed);
-    const char *failure = local_cluster_create(&chaos->cluster, CHAOS_NODES, CHAOS_SETTINGS);
+    const char *failure = local_cluster_create(&chaos->cluster, CHAOS_NODES, CHAOS_NODE_SETTINGS);
     if (failure) return failure;
     v->console.bootstrap.servers = chaos->cluster.addresses;
     if (!v->options.replication_factor) v->options.replication_factor = CHAOS_NODES;

@@ -14,7 +14,6 @@ struct chaos {
     struct prng prng;
     const struct chaos_fault *fault; /* the current one, or NULL */
     uint32_t victims;                /* a bit for each node that has not been healed */
-    uint32_t refused;                /* the bit of the node whose writes the latest fault has refused */
     uint32_t used;                   /* a bit for each kind of fault in this round */
     int64_t due_ms;                  /* when the fault ends, or the next begins */
 };

@@ -2,6 +2,7 @@
 #include "common/mem.h"
 
 #define COMMIT_PERIOD_MS 1000
+#define COMMITS_MAX      4 /* in one period: the member reads nothing meanwhile */
 #define MEMBER_STAYS_MS  15000
 #define MEMBER_AWAY_MS   5000
 #define HISTORY_REST_MS  10000
@@ -42,8 +43,9 @@ static void fetch_and_commit(struct verifier *v, rd_kafka_t *consumer, rd_kafka_
     }
     /* One request for each partition: librdkafka reports success if any partition of a request succeeds. */
     bool is_acked = true;
-    for (int i = 0; i < count && is_acked; i++) {
-        rd_kafka_topic_partition_t *entry = &list->elems[i];
+    int first = (int)(console_random() % VERIFY_PARTITIONS_MAX);
+    for (int i = 0; i < count && i < COMMITS_MAX && is_acked; i++) {
+        rd_kafka_topic_partition_t *entry = &list->elems[(first + i) % count];
         is_acked =
             verifier_check(v, "commit offsets", v->rd->commit(consumer, &(rd_kafka_topic_partition_list_t){1, 1, entry}, false), NULL);
         judge_commit(verifier_lock(v), entry->partition, fetched[entry->partition], entry->offset, is_acked);

@@ -3,27 +3,24 @@
 #include "broker/cli/verify/report.h"
 #include "common/str.h"
 
-#include <stdlib.h>
-
 #define SCRAPERS_MAX 32
+#define METRICS_BYTES_MAX 8192
 
 static enum MHD_Result on_scrape(void *user, struct MHD_Connection *connection, const char *method, const char *path, struct slice body,
                                  void **request)
 {
-    char *text = NULL;
-    size_t size = 0;
+    char text[METRICS_BYTES_MAX] = "";
     const char *headers[][2] = {{"Content-Type", "text/plain; version=0.0.4"}, {NULL, NULL}};
     bool is_found = strcmp(path, "/metrics") == 0 && (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
     (void)body, (void)request;
-    FILE *out = open_memstream(&text, &size);
+    FILE *out = fmemopen(text, sizeof text - 1, "w");
     if (!out) return MHD_NO;
     if (is_found)
         verify_report_metrics(user, out);
     else
         (void)fputs("This port serves only GET /metrics.\n", out);
     struct MHD_Response *response =
-        fclose(out) == 0 ? microhttpd()->MHD_create_response_from_buffer(size, text, MHD_RESPMEM_MUST_COPY) : NULL;
-    free(text);
+        fclose(out) == 0 ? microhttpd()->MHD_create_response_from_buffer(strlen(text), text, MHD_RESPMEM_MUST_COPY) : NULL;
     return http_respond(connection, is_found ? MHD_HTTP_OK : MHD_HTTP_NOT_FOUND, response, headers);
 }
 

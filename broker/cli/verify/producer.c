@@ -40,13 +40,15 @@ static int64_t take_due_records(struct input_producer *producer, int32_t partiti
 {
     struct verifier *v = producer->v;
     const struct verify_options *options = &v->options;
-    bool is_busy = verifier_lock(v)->partitions[partition].in_flight > 0;
+    const struct judge_partition *state = &verifier_lock(v)->partitions[partition];
+    bool is_busy = state->in_flight > 0, is_awaited = state->acked_end < state->cursors[JUDGE_FINAL][JUDGE_INPUT].goal;
     verifier_unlock(v);
     if (is_busy) return 0;
-    if (v->phase != VERIFY_RUNNING) return 1; /* for judge_set_goal() */
+    if (is_awaited) return 1;
     int64_t total = (verifier_now_ms() - v->began_ms) * options->rate / 1000 / options->partitions + 1;
     int64_t due = min_i64(total - producer->scheduled[partition], options->rate / options->partitions + 1);
     producer->scheduled[partition] = total;
+    if (v->phase != VERIFY_RUNNING) return min_i64(due, 1); /* the awaited record may still be lost */
     return min_i64(due, max_i64(1, BATCH_BYTES_MAX / (options->record_size + RECORD_OVERHEAD_MAX)));
 }
 

@@ -134,7 +134,7 @@ static void print_verify_totals(const struct verifier *v, const struct judge_tot
     (void)printf("produced       %" PRId64 " acknowledged, %" PRId64 " with unknown outcome\n", totals->acked, totals->unknown);
     (void)printf("consumed       %" PRId64 ", with %" PRId64 " commits\n", totals->read[JUDGE_TAIL][JUDGE_INPUT], totals->commits);
     (void)printf("copied         %" PRId64 " in %" PRId64 " transactions; %" PRId64 " aborted on purpose\n",
-                 totals->read[JUDGE_TAIL][JUDGE_OUTPUT], v->committed_transactions, v->aborted_transactions);
+                 totals->read[JUDGE_TAIL][JUDGE_OUTPUT], atomic_load(&v->committed_transactions), atomic_load(&v->aborted_transactions));
     (void)printf("read again     %" PRId64 " during the run, %" PRId64 " at the end\n", count_read_in_pass(totals, JUDGE_HISTORY),
                  count_read_in_pass(totals, JUDGE_FINAL));
     for (size_t i = 0; i < JUDGE_STAGES; i++) {

@@ -103,6 +103,7 @@ bool verifier_configure(struct verifier *v)
     v->conf = v->rd->conf_new();
     if (!java_settings_apply(console, v->conf)) return false;
     (void)v->rd->conf_set(v->conf, "allow.auto.create.topics", "false", NULL, 0);
+    if (!pairs_get(&console->settings, "debug", NULL)) v->rd->conf_set_log_cb(v->conf, NULL); /* it logs fatal errors at any level */
     v->rd->conf_set_opaque(v->conf, console);
     v->rd->conf_set_error_cb(v->conf, on_verifier_error);
     v->rd->conf_set_oauthbearer_token_refresh_cb(v->conf, give_shared_token);

@@ -4,7 +4,7 @@
 
 start_quick_cluster 1
 start_verify sound --bootstrap-server "$bootstrap" --duration 2s
-start_verify trimmed --bootstrap-server "$bootstrap" --json
+start_verify trimmed --bootstrap-server "$bootstrap" --json --partitions 1
 start_verify foreign --bootstrap-server "$bootstrap"
 ends_with sound 0 'OK: no anomaly'
 check "its topics are gone" lacks sound on_cluster topics --list
@@ -12,7 +12,7 @@ check "its groups are gone" lacks sound on_cluster consumer-groups --list
 
 await_running trimmed
 must "the tail readers are past the first records" await 60 has_reached trimmed records_copied_total 100
-echo '{"version":1,"partitions":[{"topic":"'"$(input_of trimmed)"'","partition":1,"offset":5}]}' >"$work/offsets.json"
+echo '{"version":1,"partitions":[{"topic":"'"$(input_of trimmed)"'","partition":0,"offset":5}]}' >"$work/offsets.json"
 must "five of them are deleted" on_cluster delete-records --offset-json-file "$work/offsets.json"
 signal_verify trimmed TERM
 
