@@ -3,7 +3,7 @@
 #include "broker/cli/verify/report.h"
 #include "common/str.h"
 
-#define SCRAPERS_MAX 32
+#define SCRAPERS_MAX      32
 #define METRICS_BYTES_MAX 8192
 
 static enum MHD_Result on_scrape(void *user, struct MHD_Connection *connection, const char *method, const char *path, struct slice body,
