@@ -4,6 +4,7 @@
   reason=$(unshare --net true 2>&1) || { echo "1..0 # SKIP $(basename "$0" .sh): no network namespaces here: $reason"; exit 0; }
   CUT_OFF_INSIDE=1 exec unshare --net "$0" "$@"
 }
+# shellcheck source=tests/support/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is missing"
 
@@ -26,9 +27,9 @@ end_servers() { # also those that stand still
   wait "${servers[@]}"
 }
 trap 'status=$?; end_servers; (exit $status); leave' EXIT
-add_machine() { # NUMBER
+add_machine() { # NUMBER [LIFETIME]
   local i=$1
-  unshare --net sleep 900 &
+  unshare --net sleep "${2:-900}" &
   holders[i]=$!
   background+=($!)
   own_namespace() { [[ $(readlink "/proc/${holders[i]}/ns/net") != "$(readlink /proc/self/ns/net)" ]]; }

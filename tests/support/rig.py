@@ -106,6 +106,9 @@ def reserve_port():
 class Node:
     """A broker and controller. `protocols` has the security protocol of each listener; the first is that of the brokers."""
 
+    host = "127.0.0.1"
+    launcher = ()  # a command that executes the server, such as nsenter
+
     def __init__(self, name, protocols, settings, server=SERVER, node_id=1):
         self.name, self.server, self.process = name, server, None
         protocols = {**protocols, "CONTROLLER": protocols.get("CONTROLLER", "PLAINTEXT")}
@@ -122,7 +125,7 @@ class Node:
         atexit.register(self.abandon)
 
     def address(self, listener):
-        return f"127.0.0.1:{self.ports[listener]}"
+        return f"{self.host}:{self.ports[listener]}"
 
     def config(self, **changes):
         return properties(self.name + ".properties", {**self.settings, **changes})
@@ -130,8 +133,8 @@ class Node:
     def launch(self, **environment):
         self.log_start = len(self.log()) if self.process else 0
         with open(self.name + ".log", "ab") as log:
-            self.process = subprocess.Popen([self.server, "server", "--config", self.config()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
+            self.process = subprocess.Popen([*self.launcher, self.server, "server", "--config", self.config()], stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log, env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
         return self
 
     def await_start(self):

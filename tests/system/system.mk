@@ -1,9 +1,9 @@
 # Tests with real processes. Every executable script in a folder here is a test of `make check`, unless a list below names it.
 system = $(foreach name,$1,$(or $(sort $(wildcard tests/system/$(name).sh)),$(error tests/system/$(name).sh is not there)))
 stores = $(patsubst %,tests/system/store/%.py,$1)
-NO_TESTS := $(call system,ansible/hosts disks/faulty_node released/build released/make_data runbook/installed tier/any_s3)
+NO_TESTS := $(call system,ansible/hosts disks/faulty_node released/build released/make_data runbook/installed soak/soak tier/any_s3)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
-                $(call stores,stores store_credentials stores_long other_stores)
+                $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls sasl issuers acls rights passwords ports))
@@ -41,6 +41,10 @@ $(B)/disk-fault.so: tests/system/disks/disk_fault.c
 	$(Q)$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
 released-build:
 	@tests/system/released/build.sh
+
+soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--minutes 120 --seed N')
+	@$(call PREPARE,tests) && $(BUILD) MODE=tsan build/tsan/skiff
+	@tests/system/soak/soak.sh $(SOAK)
 
 # `make check-backup` runs all tests of that folder, the long ones too.
 SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))

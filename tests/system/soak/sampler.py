@@ -1,0 +1,57 @@
+"""Measures the nodes and the store, and appends to samples.jsonl in the format of samples.py."""
+
+import contextlib
+import json
+import os
+import re
+import threading
+import time
+from pathlib import Path
+
+import rig
+from processes import Cluster, Node, Problem
+
+INTERVAL_S = 11  # no divisor of a round, so that samples fall on all parts of it
+
+
+def measure_node(node: Node) -> dict[str, float]:
+    pid = node.process.pid
+    metrics = node.metrics()
+    status = {name: int(value) for name, value in re.findall(r"(?m)^(\w+):\s+(\d+)", rig.read(f"/proc/{pid}/status"))}
+    if "RssAnon" not in status:
+        raise Problem(f"{node.name} has just ended")
+    files = [path.stat() for path in Path(node.settings["log.dirs"]).rglob("*")]
+    return {
+        "pid": pid,
+        "memory_bytes": (status["RssAnon"] + status["VmSwap"]) * 1024,
+        "descriptors": len(os.listdir(f"/proc/{pid}/fd")),
+        "threads": status["Threads"],
+        "disk_bytes": sum(file.st_blocks for file in files) * 512,
+        "files": len(files),
+        **{name: value for name, value in metrics.items() if name.startswith("tier_")},
+    }
+
+
+class Sampler(threading.Thread):
+    def __init__(self, cluster: Cluster, spared: Node) -> None:
+        super().__init__(daemon=True)
+        self.cluster, self.spared, self.phase = cluster, spared, "released"
+        self.stopping = threading.Event()
+
+    def run(self) -> None:
+        while not self.stopping.wait(INTERVAL_S):
+            sample = {"time": round(time.time()), "phase": self.phase, "spared": self.spared.name}
+            # What is down or paused is left out. samples.py fails a series with too many gaps.
+            for node in self.cluster.nodes:
+                with contextlib.suppress(OSError, Problem):
+                    sample[node.name] = measure_node(node)
+            with contextlib.suppress(Problem):
+                sizes = self.cluster.store.object_sizes()
+                sample["store"] = {"disk_bytes": sum(sizes), "files": len(sizes)}
+            with open("samples.jsonl", "a", encoding="utf-8") as file:
+                print(json.dumps(sample), file=file)
+
+    def finish(self) -> None:
+        rig.check("samples were taken to the end", self.is_alive())
+        self.stopping.set()
+        self.join()
