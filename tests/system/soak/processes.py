@@ -201,6 +201,14 @@ class Cluster:
 
         wait_for(require_growth)
 
+    def retain_by_size(self) -> None:
+        """Retention by age needs a steady leader or an hour of uptime (L-CLOCK), so under these faults the store would only grow.
+
+        This size holds about 20 minutes. `skiff verify` is not told, because it would excuse any deletion; it still demands its 10 minutes.
+        """
+        for topic in {topic for topic, _ in self.end_offsets()}:
+            self.tool("configs", "--alter", "--topic", topic, "--add-config", f"retention.ms=-1,retention.bytes={24 << 20}")
+
 
 class Verifier:
     def __init__(self, cluster: Cluster) -> None:

@@ -109,6 +109,7 @@ class Soak:
     def run(self) -> None:
         rounds = self.options.rounds
         self.cluster.await_writes()
+        self.cluster.retain_by_size()
         self.run_phase("released", faults.FOR_RELEASED, rounds * 5 // 12)
         self.roll("upgrade", faults.FOR_RELEASED, self.options.tsan)
         self.step("skiff features upgrade", lambda: wait_for(self.raise_version))
