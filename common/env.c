@@ -285,9 +285,7 @@ void env_mark(struct env *env, const char *name) { env->ops->mark(env, name); }
 enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char reason[static TLS_REASON_MAX])
 {
     *out = NULL;
-    if (env->ops->tls) return env->ops->tls->create(env, options, out, reason);
-    (void)snprintf(reason, TLS_REASON_MAX, "the simulator has no TLS");
-    return ERR_TLS;
+    return env->ops->tls->create(env, options, out, reason);
 }
 
 enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
@@ -308,13 +306,10 @@ void env_stream_start_tls(struct env_stream *stream, struct env_tls *tls, const 
     stream->ops->tls->start(stream, tls, host, is_optional);
 }
 
-bool env_stream_is_encrypted(const struct env_stream *stream) { return stream->ops->tls && stream->ops->tls->is_encrypted(stream); }
-const char *env_stream_subject(const struct env_stream *stream) { return stream->ops->tls ? stream->ops->tls->subject(stream) : NULL; }
+bool env_stream_is_encrypted(const struct env_stream *stream) { return stream->ops->tls->is_encrypted(stream); }
+const char *env_stream_subject(const struct env_stream *stream) { return stream->ops->tls->subject(stream); }
 
-void env_download(struct env *env, struct env_download *download)
-{
-    if (env->ops->tls) env->ops->tls->download(env, download);
-}
+void env_download(struct env *env, struct env_download *download) { env->ops->tls->download(env, download); }
 
 struct uuid env_random_uuid(struct env *env)
 {

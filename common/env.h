@@ -231,7 +231,7 @@ void env_stream_read_into(struct env_stream *stream, uint8_t *room, size_t size)
 /* The peer's address without port, e.g. "127.0.0.1"; lives as long as the stream. */
 const char *env_stream_peer(const struct env_stream *stream);
 
-/* ---- TLS and downloads: not in the simulator, where they fail ------------------------------------------------------- */
+/* ---- TLS and downloads ---------------------------------------------------------------------------------------------- */
 
 /* Reads the keys and certificates, which waits for the disk. From then on their files are read again when they change. */
 NODISCARD enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out,
@@ -343,7 +343,7 @@ struct env_ops {
     void (*stream_close)(struct env *env, struct env_stream *stream, bool after_drain);
     void (*hand_over)(struct env_stream *stream, struct env *target, struct env_handover *handover);
     const char *(*peer)(const struct env_stream *stream);
-    const struct env_tls_ops *tls; /* NULL: there is no TLS */
+    const struct env_tls_ops *tls;
     struct store *(*store_open)(struct env *env, const struct store_options *options, char *reason); /* common/store.h */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);

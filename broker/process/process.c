@@ -56,7 +56,6 @@
 #define CONTROLLED_SHUTDOWN_MS 10000
 #define RESIGN_US              1000000 /* another controller takes over within a round trip, or none does */
 #define RESIGN_LOOK_US         2000
-#define REBALANCE_UNIT_MS      1000 /* leader.imbalance.check.interval.seconds */
 
 /* A log line of the start, held back so that a person with a wrong config sees only one line, the error. */
 struct held_line {
@@ -238,37 +237,18 @@ static const struct listener_config *controller_listener(const struct process *p
 }
 
 /* On the heap, because it has room for all voters. */
-static struct controller_node_config *controller_config(struct process *process, const struct listener_config *listener)
+static struct controller_node_config *controller_config(struct process *process)
 {
     const struct config *config = &process->config;
     struct controller_node_config *c = mem_alloc(sizeof *c);
-    *c = (struct controller_node_config){
-        .listener_name = listener ? listener->name : NULL,
-        .host = listener ? listener->host : NULL,
-        .port = listener ? listener->port : 0,
-        .limits = broker_server_limits(config),
-        .listeners = &process->listeners,
-        .audit = process->audit,
-        .session_timeout_ms = config_number(config, CONFIG_BROKER_SESSION_TIMEOUT_MS),
-        .rebalance_interval_ms = config_flag(config, CONFIG_AUTO_LEADER_REBALANCE_ENABLE)
-                                     ? config_number(config, CONFIG_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS) * REBALANCE_UNIT_MS
-                                     : 0,
-        .settings = {.file = config,
-                     .default_partitions = (int32_t)config_number(config, CONFIG_NUM_PARTITIONS),
-                     .default_replication_factor = (int16_t)config_number(config, CONFIG_DEFAULT_REPLICATION_FACTOR),
-                     .unclean_recovery_ms = config_number(config, CONFIG_UNCLEAN_RECOVERY_TIMEOUT_MS),
-                     .is_topic_deletion_enabled = config_flag(config, CONFIG_DELETE_TOPIC_ENABLE),
-                     .internal_replicas = (uint32_t)min_i64(config_number(config, CONFIG_OFFSETS_TOPIC_REPLICATION_FACTOR), REPLICAS_MAX)},
-        .defaults = {.cluster_name = process->dirs.given_cluster_name,
-                     .min_insync_replicas = (int32_t)config_number(config, CONFIG_MIN_INSYNC_REPLICAS),
-                     .is_flushing = strcmp(config_text(config, CONFIG_LOG_FLUSH_POLICY), "fsync") == 0,
-                     .is_unclean_allowed = config_flag(config, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE)},
-        .broker_env = process->is_broker ? io_env(process->main_io) : NULL,
-        .on_update = on_update,
-        .receiver = process,
-        .on_failed = on_controller_failed,
-        .user = process,
-    };
+    controller_node_configure(c, config, &process->listeners);
+    c->limits = broker_server_limits(config);
+    c->audit = process->audit;
+    c->defaults.cluster_name = process->dirs.given_cluster_name;
+    c->broker_env = process->is_broker ? io_env(process->main_io) : NULL;
+    c->on_update = on_update;
+    c->on_failed = on_controller_failed;
+    c->receiver = c->user = process;
     quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
     if (process->legacy) legacy_cluster_fill(process->legacy, &c->raft);
     if (process->is_broker) c->raft.expected_cluster_id = broker_cluster_id(io_env(process->main_io), config);
@@ -305,7 +285,7 @@ static int start_controller(struct process *process)
                                  &process->listeners};
     if (!legacy_cluster_prepare(&start, &process->legacy)) return 1;
     const struct listener_config *listener = controller_listener(process);
-    struct controller_node_config *config = controller_config(process, listener);
+    struct controller_node_config *config = controller_config(process);
     enum err err = controller_node_create(io_env(process->controller_io), config, &process->controller);
     mem_free(config);
     if (err) return explain_controller(process, listener, err);

@@ -41,6 +41,10 @@ struct controller_node_config {
     void *user;
 };
 
+/* Sets all that the node's settings decide, except `raft` and `limits`, and zeroes the rest. The result points into `config` and
+ * `listeners`. */
+void controller_node_configure(struct controller_node_config *out, const struct config *config, const struct listeners *listeners);
+
 /* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. ERR_LOGIN:
  * its settings of security are wrong, and the log says how. */
 NODISCARD enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);

@@ -5,6 +5,7 @@
 #ifndef SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
 #define SKIFF_TESTS_SIM_CLUSTER_CLUSTER_H
 
+#include "controller/security/audit.h"
 #include "tests/sim/checkers/checker.h"
 #include "tests/sim/checkers/share_history.h"
 #include "tests/sim/checkers/txn_history.h"
@@ -21,6 +22,8 @@ struct broker_node;
 struct process;
 
 #define CLUSTER_SHARDS_MAX 3
+#define CLIENT_PORT        9092 /* PLAINTEXT in every seed, and its clients may do everything */
+#define CONTROLLER_PORT    9093 /* needs workload_dialer(), as does workload.port */
 
 enum fault {
     FAULT_KILL,      /* kill -9 of one process */
@@ -84,6 +87,7 @@ struct cluster_node {
     struct controller_node *controller; /* NULL: not running */
     struct broker_node *broker;
     struct process *process; /* of cluster_node.c */
+    int64_t started_us, start_index; /* of the process; cluster_leaders_index() at that time */
     bool is_stopping;
     bool may_end;       /* an operator is removing it, or has replaced its quorum */
     int64_t restart_at; /* when it is dead */
@@ -145,6 +149,7 @@ struct cluster {
     struct rot rots[WORKLOAD_PARTITIONS_MAX];
     int64_t learned_index; /* of metadata */
     /* Settings of the nodes, drawn from the seed. */
+    struct audit_sink audit;
     struct prng shard_draws;
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no disk fails, and the power only once */
@@ -181,6 +186,10 @@ void cluster_draw(struct cluster *cluster);
 
 /* cluster_node.c: one node's process. */
 void cluster_add_node(struct cluster *cluster, uint32_t index);
+/* For a feature's configure(): sets NAME=VALUE. */
+void cluster_set_config(struct config *config, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The oldest metadata on which a controller may still decide: a deposed one does until it notices. */
+int64_t cluster_leaders_index(const struct cluster *cluster);
 /* `raft` NULL: without the controller. */
 void cluster_view(struct cluster_node *node, struct checker_view *view, struct raft_status *raft);
 /* As on SIGTERM. */

@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 
-#define CLIENT_PORT         9092
 #define FEATURE_PERCENT_MAX 80
 
 const struct sim_feature *const SIM_FEATURES[SIM_FEATURE_COUNT] = {

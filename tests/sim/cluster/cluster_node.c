@@ -5,14 +5,14 @@
 #include "broker/server/broker_options.h"
 #include "broker/storage/log/checkpoint.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "controller/node/controller_node.h"
 #include "tests/sim/kernel/sim_internal.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
-#define CLIENT_PORT     9092
-#define CONTROLLER_PORT 9093
 #define STOP_TIMEOUT_MS 10000
 #define RESIGN_US       (20 * SIM_MS)
 #define OPEN_FILES_MAX  16 /* few, so that closing and opening again happens */
@@ -62,6 +62,7 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
                         "broker.session.timeout.ms=%lld\n"
                         "broker.heartbeat.interval.ms=%lld\n"
                         "replica.lag.time.max.ms=%lld\n"
+                        "unclean.recovery.timeout.ms=5000\n"
                         "replica.socket.timeout.ms=3000\n"
                         "replica.fetch.backoff.ms=100\n"
                         "controller.socket.timeout.ms=3000\n"
@@ -91,6 +92,17 @@ static void print_config(const struct cluster_node *node, char *text, size_t siz
         ASSERT(used > 0 && (size_t)used < size);
         used += snprintf(text + used, size - (size_t)used, "%s%u@%s:%d", i ? "," : "", i, cluster->workload.hosts[i], CONTROLLER_PORT);
     }
+}
+
+void cluster_set_config(struct config *config, const char *format, ...)
+{
+    char line[CONFIG_LINE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    enum err err = config_override(config, line);
+    ASSERT(err == ERR_OK);
 }
 
 static void read_config(const struct cluster_node *node, struct config *config)
@@ -146,6 +158,7 @@ static void start_broker(struct process *process)
     char reason[CONFIG_LINE_MAX] = "";
     struct broker_node_options options = {.config = &process->config,
                                           .listeners = &process->listeners,
+                                          .audit = node->cluster->audit,
                                           .open_files_max = OPEN_FILES_MAX,
                                           .first_producer_epoch = node->cluster->txns.first_epoch,
                                           .create_loop = create_shard_loop,
@@ -161,31 +174,21 @@ static void start_controller(struct process *process)
     struct cluster_node *node = process->node;
     const struct config *config = &process->config;
     const struct listeners *listeners = &process->listeners;
-    struct controller_node_config options = {
-        .raft = {.node_id = (int32_t)node->index,
-                 .directory = "/data/controller",
-                 .voter_count = (uint32_t)listeners->voter_count,
-                 .expected_cluster_id = broker_cluster_id(node->controller_env, config),
-                 .snapshot_log_bytes = node->cluster->snapshot_log_bytes},
-        .listener_name = cluster_is_voter(node) ? "CONTROLLER" : NULL,
-        .host = sim_node_host(node->node),
-        .port = CONTROLLER_PORT,
-        .limits = broker_server_limits(config),
-        .session_timeout_ms = node->cluster->session_timeout_ms,
-        .rebalance_interval_ms = node->cluster->rebalance_interval_ms,
-        .settings = {.file = &process->file,
-                     .default_partitions = 1,
-                     .default_replication_factor = 1,
-                     .unclean_recovery_ms = 5000,
-                     .internal_replicas = cluster_has(node->cluster, WITH(NODES)) ? 3 : 0,
-                     .is_topic_deletion_enabled = true},
-        .defaults = {.min_insync_replicas = node->cluster->has_coordinator ? 2 : 1, .is_flushing = true},
-        .broker_env = cluster_is_broker(node) ? node->broker_env : NULL,
-        .on_update = broker_node_on_update,
-        .receiver = node->broker,
-        .on_failed = on_failed,
-        .user = node,
-    };
+    struct controller_node_config options;
+    controller_node_configure(&options, &process->file, listeners);
+    options.limits = broker_server_limits(config);
+    options.audit = node->cluster->audit;
+    options.rebalance_interval_ms = node->cluster->rebalance_interval_ms; /* the setting has whole seconds */
+    options.broker_env = cluster_is_broker(node) ? node->broker_env : NULL;
+    options.on_update = broker_node_on_update;
+    options.receiver = node->broker;
+    options.on_failed = on_failed;
+    options.user = node;
+    options.raft = (struct raft_node_config){.node_id = (int32_t)node->index,
+                                             .directory = "/data/controller",
+                                             .voter_count = (uint32_t)listeners->voter_count,
+                                             .expected_cluster_id = broker_cluster_id(node->controller_env, config),
+                                             .snapshot_log_bytes = node->cluster->snapshot_log_bytes};
     for (size_t i = 0; i < listeners->voter_count; i++) {
         struct raft_node_voter *voter = &options.raft.voters[i];
         voter->id = listeners->voters[i].id;
@@ -209,6 +212,8 @@ static void start_process(void *user, struct sim_node *sim_node)
     node->broker_env = create_shard_loop(node);
     node->controller_env = sim_env_create(sim_node);
     node->is_stopping = false;
+    node->started_us = sim_now_us(node->cluster->sim);
+    node->start_index = cluster_leaders_index(node->cluster);
     load_config(process);
     if (cluster_is_broker(node)) start_broker(process);
     if (sim_node_is_running(sim_node)) start_controller(process);
@@ -269,6 +274,15 @@ void cluster_stop_node(struct cluster_node *node)
 }
 
 /* ---- looking at it ------------------------------------------------------------------------------------------------- */
+
+int64_t cluster_leaders_index(const struct cluster *cluster)
+{
+    int64_t index = cluster->checker.truth_index;
+    for (const struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++)
+        if (node->controller && controller_node_is_leader(node->controller))
+            index = min_i64(index, controller_node_image(node->controller)->index);
+    return index;
+}
 
 void cluster_view(struct cluster_node *node, struct checker_view *view, struct raft_status *raft)
 {

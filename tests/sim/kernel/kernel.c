@@ -274,6 +274,7 @@ void sim_destroy(struct sim *sim)
     }
     sim_net_free_connections(sim);
     sim_store_free(sim);
+    sim_free(sim->tls);
     for (uint32_t i = 0; i < sim->node_count; i++) sim_node_free(sim->nodes[i]);
     for (uint32_t i = 0; i < sim->mark_count; i++) sim_free(sim->marks[i].name);
     /* What is left was scheduled with sim_at() and never came. */

@@ -62,6 +62,9 @@ struct sim_stream {
     size_t in_at;             /* delivered so far */
     struct sim_event timeout; /* of connecting, or of finishing */
     char *peer;
+    struct tls_session *tls; /* NULL: none */
+    bool is_in_tls_handshake;
+    const char *tls_failure;
     struct env_message handing; /* to the loop that it was handed over to */
     struct env_handover *handover;
     bool is_connected, is_accept_pending, is_paused;
@@ -92,6 +95,9 @@ void stream_end(struct sim_stream *stream, enum err err, bool is_reset);
 void stream_fill(struct sim_stream *stream);
 void stream_release_output(struct sim_stream *stream);
 void stream_free(struct sim_stream *stream);
+
+/* sim_tls.c: takes the next step of the handshake. Its end sets `tells_connected`, or ends the stream. */
+void stream_continue_tls(struct sim_stream *stream);
 
 /* connection.c */
 struct sim_connection *sim_connection_create(struct sim *sim, struct sim_node *client, struct sim_node *server, uint16_t port);

@@ -297,6 +297,7 @@ static const struct env_ops ops = {
     .work = node_work,
     .chore = node_work,
     .post = node_post,
+    .tls = &sim_tls_ops,
     .mark = node_mark,
     .deadline_changed = node_deadline_changed,
 };

@@ -61,6 +61,7 @@ struct sim {
     size_t window_least, window_most;
     uint32_t reset_per_million;
     struct sim_store *store; /* NULL until it is first used */
+    struct sim_tls *tls;     /* NULL until it is first used */
 };
 
 /* ---- node.c -------------------------------------------------------------------------------------------------------- */
@@ -169,6 +170,10 @@ void sim_net_free_connections(struct sim *sim);
 void sim_net_retry_stalled(struct sim *sim);
 /* The host of `node` has power again: what came meanwhile is sent once more, and what its dead connections wait for is refused. */
 void sim_net_host_is_up(struct sim_node *node);
+
+/* ---- sim_tls.c ---- */
+
+extern const struct env_tls_ops sim_tls_ops;
 
 /* ---- sim_store.c --------------------------------------------------------------------------------------------------- */
 

@@ -38,6 +38,7 @@ void stream_free(struct sim_stream *stream)
     list_remove(&stream->env_link);
     bytes_free(&stream->in);
     sim_free(stream->peer);
+    sim_free(stream->tls);
     sim_free(stream);
 }
 
@@ -122,6 +123,7 @@ static void deliver_some_bytes(struct sim_stream *stream)
 
 static void deliver_end(struct sim_stream *stream)
 {
+    if (stream->tls_failure) say_goodbye(stream, false);
     if (stream->connection) {
         struct sim_connection *connection = stream->connection;
         stream->connection = NULL;
@@ -129,7 +131,7 @@ static void deliver_end(struct sim_stream *stream)
     }
     stream_release_output(stream);
     stream->is_closed = true;
-    tell(stream, ENV_STREAM_CLOSED, SLICE_NULL, stream->end_err);
+    tell(stream, ENV_STREAM_CLOSED, slice_str(stream->tls_failure), stream->end_err);
 }
 
 static void deliver_stream(struct sim_item *item)
@@ -137,6 +139,7 @@ static void deliver_stream(struct sim_item *item)
     struct sim_stream *stream = CONTAINER_OF(item, struct sim_stream, item);
     ASSERT(!stream->is_finishing && !stream->is_accept_pending);
     stream->is_delivering = true;
+    if (stream->is_in_tls_handshake) stream_continue_tls(stream);
     if (stream->tells_connected) {
         stream->tells_connected = false;
         tell(stream, ENV_STREAM_CONNECTED, SLICE_NULL, ERR_OK);
@@ -252,6 +255,7 @@ void sim_net_write(struct env *base, struct env_stream *handle, const struct env
 {
     struct sim_env *env = sim_env_of(base);
     struct sim_stream *stream = stream_of(handle);
+    ASSERT(!stream->is_in_tls_handshake);
     bool is_void = sim_node_is_dead(env->node) || stream->is_closed || stream->is_reset;
     for (size_t i = 0; i < count; i++) {
         if (is_void || pieces[i].length == 0) {

@@ -3,6 +3,7 @@
 
 #include "common/writer.h"
 #include "proto/api.h"
+#include "proto/net/dialer.h"
 
 #include <stdio.h>
 
@@ -26,10 +27,26 @@ static void on_channel_closed(void *user, struct channel *channel, enum err err,
     client_refresh(broker->client);
 }
 
+struct dialer *workload_dialer(const struct workload *workload, struct env *env, const char *user)
+{
+    struct dialer *dialer = mem_alloc(sizeof *dialer);
+    dialer->env = env;
+    if (workload->has_sasl) dialer->login = (struct sasl_login){.mechanism = SASL_PLAIN, .user = user, .password = PLAIN_PASSWORD};
+    if (!workload->has_tls) return dialer;
+    char keystore[32];
+    (void)snprintf(keystore, sizeof keystore, CLIENT_KEYSTORES "%s", user);
+    const struct tls_options options = {.texts = {[TLS_KEYSTORE_LOCATION] = keystore, [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
+                                        .checks_host = true};
+    enum err err = env_tls_create(env, &options, &dialer->tls, dialer->failure);
+    ASSERT(err == ERR_OK);
+    return dialer;
+}
+
 struct channel *client_dial(struct client *client, int32_t broker, const struct channel_handler *handler)
 {
     const struct workload *workload = client->workload;
-    return channel_open(client->env, NULL, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
+    return channel_open(client->env, client->dialer, workload->hosts[broker], workload->port, "model", CONNECT_TIMEOUT_US, FRAME_BYTES_MAX,
+                        handler);
 }
 
 static struct channel *channel_to(struct client *client, int32_t id, enum client_connection connection)
@@ -217,6 +234,7 @@ static void client_start(void *user, struct sim_node *node)
     (void)snprintf(purpose, sizeof purpose, "client %u", index);
     client->workload = workload;
     client->env = sim_env_create(node);
+    client->dialer = workload_dialer(workload, client->env, SUPER_USER);
     client->index = index;
     client->prng = sim_prng(workload->sim, purpose);
     client->producer_id = -1;

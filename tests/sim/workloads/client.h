@@ -99,6 +99,7 @@ struct member {
 struct client {
     struct workload *workload;
     struct env *env;
+    struct dialer *dialer;
     uint32_t index;
     struct prng prng;
     struct client_broker brokers[WORKLOAD_NODES_MAX][CONNECTION_COUNT];

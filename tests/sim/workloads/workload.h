@@ -141,6 +141,7 @@ struct workload {
     bool do_voters_change; /* a controller may have no vote for a while */
     char hosts[WORKLOAD_NODES_MAX][16];
     uint16_t port;
+    bool has_tls, has_sasl;         /* that port, and the one of the controllers */
     const char *const *directories; /* log.dirs of each broker */
     uint32_t directory_count;
     uint32_t topic_count, partition_count, client_count;
@@ -175,6 +176,12 @@ struct workload {
 struct workload_topic *workload_add_topic(struct workload *workload, int32_t partition_count);
 /* Producers go on beyond their limit, at an easy pace. */
 void workload_resume_producers(struct workload *workload);
+#define SUPER_USER        "admin"
+#define PLAIN_PASSWORD    "sesame" /* of every user */
+#define CLIENT_TRUSTSTORE "/clients/truststore"
+#define CLIENT_KEYSTORES  "/clients/" /* and the user's name */
+/* Creates what channel_open() needs to connect as `user`, in the memory of the calling process. */
+struct dialer *workload_dialer(const struct workload *workload, struct env *env, const char *user);
 /* Adds the client nodes (not started). Topics and the rest are set by the caller before. */
 void workload_add_clients(struct workload *workload);
 /* Every batch that was ever begun is acknowledged. */
