@@ -57,6 +57,7 @@ const struct sim_feature with_group = {
     "group",
     25,
     .has_coordinator = true,
+    .skiff_level = SKIFF_LEVEL_TRANSACTIONS,
     .draw = draw_group,
     .override = configure_group,
     .begin_client = begin_member,

@@ -180,6 +180,11 @@ void workload_resume_producers(struct workload *workload);
 #define PLAIN_PASSWORD    "sesame" /* of every user */
 #define CLIENT_TRUSTSTORE "/clients/truststore"
 #define CLIENT_KEYSTORES  "/clients/" /* and the user's name */
+static inline const char *workload_protocol(const struct workload *workload)
+{
+    if (workload->has_sasl) return workload->has_tls ? "SASL_SSL" : "SASL_PLAINTEXT";
+    return workload->has_tls ? "SSL" : "PLAINTEXT";
+}
 /* Creates what channel_open() needs to connect as `user`, in the memory of the calling process. */
 struct dialer *workload_dialer(const struct workload *workload, struct env *env, const char *user);
 /* Adds the client nodes (not started). Topics and the rest are set by the caller before. */

@@ -5,6 +5,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
 #include "broker/client/client.h"
+#include "broker/client/credentials.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "tests/sim/kernel/sim_internal.h"
@@ -28,6 +29,7 @@ static struct tool_process {
     char *output, *errors;
     size_t output_size, errors_size;
     char brokers[WORKLOAD_NODES_MAX * 24];
+    struct credentials credentials;
     bool is_woken;
     int64_t waits_left, killed_at_us;
     jmp_buf killed;
@@ -70,6 +72,7 @@ int __wrap_nanosleep(const struct timespec *duration, struct timespec *left);
 int __real_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_fsync(int descriptor);
+const struct credentials *__wrap_credentials_get(void);
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);
 
 /* All clients of a command share one loop, which goes with the process. */
@@ -113,6 +116,18 @@ bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *con
     (void)command, (void)config_path;
     *servers = tool.brokers;
     return true;
+}
+
+const struct credentials *__wrap_credentials_get(void)
+{
+    const struct workload *workload = &tool.cluster->workload;
+    tool.credentials = (struct credentials){
+        .protocol = workload_protocol(workload),
+        .has_tls = workload->has_tls,
+        .tls = {.texts = {[TLS_KEYSTORE_LOCATION] = CLIENT_KEYSTORES SUPER_USER, [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
+                .checks_host = true},
+        .login = {.mechanism = SASL_PLAIN, .user = workload->has_sasl ? SUPER_USER : NULL, .password = PLAIN_PASSWORD}};
+    return workload->has_tls || workload->has_sasl ? &tool.credentials : NULL;
 }
 
 /* ---- the process ---- */
