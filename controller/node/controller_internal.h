@@ -131,6 +131,8 @@ struct controller_node {
 void controller_fail(struct controller_node *node, const char *reason);
 void controller_publish_silence(struct controller_node *node);
 bool controller_is_active(const struct controller_node *node);
+/* Lets the authorizer decide once the image has all that was committed before this node started (U-DENY). */
+void controller_check_caught_up(struct controller_node *node);
 
 /* controller_operation.c */
 struct operation *operation_create(struct controller_node *node, const struct operation_kind *kind, struct request *request,

@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/control/feature_control.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/snapshot.h"
@@ -59,11 +60,18 @@ static void note_changes(struct controller_node *node, int64_t now_us)
     image_delta_clear(&node->delta, &node->image);
 }
 
-/* An entry of the leader's own term comes behind all that was committed before this node started. */
+/* Before a leader has committed an entry of its own term, its commit index may be behind that of its predecessor. */
+void controller_check_caught_up(struct controller_node *node)
+{
+    if (node->authorizer->is_loaded || node->leader.id == RAFT_NOBODY || node->applied_term < node->leader.term || !node->raft) return;
+    node->authorizer->is_loaded =
+        node->image.index >= raft_leader_commit(raft_node_raft(node->raft)) || MUTANT("controller_trusts_old_acls");
+}
+
 static void note_applied_term(struct controller_node *node, int64_t term)
 {
     node->applied_term = term;
-    if (node->leader.id != RAFT_NOBODY && term >= node->leader.term) node->authorizer->is_loaded = true;
+    controller_check_caught_up(node);
 }
 
 static void on_controller_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us)
@@ -171,7 +179,7 @@ static void on_leader(void *user, const struct raft_node_leader *leader, int64_t
         if (node->awaits_election) env_timer_set(node->env, &node->election_timer, now_us + ELECTION_WAIT_US);
     }
     node->leader = *leader;
-    note_applied_term(node, node->applied_term);
+    controller_check_caught_up(node);
     if (was_active && (!leader->is_self || is_new_office)) leave_controller_office(node);
     if (is_new_office) take_controller_office(node, now_us);
     /* Requests may have come before this office, and were held. */

@@ -393,6 +393,7 @@ static void dispatch_private(struct controller_node *node, struct request *reque
 enum request_progress controller_on_request(void *user, struct request *request)
 {
     struct controller_node *node = user;
+    controller_check_caught_up(node); /* a heartbeat may have told it, and committed nothing */
     if (request->api_key == API_SASL_HANDSHAKE || request->api_key == API_SASL_AUTHENTICATE) return request_serve_sasl(request);
     if (request->api_key >= PRIVATE_API_PROBE && !authorizer_admits_node(node->authorizer, request)) return REQUEST_DONE;
     if (private_api_is_raft(request->api_key)) return raft_node_on_request(node->raft, request);

@@ -192,6 +192,7 @@ static struct buf *encode_heartbeat(const struct raft_message *message)
     heartbeat.commit = message->heartbeat.commit;
     heartbeat.rank = message->heartbeat.rank;
     heartbeat.sent_us = message->heartbeat.sent_us;
+    heartbeat.leader_commit = message->heartbeat.leader_commit;
     heartbeat.confirmed_index = message->heartbeat.confirmed_index;
     heartbeat.confirmed_term = message->heartbeat.confirmed_term;
     envelope.body_case = SKIFF__RAFT_ENVELOPE__BODY_HEARTBEAT;
@@ -423,6 +424,7 @@ static bool decode_body(const Skiff__RaftEnvelope *in, struct arena *arena, stru
         message->heartbeat.commit = in->heartbeat->commit;
         message->heartbeat.rank = in->heartbeat->rank;
         message->heartbeat.sent_us = in->heartbeat->sent_us;
+        message->heartbeat.leader_commit = in->heartbeat->leader_commit;
         message->heartbeat.confirmed_index = in->heartbeat->confirmed_index;
         message->heartbeat.confirmed_term = in->heartbeat->confirmed_term;
         return true;

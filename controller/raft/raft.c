@@ -684,6 +684,10 @@ void raft_status(const struct raft *raft, struct raft_status *status)
 
 bool raft_is_leader(const struct raft *raft) { return raft->role == RAFT_LEADER; }
 int64_t raft_commit_index(const struct raft *raft) { return raft->commit_index; }
+int64_t raft_leader_commit(const struct raft *raft)
+{
+    return raft->role == RAFT_LEADER ? raft->commit_index : raft->leader_commit > 0 ? raft->leader_commit : INT64_MAX;
+}
 int64_t raft_last_index(const struct raft *raft) { return raft_log_last_index(&raft->log); }
 int64_t raft_term(const struct raft *raft) { return raft->hard.term; }
 struct raft_generation raft_generation(const struct raft *raft) { return raft->hard.generation; }

@@ -181,6 +181,7 @@ struct raft_message {
             /* The last entry that the receiver has confirmed to this leader. Term 0: the leader has compacted it away, or its version does
              * not send these fields. */
             int64_t confirmed_index, confirmed_term;
+            int64_t leader_commit; /* 0: the leader's version does not send it */
         } heartbeat;
         struct {
             int64_t sent_us; /* of the heartbeat that is answered */
@@ -367,6 +368,8 @@ void raft_status(const struct raft *raft, struct raft_status *status);
 bool raft_is_leader(const struct raft *raft);
 bool raft_is_voter(const struct raft *raft);
 int64_t raft_commit_index(const struct raft *raft);
+/* The commit index of the leader, as last heard. INT64_MAX: none has told it since the start. */
+int64_t raft_leader_commit(const struct raft *raft);
 int64_t raft_last_index(const struct raft *raft);
 int64_t raft_term(const struct raft *raft);
 struct uuid raft_cluster_id(const struct raft *raft);

@@ -117,6 +117,7 @@ static int64_t first_new(const struct raft *raft, const struct raft_message *mes
 /* Returns false if the new entries have an earlier term than the committed entry before them: no leader sends that. */
 static bool append_entries(struct raft *raft, const struct raft_message *message)
 {
+    raft->leader_commit = message->append.commit;
     int64_t prev = message->append.prev_index, last = prev + message->append.count, from = first_new(raft, message);
     if (from > last) return true;
     int64_t term_before = 0;
@@ -169,6 +170,7 @@ void raft_follower_on_heartbeat(struct raft *raft, const struct raft_message *me
 {
     ASSERT(raft->role == RAFT_FOLLOWER || raft->role == RAFT_LEARNER);
     raft->rank = message->heartbeat.rank;
+    raft->leader_commit = max_i64(message->heartbeat.leader_commit, message->heartbeat.commit);
     if (has_lost_confirmed(raft, message)) {
         give_up_vote(raft, message->heartbeat.confirmed_index);
         return;

@@ -168,6 +168,7 @@ static void send_leader_heartbeat(struct raft *raft, struct raft_progress *peer)
 {
     struct raft_message message = raft_message_make(raft, RAFT_HEARTBEAT, peer->member);
     message.heartbeat.commit = min_i64(raft->commit_index, peer->match_index);
+    message.heartbeat.leader_commit = raft->commit_index;
     message.heartbeat.rank = rank_of(raft, peer);
     message.heartbeat.sent_us = raft->now_us;
     message.heartbeat.confirmed_index = peer->match_index;

@@ -109,6 +109,7 @@ struct raft {
     struct raft_history history;
     struct raft_snapshot snapshot;
     int64_t commit_index;
+    int64_t leader_commit; /* as last heard; 0: unknown */
 
     enum raft_role role;
     union raft_role_state state;

@@ -1,6 +1,6 @@
 #include "tests/sim/features/security/acls.h"
 
-#include "controller/metadata/features.h"
+#include "controller/node/controller_internal.h"
 
 static void read_acls_objects(void *acls, const struct image *image, struct object_state *states)
 {
@@ -103,7 +103,10 @@ static void begin_acls_clients(struct cluster *cluster, struct client *client)
 
 static void look_at_acls(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
 {
-    (void)view;
+    /* A controller catches up too fast for probes to meet that moment often. */
+    for (const struct cluster_node *node = cluster->nodes; view->image && node < cluster->nodes + cluster->node_count; node++)
+        if (node->controller && node->controller->authorizer->is_loaded && node->controller->image.index < node->start_index)
+            verdict_fail(&cluster->verdict, "U-DENY", "controller %u decides by ACLs from before its start", node->index);
     (void)metadata_history_look(&acls_of(cluster)->history, newest);
 }
 

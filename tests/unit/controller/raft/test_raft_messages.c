@@ -163,12 +163,29 @@ START_TEST(r_conf_messages_borrow_from_where_the_log_is_after_the_step)
 }
 END_TEST
 
+START_TEST(u_deny_a_follower_knows_how_far_it_is_behind)
+{
+    struct world w = begin(3, (int64_t[]){1, 1}, 2);
+    struct raft_message heartbeat = {
+        .type = RAFT_HEARTBEAT, .from = member_of(2, 2), .term = 1, .heartbeat = {.commit = 2, .leader_commit = 9}};
+    ck_assert_int_eq(raft_leader_commit(w.raft), INT64_MAX);
+    receive(&w, heartbeat);
+    ck_assert_int_eq(raft_commit_index(w.raft), 2);
+    ck_assert_int_eq(raft_leader_commit(w.raft), 9);
+    heartbeat.heartbeat.leader_commit = 0; /* from an older version */
+    receive(&w, heartbeat);
+    ck_assert_int_eq(raft_leader_commit(w.raft), 2);
+    end(&w);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST(r_notrunc_entries_of_an_older_term_than_what_is_committed_are_ignored),
         TEST(r_match_a_learner_acknowledges_in_the_term_of_its_leader_only),
         TEST(r_conf_messages_borrow_from_where_the_log_is_after_the_step),
+        TEST(u_deny_a_follower_knows_how_far_it_is_behind),
     };
     return check_main("raft_messages", tests, COUNT_OF(tests), NULL, NULL);
 }
