@@ -1,4 +1,5 @@
 /* The controller's part of /metrics: its office and the quorum. */
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "controller/node/controller_internal.h"
@@ -58,13 +59,24 @@ static void put_office(const struct controller_node *node, struct metrics *metri
     metrics_put(metrics, METRIC_UNCLEAN_ELECTIONS, (double)node->unclean_elections);
 }
 
+/* A node with a new disk is two peers for a while, but must be one series: that of the peer that was heard last. */
+static bool is_latest_of_node(const struct raft_peer_status *peers, size_t count, size_t at)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (peers[i].member.id != peers[at].member.id) continue;
+        if (peers[i].last_contact_us == peers[at].last_contact_us ? i > at : peers[i].last_contact_us > peers[at].last_contact_us)
+            return false;
+    }
+    return true;
+}
+
 static void put_peers(const struct controller_node *node, const struct raft_status *status, struct metrics *metrics)
 {
     struct raft_peer_status *peers = mem_calloc(PEERS_MAX, sizeof *peers);
-    size_t count = raft_node_peers_status(node->raft, peers, PEERS_MAX);
-    for (size_t i = 0; i < count && i < PEERS_MAX; i++) {
+    size_t count = min_size(raft_node_peers_status(node->raft, peers, PEERS_MAX), PEERS_MAX);
+    for (size_t i = 0; i < count; i++) {
         char peer[16];
-        if (peers[i].member.id == node->config.raft.node_id) continue;
+        if (peers[i].member.id == node->config.raft.node_id || !is_latest_of_node(peers, count, i)) continue;
         (void)snprintf(peer, sizeof peer, "%d", peers[i].member.id);
         metrics_put_one(metrics, METRIC_RAFT_PEER_LAG, peer, (double)(status->last_index - peers[i].match_index));
     }

@@ -53,6 +53,20 @@ static void check_watermarks(const struct cluster_node *node, const struct image
     }
 }
 
+/* Prometheus rejects a series that a page has twice. */
+static bool are_series_distinct(const struct cluster_node *node, const struct metrics *page)
+{
+    for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
+        for (const struct metric_sample *a = page->series[id].first; a; a = a->next)
+            for (const struct metric_sample *b = a->next; b; b = b->next)
+                if (slice_equal(a->labels[0], b->labels[0]) && slice_equal(a->labels[1], b->labels[1]) &&
+                    slice_equal(a->labels[2], b->labels[2]))
+                    verdict_fail(&node->cluster->verdict, "N-METRIC", "node %u has a series of %s twice", node->index,
+                                 metric_table[id].name);
+    }
+    return !node->cluster->verdict.id;
+}
+
 /* Series with labels come and go, so only their sign is checked. */
 static void check_counters(const struct cluster_node *node, const struct metrics *page)
 {
@@ -81,7 +95,7 @@ void admin_scrape_metrics(struct cluster *cluster)
         metrics_init(&page, SERIES_MAX);
         broker_shard_measure(shard, &page);
         check_watermarks(node, broker_shard_image(shard), &page);
-        metrics_merge(&all, &page);
+        if (are_series_distinct(node, &all) && are_series_distinct(node, &page)) metrics_merge(&all, &page);
         metrics_deinit(&page);
     }
     check_counters(node, &all);
