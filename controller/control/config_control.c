@@ -457,7 +457,7 @@ static void finish_config(struct config_edit *edit, struct refusal refusal, bool
 {
     struct control *control = edit->control;
     if (!is_refused(refusal) && edit->is_min_isr_changed) replication_min_isr_changes(control, edit->topic, (int32_t)edit->min_isr);
-    if (is_refused(refusal) || validate_only) records_rollback(control->records);
+    if ((is_refused(refusal) && !MUTANT("refusal_keeps_configs")) || validate_only) records_rollback(control->records);
     records_cut(control->records);
 }
 

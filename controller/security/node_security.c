@@ -1,6 +1,7 @@
 #include "common/config/listener_settings.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "controller/security/security_internal.h"
 #include "proto/net/connection.h"
@@ -144,7 +145,7 @@ static bool update_tls_use(struct node_security *security, const struct tls_use 
     places.unfilled = &unfilled;
     struct tls_options options = options_of_use(use, places);
     if (unfilled) (void)snprintf(why, TLS_REASON_MAX, "%s", unfilled);
-    bool is_good = !unfilled && env_tls_update(security->env, use->tls, &options, is_trial, why) == ERR_OK;
+    bool is_good = !unfilled && env_tls_update(security->env, use->tls, &options, is_trial || MUTANT("keystore_stays"), why) == ERR_OK;
     arena_deinit(&arena);
     return is_good;
 }

@@ -1,5 +1,6 @@
 /* Whole controllers in the simulator, with model brokers (fixture/controllers.h): birth, registration, admin requests, failover by
  * evidence. */
+#include "common/metrics.h"
 #include "tests/node/fixture/controllers.h"
 #include "tests/support/suite.h"
 
@@ -730,6 +731,43 @@ START_TEST(controlled_shutdown_is_quick_and_moves_all)
 }
 END_TEST
 
+START_TEST(u_deny_a_restarted_controller_decides_only_after_catching_up)
+{
+    struct controllers cluster;
+    controllers_begin(&cluster, 3, (uint64_t)_i + 1);
+    const int32_t leader = controllers_leader(&cluster), other = (leader + 1) % 3;
+    const struct model_broker *follower = &cluster.brokers[other];
+    controllers_create_topic(&cluster, "t", 3, 3, KAFKA_NONE);
+    wait_for_failover(&cluster, other, 100 * SIM_MS);
+    const int64_t missed_index = cluster.brokers[leader].controller->image.index, deadline_us = sim_now_us(cluster.sim) + 5 * SIM_SECOND;
+    sim_node_start(follower->host.node);
+    while (!follower->controller->authorizer->is_loaded) ck_assert(sim_step(cluster.sim) && sim_now_us(cluster.sim) < deadline_us);
+    ck_assert_int_ge(follower->controller->image.index, missed_index);
+    controllers_end(&cluster);
+}
+END_TEST
+
+static bool knows_both_disks(void *raft) { return raft_node_peers_status(raft, NULL, 0) == 4; }
+
+START_TEST(n_metric_a_node_with_a_new_disk_has_one_lag)
+{
+    struct controllers cluster;
+    struct metrics page;
+    controllers_begin(&cluster, 3, 1);
+    const int32_t leader = controllers_leader(&cluster);
+    struct sim_node *wiped = cluster.brokers[(leader + 1) % 3].host.node;
+    sim_node_crash(wiped, SIM_CRASH_PROCESS);
+    sim_disk_wipe(wiped);
+    sim_node_start(wiped);
+    ck_assert(sim_wait(cluster.sim, knows_both_disks, cluster.brokers[leader].controller->raft, 5 * SIM_SECOND));
+    metrics_init(&page, 10);
+    controller_node_measure(cluster.brokers[leader].controller, &page);
+    ck_assert_uint_eq(page.series[METRIC_RAFT_PEER_LAG].count, 2);
+    metrics_deinit(&page);
+    controllers_end(&cluster);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -757,6 +795,8 @@ int main(void)
         TEST(silent_broker_is_fenced_after_its_session),
         TEST(paused_lone_node_does_not_fence_itself),
         TEST_LOOP(controlled_shutdown_is_quick_and_moves_all, 0, 5),
+        TEST_LOOP(u_deny_a_restarted_controller_decides_only_after_catching_up, 0, 5),
+        TEST(n_metric_a_node_with_a_new_disk_has_one_lag),
     };
     return check_main("controller_node", tests, COUNT_OF(tests), NULL, NULL);
 }
