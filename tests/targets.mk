@@ -56,6 +56,10 @@ compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1
 compat: ## long: Kafka's own tools and tests, the same requests to both, migration (Java and Maven)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(COMPAT_RUN)
+SEQUENCES ?= 10000
+oracle: ## long: random sequences of requests to Skiff and Kafka (SEQUENCES=10000; Java and Maven)
+	@$(call PREPARE,long)
+	@tests/compat/oracle/sequences.sh --count $(SEQUENCES)
 compat-clients: ## long: all clients on Skiff, three on Kafka too (CLIENTS=NAME,...: these on both)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(CLIENTS_RUN)

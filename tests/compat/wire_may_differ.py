@@ -17,7 +17,7 @@ MAY_DIFFER = [
     (".*", r".*TimeoutMs (0|1|-1|-2|the least)", "", "it is done, or refused, at once; Kafka's clock runs out first"),
     # ---- one API each ----
     ("Produce", ".*", r"ErrorMessage: Kafka None, Skiff 'text'", "says what is wrong"),
-    ("Produce", ".*", r"LogStartOffset: Kafka 0, Skiff -1", "with an error; a batch is checked before its log is looked at"),
+    ("Produce", ".*", r"LogStartOffset: Kafka \d+, Skiff -1", "with an error; a batch is checked before its log is looked at"),
     ("Produce", ".*", r"'p'.*BaseOffset: Kafka \d+, Skiff \d+", "follows from what else was accepted"),
     ("Produce", r"\d+ TimeoutMs (0|-1|-2|the least)", "", "what is acknowledged is on disk, for which there is no time; to Kafka it is in memory at once"),
     ("Produce", r"\d+ (producer without epoch|log append time from a client)", "", "Kafka lets it through, consumers stumble"),
@@ -25,7 +25,7 @@ MAY_DIFFER = [
     ("Produce", r"\d+ unknown codec", "", "Kafka: UNKNOWN_SERVER_ERROR"),
     ("Produce", r"\d+ a partition twice", "", "one answer for each entry; Kafka drops all but the last"),
     ("Produce", r"\d+ idempotent .*", r"LogAppendTimeMs: Kafka 1, Skiff -1", "of a duplicate, Kafka tells the create time"),
-    ("Fetch", ".*", r"LogStartOffset: Kafka -1, Skiff 0", "out of range: tells where the log begins"),
+    ("Fetch", ".*", r"LogStartOffset: Kafka -1, Skiff \d+", "out of range: tells where the log begins"),
     ("Fetch", r"\d+ (negative bytes|.*MaxBytes (-1|-2|the least))", r"Records: Kafka b''", "below zero means as little as zero: one batch"),
     ("Fetch", r"\d+ .*MaxBytes 99", r"Records: ", "whole batches; Kafka cuts the last one"),
     ("Fetch", r"([789]|1[012]) a session: Topics(\.Topic .*| a default)", "SessionId: Kafka 1, Skiff 0", "a session holds ids, and an unknown name has none"),

@@ -1,0 +1,119 @@
+"""Sends each request of a sequence to both brokers, and stops at the first difference that is not allowed."""
+
+import re
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from allowed import Rule, find_rule
+from client import MAY_BLOCK, Client, Request, Response
+from conditions import Case
+from wire_diff import differences, short
+
+from broker import Message, attempts
+
+READ_ONLY = re.compile(r".*Describe.*|List.*|OffsetFetch")
+STALE_READ_SECONDS = 3
+
+
+@dataclass
+class Exchange:
+    """A request with Kafka's response. That of a blocked request comes after the later request `answered_after`, or never."""
+
+    request: Request
+    response: Response | None = None
+    answered_after: int | None = None
+
+
+class Difference(Exception):
+    def __init__(self, api: str, lines: list[str], number: int = -1, expected: Any = None) -> None:
+        super().__init__("\n".join(f"{api} {line}" for line in lines))
+        self.number, self.expected = number, expected
+        line = next((line for line in lines if "ErrorCode:" in line), lines[0])
+        path, _, values = line.partition(": ")
+        self.kind = api + " " + re.sub(r"\[.*?\]|\d", "", path) + (" " + values if path.endswith("ErrorCode") else "")
+
+
+class Diverged(Exception):
+    """An allowed difference has left the brokers in different states."""
+
+
+def difference_lines(kafka: Response, skiff: Response) -> list[str]:
+    if kafka == skiff:
+        return []
+    return [f"{path or 'the answer'}: Kafka {short(left)}, Skiff {short(right)}" for path, left, right in differences(kafka, skiff)]
+
+
+def differing_part(kafka: Any, skiff: Any, paths: str) -> Any:
+    """Kafka's response, cut down to the fields in `paths` that differ."""
+    if isinstance(kafka, dict) and isinstance(skiff, dict):
+        names = [name for name in kafka if kafka[name] != skiff.get(name) and f".{name}" in paths]
+        return {name: differing_part(kafka[name], skiff.get(name), paths) for name in names} or ({} if kafka == skiff else kafka)
+    if isinstance(kafka, list) and isinstance(skiff, list) and len(kafka) == len(skiff):
+        return [differing_part(left, right, paths) for left, right in zip(kafka, skiff, strict=True)]
+    return kafka
+
+
+class Comparison:
+    def __init__(self, kafka: Client, skiff: Client) -> None:
+        self.kafka, self.skiff = kafka, skiff
+        self.history: list[Exchange] = []
+        self.blocked: dict[int, Callable[[Message], None]] = {}
+        self.allowed: Counter[str] = Counter()
+
+    def send(self, request: Request, on_response: Callable[[Message], None]) -> None:
+        number = len(self.history)
+        self.history.append(Exchange(request))
+        self.skiff.send(number, request)
+        if request.api in MAY_BLOCK and self.kafka.describe_classic(request.body["GroupId"])["Members"]:
+            self.kafka.send(number, request)
+            self.blocked[number] = on_response
+        else:
+            skiff = self.skiff.response(number)
+            self.kafka.send(number, with_time_to_acquire(request, skiff))
+            self._compare(number, skiff, on_response)
+        if self.blocked and not READ_ONLY.fullmatch(request.api):
+            self._collect_blocked()
+
+    def _collect_blocked(self) -> None:
+        """If one broker has answered a blocked request, the other has to."""
+        self.skiff.await_dispatch()
+        self.kafka.await_dispatch()
+        while ready := [number for number in self.blocked if self.kafka.has_response(number) or self.skiff.has_response(number)]:
+            self._compare(ready[0], self.skiff.response(ready[0]), self.blocked.pop(ready[0]))
+
+    def _compare(self, number: int, skiff: Response, on_response: Callable[[Message], None]) -> None:
+        """Kafka's reads may lag, and it resolves a new member's regex later, so these are repeated. Skiff has to be right at once."""
+        exchange = self.history[number]
+        request = exchange.request
+        exchange.answered_after = len(self.history) - 1
+        may_lag = READ_ONLY.fullmatch(request.api) or (request.body.get("SubscribedTopicRegex") and request.body["MemberEpoch"] == 0)
+        rules: dict[str, Rule | None] = {}
+        for attempt, _ in enumerate(attempts(STALE_READ_SECONDS if may_lag else 0)):
+            if attempt:
+                self.kafka.send(number, request)
+            exchange.response = self.kafka.response(number)
+            case = Case(request, exchange.response, skiff, self)
+            rules = {line: find_rule(case, line) for line in difference_lines(exchange.response, skiff)}
+            for rule in rules.values():
+                if rule and rule.scope == "sequence":
+                    self.allowed[rule.reason] += 1
+                    raise Diverged
+                if rule and rule.scope == "response":
+                    rules = {"": rule}
+            if all(rules.values()):
+                break
+        else:
+            lines = [line for line, rule in rules.items() if not rule]
+            raise Difference(request.api, lines, number, differing_part(exchange.response, skiff, " ".join(lines)))
+        self.allowed.update({rule.reason for rule in rules.values() if rule})
+        if isinstance(exchange.response, dict):
+            on_response(exchange.response)
+
+
+def with_time_to_acquire(request: Request, skiff: Response) -> Request:
+    """Kafka loads a share partition during the fetch. If Skiff has found records, Kafka may take longer to find them."""
+    if request.api == "ShareFetch" and "FirstOffset" in repr(skiff):
+        return request._replace(body={**request.body, "MaxWaitMs": 3000})
+    return request

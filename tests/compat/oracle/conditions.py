@@ -1,0 +1,335 @@
+"""The conditions under which the rules of allowed.py apply."""
+
+import re
+from itertools import cycle, dropwhile
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from client import MISSING_INTERNAL_TOPICS, Request, errors_of
+from wire_cases_share import CLOSE, RENEW
+from wire_peer import error_codes
+
+from broker import Message
+
+if TYPE_CHECKING:
+    from comparison import Comparison
+
+
+class Case(NamedTuple):
+    request: Request
+    kafka: Any
+    skiff: Any
+    comparison: "Comparison"
+
+    def earlier(self, api: str) -> list[tuple[Message, Message]]:
+        """The earlier requests to the APIs that match, with Kafka's responses."""
+        history = [e for e in self.comparison.history if e.request is not self.request and re.fullmatch(api, e.request.api)]
+        return [(e.request.body, e.response) for e in history if isinstance(e.response, dict)]
+
+    def groups(self, *kinds: str) -> list[tuple[Message, Message]]:
+        """Kafka's and Skiff's description of each group that both have."""
+        clients = self.comparison.kafka, self.comparison.skiff
+        sent = {(request.api, request.body.get("GroupId")) for request in clients[0].sent}
+        names = [(kind, group) for kind in kinds for api, group in sent if api == f"{kind}GroupHeartbeat"]
+        pairs = [tuple(client.describe(*name) for client in clients) for name in names]
+        return [(kafka, skiff) for kafka, skiff in pairs if not kafka["ErrorCode"] and not skiff["ErrorCode"]]
+
+
+def has_error(response: Any, *codes: int) -> bool:
+    return any(code in codes for _, code in error_codes(response))
+
+
+def partitions_of(response: Message) -> list[Message]:
+    return [partition for topic in response.get("Responses") or response.get("Topics", []) for partition in topic["Partitions"]]
+
+
+# ---- records and transactions ----
+
+
+def same_aborts_among_records(case: Case) -> bool:
+    def relevant(partition: Message) -> list[Message]:
+        last = max((batch["Offsets"][1] for batch in partition["Records"] or []), default=-1)
+        return [aborted for aborted in partition["AbortedTransactions"] or [] if aborted["FirstOffset"] <= last]
+
+    return list(map(relevant, partitions_of(case.kafka))) == list(map(relevant, partitions_of(case.skiff)))
+
+
+def session_lost_topic_or_rights(case: Case) -> bool:
+    """Any change of ACLs ends the sessions of restricted users, also one by another sequence."""
+    if case.request.is_restricted:
+        return has_error(case.kafka, 3, 29, 100) or has_error(case.skiff, 70)
+    return case.request.version < 13 and (has_error(case.kafka, 3) or bool(case.earlier("DeleteTopics")))
+
+
+def forgets_what_it_fetches(case: Case) -> bool:
+    body = case.request.body
+    fetched = [{**topic, "Partitions": [partition["Partition"]]} for topic in body["Topics"] for partition in topic["Partitions"]]
+    return any(topic in fetched for topic in body.get("ForgottenTopicsData", []))
+
+
+def greatest_start(case: Case) -> int:
+    return max((p["LowWatermark"] for _, response in case.earlier("DeleteRecords") for p in partitions_of(response)), default=0)
+
+
+def is_stable_below_start(case: Case) -> bool:
+    field = "LastStableOffset" if case.request.api == "Fetch" else "Offset"
+    pairs = [(kafka[field], skiff[field]) for kafka, skiff in zip(partitions_of(case.kafka), partitions_of(case.skiff), strict=True)]
+    has_transaction = any(body["TransactionalId"] for body, _ in case.earlier("Produce"))
+    return has_transaction and all(kafka == skiff or 0 <= kafka < skiff <= greatest_start(case) for kafka, skiff in pairs)
+
+
+def found_deleted_record(case: Case) -> bool:
+    start = greatest_start(case)
+    pairs = zip(partitions_of(case.request.body), partitions_of(case.kafka), partitions_of(case.skiff), strict=True)
+    return all(kafka == skiff or (asked["Timestamp"] == -3 and kafka["Offset"] < start > 0) for asked, kafka, skiff in pairs)
+
+
+def batches_of(body: Message) -> list[tuple[str, int, Message]]:
+    topics = [(topic.get("Name") or topic["TopicId"].partition("#")[0], topic["PartitionData"]) for topic in body["TopicData"]]
+    return [(name, partition["Index"], partition["Records"]) for name, partitions in topics for partition in partitions]
+
+
+def follows_refused_batch(case: Case) -> bool:
+    """Whether the producer has sent this or a lower sequence number to the partition in an earlier request that failed."""
+    earlier = case.earlier("Produce")
+    return any(
+        old[:2] == new[:2] and old[2].get("ProducerId") == new[2]["ProducerId"] and old[2]["Sequence"] <= new[2]["Sequence"]
+        for body, response in earlier
+        if body["TransactionalId"] and case.request.body["TransactionalId"] and errors_of(response)
+        for old in batches_of(body)
+        for new in batches_of(case.request.body)
+    )
+
+
+def has_wrong_producer_epoch(case: Case) -> bool:
+    sent = case.request.body
+    (state,) = case.comparison.skiff.call("DescribeTransactions", 0, TransactionalIds=[sent["TransactionalId"] or ""])["TransactionStates"]
+    return state["TransactionState"] != "Empty" and 0 <= sent.get("ProducerEpoch", -1) != state["ProducerEpoch"]
+
+
+# ---- classic, consumer and streams groups ----
+
+
+def assignors_chose_differently(case: Case) -> bool:
+    """Whether both assignors have covered the same partitions in a group of several members, but with other owners."""
+    for groups in case.groups("Consumer", "Streams"):
+        kafka, skiff = (
+            {
+                (member["ClientId"], role, entry.get("TopicName") or entry["SubtopologyId"], partition)
+                for member in group["Members"]
+                for role, entries in member["TargetAssignment"].items()
+                for entry in entries
+                for partition in entry["Partitions"]
+            }
+            for group in groups
+        )
+        if kafka != skiff and sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff):
+            return True
+    return False
+
+
+def has_old_epoch(case: Case) -> bool:
+    """Whether the member sends an older epoch than it had been given."""
+    given: dict[tuple[str, str], int] = {}
+    for body, response in case.earlier(case.request.api):
+        if not response["ErrorCode"]:
+            given[body["GroupId"], body["MemberId"]] = response["MemberEpoch"]
+    body = case.request.body
+    return 0 < body["MemberEpoch"] < given.get((body["GroupId"], body["MemberId"]), 0)
+
+
+def repeats_assignment(case: Case) -> bool:
+    field = "Assignment" if "Assignment" in case.skiff else "ActiveTasks"
+    member = case.request.body["GroupId"], case.request.body["MemberId"]
+    told = [response[field] for body, response in case.earlier(case.request.api) if (body["GroupId"], body["MemberId"]) == member]
+    return [assignment for assignment in told if assignment is not None][-1:] == [case.skiff[field]]
+
+
+def is_known_member(case: Case) -> bool:
+    def identity(body: Message) -> tuple[str, str]:
+        return body["GroupId"], body.get("InstanceId") or body.get("GroupInstanceId") or body["MemberId"]
+
+    joins = [e for e in case.comparison.history if e.request is not case.request and re.fullmatch("JoinGroup|.+Heartbeat", e.request.api)]
+    admitted = [e.request.body for e in joins if e.response is None or e.response["ErrorCode"] in (0, 27)]
+    return identity(case.request.body) in map(identity, admitted)
+
+
+def has_both_protocols(case: Case) -> bool:
+    apis = {exchange.request.api for exchange in case.comparison.history}
+    return "JoinGroup" in apis and bool(apis & {"ConsumerGroupHeartbeat", "StreamsGroupHeartbeat"})
+
+
+def has_later_epoch(case: Case) -> bool:
+    pairs = case.groups("Consumer", "Streams") if has_both_protocols(case) else []
+    return any(kafka[epoch] < skiff[epoch] for kafka, skiff in pairs for epoch in ("GroupEpoch", "AssignmentEpoch"))
+
+
+def took_consumer_instance(case: Case) -> bool:
+    """Whether a classic member has joined with the instance id of a member of the consumer protocol."""
+    instances = {body["InstanceId"] for body, response in case.earlier("ConsumerGroupHeartbeat") if not response["ErrorCode"]} - {None}
+    return any(r.api == "JoinGroup" and r.body["GroupInstanceId"] in instances for r in case.comparison.kafka.sent)
+
+
+def stale_join_met_empty_group(case: Case) -> bool:
+    refused = {body["GroupId"] for body, response in case.earlier("JoinGroup") if response["ErrorCode"] == 25 and response["MemberId"]}
+    kafka, skiff = case.comparison.kafka, case.comparison.skiff
+    return any(
+        kafka.describe(kind, group)["ErrorCode"] and skiff.describe(kind, group)["GroupState"] == "Empty"
+        for group in refused
+        for kind in ("Consumer", "Streams")
+    )
+
+
+def regex_may_be_stale(case: Case) -> bool:
+    sent = case.comparison.kafka.sent
+    since = list(dropwhile(lambda request: request.body.get("SubscribedTopicRegex", "(") == "(", sent))
+    return any(request.is_restricted or request.api in ("CreateTopics", "DeleteTopics", "Metadata") for request in since)
+
+
+def refusal_left_group(case: Case) -> bool:
+    written: set[str] = set()
+    for body, response in case.earlier("(Txn)?OffsetCommit|JoinGroup|.+Heartbeat"):
+        if has_error(response, 0, 79):
+            written.add(body["GroupId"])
+        elif has_error(response, 12) and (body["GroupId"] not in written or case.earlier("DeleteGroups")):
+            return True
+    heartbeats = case.earlier("ConsumerGroupHeartbeat")
+    return has_both_protocols(case) and any(body["MemberEpoch"] == 0 and has_error(response, 81) for body, response in heartbeats)
+
+
+def was_downgraded(case: Case) -> bool:
+    members: set[tuple[str, str]] = set()
+    has_classic = False
+    for body, response in case.earlier("JoinGroup|ConsumerGroupHeartbeat"):
+        member = body["GroupId"], body.get("InstanceId") or body["MemberId"]
+        if response["ErrorCode"]:
+            continue
+        if "Protocols" in body:
+            has_classic = True
+            members.discard((body["GroupId"], body["GroupInstanceId"]))
+        elif body["MemberEpoch"] == 0:
+            members.add(member)
+        elif body["MemberEpoch"] == -1:
+            members.discard(member)
+            if has_classic and body["GroupId"] not in dict(members):
+                return True
+    return False
+
+
+def has_lost_leader(case: Case) -> bool:
+    joins = [response for body, response in case.earlier("JoinGroup") if body["GroupId"] == case.request.body["GroupId"]]
+    leaders = [response["Leader"] for response in joins if response["GenerationId"] == case.kafka["GenerationId"] - 1]
+    return bool(case.earlier("LeaveGroup|ConsumerGroupHeartbeat")) and case.kafka["Leader"] not in leaders
+
+
+def is_rebalancing(case: Case) -> bool:
+    group = case.comparison.kafka.describe_classic(case.request.body["GroupId"])
+    is_static = any(body["GroupInstanceId"] and not body["MemberId"] for body, _ in case.earlier("JoinGroup")[1:])
+    return group["GroupState"] == "PreparingRebalance" or (group["GroupState"] == "Stable" and is_static)
+
+
+def ends_overtaken_revocation(case: Case) -> bool:
+    def tasks(holder: Message) -> set[tuple[str, str, int]]:
+        roles = "ActiveTasks", "StandbyTasks"
+        return {(role, entry["SubtopologyId"], index) for role in roles for entry in holder[role] for index in entry["Partitions"]}
+
+    group, name = case.request.body["GroupId"], case.request.body["MemberId"]
+    own = [response for body, response in case.earlier(case.request.api) if (body["GroupId"], body["MemberId"]) == (group, name)]
+    told = [tasks(response) for response in own if response["ActiveTasks"] is not None]
+    described = case.comparison.kafka.describe("Streams", group)
+    is_unsettled = any(
+        member["MemberEpoch"] != described["AssignmentEpoch"] or tasks(member["Assignment"]) != tasks(member["TargetAssignment"])
+        for member in described["Members"]
+        if member["MemberId"] == name
+    )
+    return len(told) > 1 and bool(told[-2] - told[-1]) and is_unsettled
+
+
+def lists_missing_partitions(case: Case) -> bool:
+    topics = case.comparison.kafka.topics
+
+    def existing(response: Message) -> set[tuple[str, str, str, int]]:
+        return {
+            (endpoint["UserEndpoint"]["Host"], role, entry["Topic"], index)
+            for endpoint in response["PartitionsByUserEndpoint"]
+            for role in ("ActivePartitions", "StandbyPartitions")
+            for entry in endpoint[role]
+            for index in entry["Partitions"]
+            if entry["Topic"] in topics and index < topics[entry["Topic"]].partitions
+        }
+
+    return existing(case.kafka) == existing(case.skiff)
+
+
+def left_after_topics_changed(case: Case) -> bool:
+    has_changed = False
+    for body, response in case.earlier("StreamsGroupHeartbeat|(Create|Delete)Topics|CreatePartitions|Metadata|.*AlterConfigs"):
+        if "MemberEpoch" not in body:
+            has_changed = True
+        elif not response["ErrorCode"]:
+            if has_changed and body["MemberEpoch"] < 0:
+                return True
+            has_changed = any(status["StatusCode"] == MISSING_INTERNAL_TOPICS for status in response["Status"] or [])
+    return False
+
+
+# ---- share groups ----
+
+
+def had_several_share_members(case: Case) -> bool:
+    """Even so, a member that gets partitions from Kafka has to get some from Skiff."""
+    if case.skiff.get("Assignment") == {"TopicPartitions": []} and case.kafka["Assignment"]:
+        return False
+    heartbeats = [*case.earlier("ShareGroupHeartbeat"), (case.request.body, case.kafka)]
+    return len({body["MemberId"] for body, response in heartbeats if response.get("MemberEpoch", 0) > 0}) > 1
+
+
+def deliveries(response: Message) -> list[tuple[int, int, Message]]:
+    """The offset, delivery count and batch of each record that a share consumer gets."""
+    return [
+        (offset, acquired["DeliveryCount"], batch)
+        for partition in partitions_of(response)
+        for acquired in partition["AcquiredRecords"]
+        for offset in range(acquired["FirstOffset"], acquired["LastOffset"] + 1)
+        for batch in partition["Records"]
+        if batch["Offsets"][0] <= offset <= batch["Offsets"][1]
+    ]
+
+
+def is_ahead(case: Case) -> bool:
+    pairs = zip(partitions_of(case.kafka["Groups"][0]), partitions_of(case.skiff["Groups"][0]), strict=True)
+    return bool(case.earlier("ShareFetch")) and all(kafka["StartOffset"] <= skiff["StartOffset"] for kafka, skiff in pairs)
+
+
+def stops_elsewhere(case: Case) -> bool:
+    """Whether one broker delivers the first records of the other, in a partition with repeated, deleted or transactional records."""
+    fewer, more = sorted((deliveries(case.kafka), deliveries(case.skiff)), key=len)
+    has_gaps = case.earlier("DeleteRecords") or any(body["TransactionalId"] for body, _ in case.earlier("Produce"))
+    is_repeat = fewer and any(count > 1 for _, count, _ in more)
+    return bool(deliveries(case.skiff) and (has_gaps or is_repeat)) and more[: len(fewer)] == fewer
+
+
+def acknowledges_finished_record(case: Case) -> bool:
+    """Whether the request names a record that its member has acknowledged or released since it got it, or that is deleted."""
+
+    def records(message: Message, field: str) -> set[tuple[str, int, int]]:
+        return {
+            (topic["TopicId"], partition["PartitionIndex"], offset)
+            for topic in message.get("Topics") or message.get("Responses", [])
+            for partition in topic["Partitions"]
+            for batch in partition.get(field, [])
+            for offset, kind in zip(range(batch["FirstOffset"], batch["LastOffset"] + 1), cycle(batch.get("AcknowledgeTypes", [0])))
+            if kind != RENEW or message is case.request.body
+        }
+
+    held: set[tuple[str, int, int]] = set()
+    for body, response in case.earlier("ShareFetch|ShareAcknowledge"):
+        if all(body[field] == case.request.body[field] for field in ("GroupId", "MemberId")) and not response["ErrorCode"]:
+            held -= held if body["ShareSessionEpoch"] == CLOSE else records(body, "AcknowledgementBatches")
+            held |= records(response, "AcquiredRecords")
+    return any(record not in held or record[2] < greatest_start(case) for record in records(case.request.body, "AcknowledgementBatches"))
+
+
+def was_reset_after_fetch(case: Case) -> bool:
+    history = case.earlier("ShareFetch|(Alter|Delete)ShareGroupOffsets|DeleteGroups")
+    since = dropwhile(lambda exchange: "MemberId" not in exchange[0], history)
+    return any("MemberId" not in body and has_error(response, 0) for body, response in since)
