@@ -477,6 +477,32 @@ START_TEST(an_upgrade_waits_for_a_cooperative_revocation)
 }
 END_TEST
 
+static bool kept_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
+{
+    (void)cluster;
+    *out = (struct known_topic){T("t0"), topic_id(0), 4, NULL};
+    return world.topics[0].partitions == 0 && slice_equal(name, out->name);
+}
+
+static bool kept_by_id(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+{
+    return uuid_equal(id, topic_id(0)) && kept_by_name(cluster, T("t0"), out);
+}
+
+START_TEST(g_own_a_deleted_topic_stays_held_through_migrations)
+{
+    world.cluster.deleted_by_id = kept_by_id;
+    world.cluster.deleted_by_name = kept_by_name;
+    classic_alone(0, 0xf);
+    set_topic(0, 0);
+    BEAT("first", 0);
+    BEAT("first", -1);
+    const int32_t epoch = answer_of(BEAT("second", 0))->member_epoch;
+    set_topic(0, 4);
+    GETS(BEAT("second", epoch, .is_full = true), epoch + 1, 0);
+}
+END_TEST
+
 START_TEST(user_data_stops_the_upgrade_only_with_a_custom_assignor)
 {
     struct ask *joined = prepare_join(&f, CLASSIC(""));
@@ -592,6 +618,7 @@ int main(void)
         TEST(an_upgrade_waits_for_a_cooperative_revocation),
         TEST_LOOP(user_data_stops_the_upgrade_only_with_a_custom_assignor, 0, 2),
         TEST(a_refused_migration_leaves_the_group_as_it_was),
+        TEST(g_own_a_deleted_topic_stays_held_through_migrations),
         TEST(half_an_upgrade_gives_no_partition_away),
         TEST(the_policy_binds_only_groups_with_members),
         TEST(a_static_member_changes_its_protocol),

@@ -16,6 +16,20 @@
 
 /* ---- the bytes of classic members ---- */
 
+/* A classic member that has not rejoined since a topic was deleted reads on after an undelete. So a kept topic counts as held. */
+static bool find_held_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
+{
+    return cluster->topic_by_name(cluster, name, out) ||
+           (cluster->deleted_by_name && cluster->deleted_by_name(cluster, name, out) && !MUTANT("migration_forgets_deleted"));
+}
+
+/* Classic members know only names, so a kept topic does not count once another one has its name. */
+static bool find_held_by_id(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+{
+    return cluster->topic_by_id(cluster, id, out) ||
+           (cluster_has_deleted(cluster, id, out) && find_held_by_name(cluster, out->name, out) && uuid_equal(out->id, id));
+}
+
 static bool parse_embedded(enum kmsg kmsg, struct slice bytes, struct arena *arena, void *out)
 {
     struct reader r = reader_make(bytes);
@@ -39,7 +53,7 @@ struct consumer_owned consumer_owned_by(const struct group_shard *shard, const s
     for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
         const struct consumer_protocol_subscription_owned_partitions *from = &subscription->owned_partitions[i];
         struct known_topic topic;
-        if (cluster->topic_by_name(cluster, from->topic, &topic))
+        if (find_held_by_name(cluster, from->topic, &topic))
             topics[count++] =
                 (struct consumer_group_heartbeat_request_topic_partitions){topic.id, from->partitions, from->partitions_count};
     }
@@ -57,7 +71,7 @@ struct slice consumer_encode_assignment(const struct group_shard *shard, const s
     struct consumer_protocol_assignment out = {.assigned_partitions = arena_calloc(arena, (size_t)count, sizeof *out.assigned_partitions)};
     for (int32_t i = 0; i < count; i++) {
         struct known_topic topic;
-        if (cluster->topic_by_id(cluster, topics[i].id, &topic))
+        if (find_held_by_id(cluster, topics[i].id, &topic))
             out.assigned_partitions[out.assigned_partitions_count++] =
                 (struct consumer_protocol_assignment_assigned_partitions){topic.name, topics[i].partitions, topics[i].count};
     }
@@ -181,7 +195,7 @@ static void claim_assigned(struct claims *claims, struct migrant *migrant)
     for (int32_t i = 0; i < migrant->assignment.assigned_partitions_count; i++) {
         const struct consumer_protocol_assignment_assigned_partitions *from = &migrant->assignment.assigned_partitions[i];
         struct known_topic topic;
-        if (claims->cluster->topic_by_name(claims->cluster, from->topic, &topic))
+        if (find_held_by_name(claims->cluster, from->topic, &topic))
             claim_partitions(claims, &topic, from->partitions, from->partitions_count, &migrant->holding.assigned);
     }
     held_set_sort(&migrant->holding.assigned);
@@ -193,7 +207,7 @@ static void claim_still_owned(struct claims *claims, struct migrant *migrant)
     for (int32_t i = 0; i < migrant->owned.count && !MUTANT("upgrade_forgets_owned"); i++) {
         const struct consumer_group_heartbeat_request_topic_partitions *from = &migrant->owned.topics[i];
         struct known_topic topic;
-        if (claims->cluster->topic_by_id(claims->cluster, from->topic_id, &topic))
+        if (find_held_by_id(claims->cluster, from->topic_id, &topic))
             claim_partitions(claims, &topic, from->partitions, from->partitions_count, &migrant->holding.revoking);
     }
     held_set_sort(&migrant->holding.revoking);
