@@ -25,6 +25,7 @@
 #include "broker/coordinators/groups/core/group_internal.h"
 
 #include "common/assert.h"
+#include "common/mutant.h"
 
 /* ---- requests ---- */
 
@@ -46,9 +47,11 @@ static enum kafka_error check_shard_request(const struct group_shard *shard, con
 }
 
 /* Whether the answer comes from memory, and so needs the broker's lease (is_unsure). Other answers wait for a record to be committed.
- * Heartbeats look at the lease themselves: they are refused, but renew the member's session. */
+ * Heartbeats look at the lease themselves: they are refused, but renew the member's session. An OffsetDelete that finds
+ * nothing succeeds without a record. */
 static bool is_from_memory(enum group_request_type type)
 {
+    if (type == GROUP_OFFSET_DELETE) return !MUTANT("deletion_without_lease");
     return type == GROUP_JOIN || type == GROUP_SYNC || type == GROUP_LEAVE || type == GROUP_OFFSET_FETCH;
 }
 

@@ -230,6 +230,20 @@ START_TEST(g_proto_garbage_for_a_subscription_only_keeps_its_own_offsets)
 }
 END_TEST
 
+/* The next coordinator may have an offset, or a group, that this one does not know. */
+START_TEST(g_delete_needs_the_lease)
+{
+    commit(&f, (struct committer){.offset = 1});
+    struct ask *offset = new_ask(&f, GROUP_OFFSET_DELETE, 0, "g"), *group = new_ask(&f, GROUP_DELETE, 2, "newer");
+    offset->request.in.offset_delete = &delete_offset(&f, "g", "newer", 0)->delete_offsets;
+    offset->request.is_unsure = group->request.is_unsure = true;
+    send(&f, offset);
+    send(&f, group);
+    ck_assert_int_eq(offset->request.out.offset_delete.error_code, KAFKA_NOT_COORDINATOR);
+    ck_assert_int_eq(group->request.out.deleted, KAFKA_NOT_COORDINATOR);
+}
+END_TEST
+
 START_TEST(offset_delete_counts_what_is_being_committed)
 {
     f.is_auto = false;
@@ -840,6 +854,7 @@ int main(void)
         TEST(offsets_of_a_topic_recreated_under_its_name_do_not_count),
         TEST(offset_delete_checks_the_group_and_the_subscription),
         TEST(g_proto_garbage_for_a_subscription_only_keeps_its_own_offsets),
+        TEST(g_delete_needs_the_lease),
         TEST(offset_delete_counts_what_is_being_committed),
         TEST(offset_delete_looks_once_at_what_is_being_committed),
         TEST(offset_delete_looks_once_at_the_subscriptions),
