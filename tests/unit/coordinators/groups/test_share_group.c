@@ -322,6 +322,21 @@ START_TEST(a_topic_whose_erasure_was_broken_off_is_made_anew)
 }
 END_TEST
 
+START_TEST(g_delete_offsets_are_shown_until_their_deletion_is_committed)
+{
+    struct describe_share_group_offsets_request_groups shown = {.group_id = T("g")};
+    join_and_make_states("a", T0);
+    BEAT_GETS(NONE, "a", -1, 0);
+    f.is_auto = false;
+    struct arena *arena = &erase_t0()->request.arena;
+    group_shard_share_topics(&f.shard, arena, &shown);
+    ck_assert_int_eq(shown.topics_count, 1);
+    commit_all(&f);
+    group_shard_share_topics(&f.shard, arena, &shown);
+    ck_assert_int_eq(shown.topics_count, 0);
+}
+END_TEST
+
 START_TEST(a_group_goes_after_all_states_that_it_may_have)
 {
     BEAT_GETS(NONE, "a", 0, T0);
@@ -354,6 +369,7 @@ int main(void)
         TEST(an_offset_that_was_set_first_is_kept),
         TEST(s_hang_the_state_of_another_topic_does_not_count),
         TEST(a_topic_whose_erasure_was_broken_off_is_made_anew),
+        TEST(g_delete_offsets_are_shown_until_their_deletion_is_committed),
         TEST(a_group_goes_after_all_states_that_it_may_have),
     };
     return check_main("share_group", tests, COUNT_OF(tests), setup, teardown);

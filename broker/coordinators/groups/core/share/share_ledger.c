@@ -145,6 +145,25 @@ int32_t share_ready_count(const struct group *group, const struct known_topic *t
     return count;
 }
 
+/* The partitions that are ready by the committed record. In memory a deletion may have begun that the log will not keep. */
+static struct share_ledger committed_ready_partitions(const struct group *group)
+{
+    struct share_ledger ready = {0};
+    union consumer_value value;
+    struct writer key;
+    struct arena arena;
+    writer_init(&key, 128);
+    arena_init(&arena, SIZE_MAX);
+    group_record_write_consumer_key(&key, GROUP_KIND_SHARE, CONSUMER_RECORD_LEDGER, group->id, SLICE_NULL);
+    const struct logged_record *logged = map_get(&group->consumer->logged, writer_slice(&key));
+    if (logged && group_record_parse_consumer(GROUP_KIND_SHARE, CONSUMER_RECORD_LEDGER, logged->value, &arena, &value) == ERR_OK)
+        add_ledger_topics(&ready, value.ledger.initialized_topics, value.ledger.initialized_topics_count, LEDGER_INITIALIZED);
+    ledger_sort(&ready);
+    arena_deinit(&arena);
+    writer_deinit(&key);
+    return ready;
+}
+
 void group_shard_share_topics(const struct group_shard *shard, struct arena *arena,
                               struct describe_share_group_offsets_request_groups *question)
 {
@@ -152,8 +171,10 @@ void group_shard_share_topics(const struct group_shard *shard, struct arena *are
     question->topics_count = 0;
     if (!group_is_of_kind(group, GROUP_KIND_SHARE)) return;
     int32_t count = 0;
+    struct share_ledger ready = committed_ready_partitions(group);
     const struct share_group_state_partition_metadata_value_topic_partitions_info *topics =
-        ledger_topics(shard->config->cluster, &share_of(group)->ledger, LEDGER_INITIALIZED, arena, &count);
+        ledger_topics(shard->config->cluster, &ready, LEDGER_INITIALIZED, arena, &count);
+    mem_free(ready.items);
     question->topics = arena_calloc(arena, (size_t)count, sizeof *question->topics);
     for (int32_t i = 0; i < count; i++) {
         struct known_topic deleted;
