@@ -2,6 +2,7 @@
 #include "broker/replication/replica_tier_internal.h"
 #include "common/assert.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define ASK_STORE_AGAIN_US 100000 /* also notices new leaders, and the end of a request's time */
 
@@ -164,7 +165,7 @@ static enum kafka_error check_list_offset(const struct replica_list_offset *requ
     enum kafka_error error = request->may_read_followers ? partition_check_reader(&replica->partition, request->current_leader_epoch)
                                                          : partition_check_leader(&replica->partition, request->current_leader_epoch);
     if (error != KAFKA_NONE) return error;
-    if (request->needs_sure_leader && replica_may_be_replaced(replica)) {
+    if (request->needs_sure_leader && replica_may_be_replaced(replica) && !MUTANT("registry_trusts_old_leader")) {
         controller_channel_renew_lease(replica->manager->channel);
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }

@@ -3,7 +3,7 @@
 SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run stop drop_operations destroy) nanosleep clock_gettime fsync bootstrap_resolve)
 # programs/crypto_model.c, and the login of commands.
 SIM_SECURITY_WRAP := $(call wrap,crypto_pbkdf2 $(addprefix public_key_,of_curve destroy verifies) credentials_get)
-$(call program, sim, tests/sim/programs/*.c tests/sim/tier_scenario/*.c, \
+$(call program, sim, tests/sim/programs/*.c tests/sim/tier_scenario/*.c broker/registry/rest_queue.c broker/registry/schemas_topic.c, \
   $(SIM_ARCHIVES) $(PURE_ARCHIVES) $(foreach f,admin backup nodes,$(call archives,broker/cli/$f)), $(SIM_WRAP) $(SIM_COMMAND_WRAP) \
   $(SIM_SECURITY_WRAP))
 sim: $(B)/sim

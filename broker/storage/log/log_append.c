@@ -7,6 +7,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define GROUP_BATCHES_MAX 32
 
@@ -200,7 +201,7 @@ static enum err lead_one(struct plog *log, struct group *group, struct plog_batc
         batch->verdict = PLOG_TOO_LARGE;
         return ERR_OK;
     }
-    if (batch->condition.is_set && batch->condition.offset != group->next_offset) {
+    if (batch->condition.is_set && batch->condition.offset != group->next_offset && !MUTANT("append_ignores_offset")) {
         batch->verdict = PLOG_MISPLACED;
         return ERR_OK;
     }

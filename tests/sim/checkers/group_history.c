@@ -25,6 +25,16 @@ void group_history_acked(struct group_history *history, uint32_t partition, int6
     history->acked++;
 }
 
+bool group_history_has_commits(const struct group_history *history, uint32_t count, int64_t since_us)
+{
+    for (uint32_t p = 0; p < count; p++) {
+        int64_t last = history->counts[p] - 1;
+        while (last >= 0 && history->commits[p][last].acked_us < 0) last--;
+        if (last < 0 || history->commits[p][last].began_us < since_us) return false;
+    }
+    return true;
+}
+
 static void check_none(struct group_history *history, uint32_t partition, int64_t asked_us)
 {
     for (int64_t i = 0; i < history->counts[partition]; i++) {
@@ -64,7 +74,7 @@ void group_history_synced(struct group_history *history, uint32_t client, int32_
         history->rebalances++;
     }
     if (history->protocols == MEMBERS_MIXED) return; /* an empty group that changes its protocol counts from 0 again */
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+    for (uint32_t p = 0; p < GROUP_SET_BITS; p++) {
         uint8_t *owner = &history->owners[generation][p];
         if (!(owned >> p & 1)) continue;
         if (*owner && *owner != client + 1)
@@ -76,13 +86,13 @@ void group_history_synced(struct group_history *history, uint32_t client, int32_
 
 void group_history_taken(struct group_history *history, uint32_t client, uint32_t taken, int64_t now_us)
 {
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++)
+    for (uint32_t p = 0; p < GROUP_SET_BITS; p++)
         if (taken >> p & 1) history->tenures[client][p] = (struct group_tenure){.from_us = now_us};
 }
 
 void group_history_confirmed(struct group_history *history, uint32_t client, uint32_t owned, int64_t asked_us)
 {
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+    for (uint32_t p = 0; p < GROUP_SET_BITS; p++) {
         struct group_tenure *own = &history->tenures[client][p];
         if (!(owned >> p & 1)) continue;
         own->until_us = asked_us;

@@ -37,7 +37,8 @@ struct model_write {
 };
 struct model_txn {
     uint32_t number, id;
-    int64_t began_us;
+    int64_t began_us, producer_id;
+    int16_t epoch;
     struct model_write writes[TXN_WRITES_MAX];
     uint32_t write_count;
     bool is_commit_asked; /* after all writes were acknowledged */
@@ -54,6 +55,7 @@ struct model_record {
 
 struct txn_counts {
     uint64_t commits, aborts, fencings, timeouts, new_producer_ids, records_read, records_skipped, offsets_read, offsets_unstable;
+    uint64_t seen_open;
 };
 struct txn_history {
     struct workload *workload;

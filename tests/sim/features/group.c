@@ -11,6 +11,14 @@ static void draw_group(struct cluster *cluster, struct prng *prng)
     cluster->workload.groups = &cluster->groups;
     cluster->workload.client_count = 3;
     cluster->rebalance_interval_ms = prng_range(prng, 100, 2000);
+    cluster->groups.static_clients = prng_chance(prng, 1, 2) ? (uint32_t)prng_below(prng, 8) : 0;
+    cluster->groups.has_second_topic = prng_chance(prng, 1, 2);
+    cluster->groups.has_racks = prng_chance(prng, 1, 2) && !cluster_has(cluster, WITH(ADMIN) | WITH(NODES)); /* those have their own */
+}
+
+static void configure_rack(const struct cluster_node *node, struct config *config)
+{
+    if (node->cluster->groups.has_racks) cluster_set_config(config, "broker.rack=%s", sim_node_host(node->node));
 }
 
 /* Times of seconds, so that they pass within a run. */
@@ -30,13 +38,7 @@ static void begin_member(struct cluster *cluster, struct client *client)
 
 static bool has_group_committed(struct cluster *cluster, int64_t since_us)
 {
-    const struct group_history *history = &cluster->groups;
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
-        int64_t last = history->counts[p] - 1;
-        while (last >= 0 && history->commits[p][last].acked_us < 0) last--;
-        if (last < 0 || history->commits[p][last].began_us < since_us) return false;
-    }
-    return true;
+    return group_history_has_commits(&cluster->groups, GROUP_PARTITIONS, since_us);
 }
 
 static bool is_group_stable(struct cluster *cluster) { return members_are_stable(&cluster->workload); }
@@ -48,6 +50,7 @@ static void report_group(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "offsets committed", history->acked, 1);
     seed_count(run, "offsets read", history->read, 1);
     seed_count(run, "rebalances", history->rebalances, 1);
+    if (history->static_clients) seed_count(run, "former static members fenced", history->fencings, 10);
     if (history->protocols != MEMBERS_CLASSIC) seed_count(run, "heartbeats of KIP-848", history->heartbeats, 3);
     if (!cluster_has(cluster, WITH(COMPACTION)))
         seed_count(run, "logs of coordinators compacted", sim_mark_count(cluster->sim, "a log was compacted"), 10);
@@ -59,6 +62,7 @@ const struct sim_feature with_group = {
     .has_coordinator = true,
     .skiff_level = SKIFF_LEVEL_TRANSACTIONS,
     .draw = draw_group,
+    .configure = configure_rack,
     .override = configure_group,
     .begin_client = begin_member,
     .has_progressed = has_group_committed,

@@ -42,8 +42,8 @@ static void configure_transactions(const struct cluster_node *node, struct confi
 
 static void begin_txn_client(struct cluster *cluster, struct client *client)
 {
-    (void)cluster;
     txn_client_begin(client);
+    if (client->index == 0) txn_admin_begin(cluster, client);
 }
 
 static bool have_all_ids_committed(struct cluster *cluster, int64_t since_us)
@@ -166,6 +166,7 @@ static void report_transactions(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "committed records read", counts->records_read, 4);
     seed_count(run, "aborted records skipped", counts->records_skipped, 4);
     seed_count(run, "offsets of transactions read", counts->offsets_read, 4);
+    seed_count(run, "transactions described as open", counts->seen_open, 4);
     seed_count(run, "unstable offsets", counts->offsets_unstable, 20);
 }
 

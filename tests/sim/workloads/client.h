@@ -14,6 +14,9 @@ enum client_connection {
     CONNECTION_FETCH,
     CONNECTION_LOOKUPS,
     CONNECTION_GROUP,
+    CONNECTION_GROUP_ADMIN,
+    CONNECTION_STREAMS,
+    CONNECTION_TXN_ADMIN,
     CONNECTION_TXNS,
     CONNECTION_SHARES,
     CONNECTION_COUNT
@@ -80,8 +83,11 @@ struct member {
     int32_t coordinator, generation; /* -1 */
     char id[MEMBER_ID_MAX];
     char others[WORKLOAD_CLIENTS_MAX][MEMBER_ID_MAX]; /* for a leader: who shares the partitions */
-    uint32_t other_count;
-    uint32_t owned; /* a set of partitions */
+    uint32_t other_count, other_subscriptions[WORKLOAD_CLIENTS_MAX];
+    uint32_t subscribed, owned;    /* sets of partitions */
+    char instance[24];             /* empty: the member is not static */
+    char former_id[MEMBER_ID_MAX]; /* of the instance's last process */
+    bool has_lost_request;         /* ever */
     uint32_t commit_partition;
     int64_t commit_offset;
     int64_t asked_us;       /* when the question left ... */
@@ -93,6 +99,7 @@ struct member {
     uint32_t assigned, reported; /* sets of partitions: in the last answer, and in the last heartbeat */
     uint32_t unanswered;         /* heartbeats since the last answer without an error */
     bool is_ack_due;             /* for a new assignment */
+    bool is_resubscribed;
     bool may_linger;             /* a request under this id had no answer, and may arrive late */
 };
 
@@ -165,6 +172,9 @@ void share_client_begin(struct client *client);
 void member_ask(struct member *member, int16_t api_key, int16_t version, const void *request);
 /* Does what the error asks for. True: there is none. */
 bool member_is_fine(struct member *member, int16_t error);
+struct slice member_instance(const struct member *member);
+/* Returns the number of the topics that it subscribes to. */
+int32_t member_list_topics(const struct member *member, struct slice names[static GROUP_TOPICS]);
 /* From now on the member works on this set of partitions. */
 void member_hold(struct member *member, uint32_t partitions);
 /* From a set of partitions to a list, whose length is returned, and back. */

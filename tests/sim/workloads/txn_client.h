@@ -110,6 +110,10 @@ void txn_writer_init(struct txn_writer *writer, struct txn_producer *producer);
 /* Draws its write in the producer's transaction, and sends it soon. */
 void txn_writer_begin(struct txn_writer *writer);
 
+/* txn_admin.c */
+struct cluster;
+void txn_admin_begin(struct cluster *cluster, struct client *client);
+
 /* txn_reader.c */
 void txn_readers_begin(struct client *client);
 void txn_reader_begin_final(struct txn_reader *reader, int32_t node);

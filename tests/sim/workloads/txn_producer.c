@@ -158,6 +158,8 @@ static void begin_transaction(struct txn_producer *producer)
     struct prng *prng = &txn_client_of(&producer->call)->prng;
     struct model_txn *txn = producer->txn = &history->txns[history->count];
     *txn = (struct model_txn){.number = history->count++, .id = producer->id, .write_count = (uint32_t)prng_range(prng, 1, TXN_WRITES_MAX)};
+    txn->producer_id = producer->producer_id;
+    txn->epoch = producer->epoch;
     producer->active_us = producer->began_us;
     producer->began_us = txn->began_us = txn_now_us(&producer->call);
     producer->step = STEP_WRITING;
