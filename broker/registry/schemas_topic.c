@@ -3,6 +3,7 @@
 #include "broker/registry/core/records.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/features.h"
 #include "proto/api.h"
@@ -301,10 +302,21 @@ static bool is_own_batch(const struct schemas_topic *topic, const struct record_
            own.crc == batch->crc && slice_equal(record_batch_payload(&own), record_batch_payload(batch));
 }
 
+/* A record that compaction has removed before this catalog read it may be the tombstone of a version that the catalog has. */
+static bool has_missed_records(const struct schemas_topic *topic, const struct record_batch *batch)
+{
+    bool has_gap = batch->base_offset > topic->catalog.next_offset || batch->count <= batch->last_offset_delta;
+    return topic->synced_us > 0 && has_gap && !MUTANT("registry_misses_tombstones");
+}
+
 static void apply_fetched_batches(struct schemas_topic *topic, struct slice records)
 {
     struct record_batch batch;
     while (record_batch_parse(records, &batch) == ERR_OK && has_catalog_room(topic)) {
+        if (has_missed_records(topic, &batch)) {
+            forget_catalog(topic, "compaction has removed records that this node had not read");
+            return;
+        }
         if (!catalog_apply(&topic->catalog, &batch)) {
             note_topic_trouble(topic, "the batch at offset %lld is damaged", (long long)batch.base_offset);
             return;
