@@ -89,7 +89,8 @@ static void send_read(struct group_admin *admin)
 {
     struct offset_fetch_request_groups group = {slice_str(admin->group->key.name), SLICE_NULL, -1, NULL, -1};
     struct describe_share_group_offsets_request_groups shared = {group.group_id, NULL, -1};
-    const struct offset_fetch_request request = {.group_id = SLICE_LITERAL(""), .groups = &group, .groups_count = 1, .require_stable = poller_draw(&admin->poller, 2)};
+    const struct offset_fetch_request request = {
+        .group_id = SLICE_LITERAL(""), .groups = &group, .groups_count = 1, .require_stable = poller_draw(&admin->poller, 2)};
     if (admin->group->is_share)
         send_for_group(admin, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &(struct describe_share_group_offsets_request){&shared, 1});
     else

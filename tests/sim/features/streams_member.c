@@ -187,7 +187,8 @@ static void send_fetch(struct stream_thread *thread)
     struct offset_fetch_request_groups_topics topic = {slice_str(committed_topics[thread->subtopology]), .partition_indexes = indexes,
                                                        .partition_indexes_count = member_list_partitions(UINT32_MAX, indexes)};
     struct offset_fetch_request_groups group = {SLICE_LITERAL(STREAMS_GROUP), slice_str(thread->id), thread->epoch, &topic, 1};
-    const struct offset_fetch_request request = {.group_id = SLICE_LITERAL(""), .groups = &group, .groups_count = 1, .require_stable = true};
+    const struct offset_fetch_request request = {
+        .group_id = SLICE_LITERAL(""), .groups = &group, .groups_count = 1, .require_stable = true};
     poller_send(&thread->poller, &thread->group, API_OFFSET_FETCH, 9, &request);
 }
 
