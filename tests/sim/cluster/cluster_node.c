@@ -14,7 +14,8 @@
 #include <stdio.h>
 
 #define STOP_TIMEOUT_MS 10000
-#define RESIGN_US       (20 * SIM_MS)
+#define RESIGN_US       SIM_SECOND
+#define RESIGN_LOOK_US  (2L * SIM_MS)
 #define OPEN_FILES_MAX  16 /* few, so that closing and opening again happens */
 
 const char *const cluster_directories[CLUSTER_DIRECTORIES_MAX] = {"/data", "/data1", "/data2"};
@@ -25,8 +26,9 @@ struct process {
     struct config file; /* without the values that no user may set: the controller checks changes against it */
     struct listeners listeners;
     struct cluster_node *node;
-    struct env_message stop;
-    struct env_timer resigned;
+    struct env_message stop, resign;
+    struct env_timer resigning;
+    int64_t resign_until_us;
 };
 
 struct inode *cluster_find_log(struct sim_node *node, uint32_t directory, const char *name, char path[static CLUSTER_PATH_MAX])
@@ -239,31 +241,39 @@ void cluster_add_node(struct cluster *cluster, uint32_t index)
 
 /* ---- stop ---------------------------------------------------------------------------------------------------------- */
 
+static void on_resigning(struct env_timer *timer, int64_t now_us)
+{
+    const struct process *process = CONTAINER_OF(timer, struct process, resigning);
+    if (controller_node_is_leader(process->node->controller) && now_us < process->resign_until_us)
+        env_timer_set(process->node->controller_env, timer, now_us + RESIGN_LOOK_US);
+    else
+        sim_node_exit(process->node->node);
+}
+
+static void on_resign(struct env_message *message, int64_t now_us)
+{
+    struct process *process = CONTAINER_OF(message, struct process, resign);
+    process->resign_until_us = controller_node_resign(process->node->controller) ? now_us + RESIGN_US : now_us;
+    env_timer_init(&process->resigning, on_resigning);
+    on_resigning(&process->resigning, now_us);
+}
+
 static void on_stopped(void *user, bool is_clean)
 {
     const struct cluster_node *node = user;
     (void)is_clean;
-    sim_node_exit(node->node);
-}
-
-static void on_resigned(struct env_timer *timer, int64_t now_us)
-{
-    const struct process *process = CONTAINER_OF(timer, struct process, resigned);
-    (void)now_us;
-    sim_node_exit(process->node->node);
+    node->process->resign.deliver = on_resign;
+    env_post(node->controller_env, &node->process->resign);
 }
 
 static void on_stop(struct env_message *message, int64_t now_us)
 {
-    struct process *process = CONTAINER_OF(message, struct process, stop);
-    struct cluster_node *node = process->node;
-    if (node->broker) {
+    struct cluster_node *node = CONTAINER_OF(message, struct process, stop)->node;
+    (void)now_us;
+    if (node->broker)
         broker_node_stop(node->broker, STOP_TIMEOUT_MS, on_stopped, node);
-        return;
-    }
-    controller_node_resign(node->controller);
-    env_timer_init(&process->resigned, on_resigned);
-    env_timer_set(node->controller_env, &process->resigned, now_us + RESIGN_US);
+    else
+        on_stopped(node, true);
 }
 
 void cluster_stop_node(struct cluster_node *node)

@@ -1,5 +1,6 @@
 #include "tests/sim/features/security/acls.h"
 
+#include "common/checked.h"
 #include "controller/node/controller_internal.h"
 
 static void read_acls_objects(void *acls, const struct image *image, struct object_state *states)
@@ -71,7 +72,8 @@ static void configure_acls(const struct cluster_node *node, struct config *confi
         "sasl.oauthbearer.expected.issuer=" JWT_ISSUER "\n"
         "sasl.oauthbearer.expected.audience=" JWT_AUDIENCE "\n"
         "delegation.token.secret.key=" TOKEN_SECRET "\n";
-    const struct acls *acls = acls_of(node->cluster);
+    struct acls *acls = acls_of(node->cluster);
+    acls->catching_up_us[node->index] = INT64_MAX;
     enum err err = config_load(config, "simulated", slice_str(lines));
     ASSERT(err == ERR_OK);
     if (!cluster_has(node->cluster, WITH(TLS))) configure_secure_listeners(node, config);
@@ -101,12 +103,27 @@ static void begin_acls_clients(struct cluster *cluster, struct client *client)
     if (cluster->workload.has_sasl) session_begin(&acls->visitor, cluster, client);
 }
 
+/* A controller catches up too fast for probes to meet that moment often. */
+static void look_at_authorizer(const struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    int64_t *until_us = &acls_of(cluster)->catching_up_us[node->index];
+    const bool is_loaded = node->controller->authorizer->is_loaded;
+    *until_us = is_loaded ? min_i64(*until_us, sim_now_us(cluster->sim)) : INT64_MAX;
+    if (is_loaded && node->controller->image.index < node->start_index)
+        verdict_fail(&cluster->verdict, "U-DENY", "controller %u decides by ACLs from before its start", node->index);
+}
+
+static bool have_controllers_caught_up(struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->workload.voter_count; i++)
+        if (cluster->nodes[i].controller && !cluster->nodes[i].controller->authorizer->is_loaded) return false;
+    return true;
+}
+
 static void look_at_acls(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
 {
-    /* A controller catches up too fast for probes to meet that moment often. */
-    for (const struct cluster_node *node = cluster->nodes; view->image && node < cluster->nodes + cluster->node_count; node++)
-        if (node->controller && node->controller->authorizer->is_loaded && node->controller->image.index < node->start_index)
-            verdict_fail(&cluster->verdict, "U-DENY", "controller %u decides by ACLs from before its start", node->index);
+    if (view->image) look_at_authorizer(&cluster->nodes[cluster->checker.current_node]);
     (void)metadata_history_look(&acls_of(cluster)->history, newest);
 }
 
@@ -136,5 +153,6 @@ const struct sim_feature with_acls = {
     .begin_client = begin_acls_clients,
     .look = look_at_acls,
     .has_progressed = have_acls_progressed,
+    .is_settled = have_controllers_caught_up,
     .report = report_acls,
 };

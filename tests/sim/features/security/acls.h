@@ -39,6 +39,7 @@ struct acls {
         char password[256];
     } credential;
     int64_t denial_audited_us, refusal_audited_us, change_audited_us;
+    int64_t catching_up_us[WORKLOAD_NODES_MAX]; /* until when each controller let only super users in */
     int64_t probed_us; /* when the last request was sent that was allowed or denied */
     uint64_t allowed, denied, logins, refused_logins;
 };

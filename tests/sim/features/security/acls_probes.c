@@ -58,7 +58,8 @@ void acls_check_probe(struct admin_session *session, int16_t error, const void *
         is_list ? ((const struct describe_cluster_response *)response)->cluster_authorized_operations >> probe->operation & 1
                 : error != access_error(probe->resource);
     const int64_t index = min_i64(acls_oldest_index(session), probe->is_forwarded ? session->leaders_index : INT64_MAX);
-    bool is_right = !is_allowed && session->is_direct && !probe->is_forwarded && session->node_index <= session->node->start_index;
+    bool is_right =
+        !is_allowed && session->is_direct && !probe->is_forwarded && acls->catching_up_us[session->node->index] >= session->sent_us;
     VERSION_FOR_EACH (session->history, OBJECT_ACLS, index, version) {
         const bool is_hidden = is_list && !acls_allow(acls, &version->state, ACL_DESCRIBE, ACL_CLUSTER, CLUSTER);
         is_right |= is_allowed == (!is_hidden && is_probe_allowed(acls, &version->state, probe, slice_str(probed_names[session->object])));
