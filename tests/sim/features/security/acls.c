@@ -3,6 +3,8 @@
 #include "common/checked.h"
 #include "controller/node/controller_internal.h"
 
+#define AUDITED_PER_SECOND 100 /* refusals, by docs/operate/security.md */
+
 static void read_acls_objects(void *acls, const struct image *image, struct object_state *states)
 {
     acls_read_rules(acls, image, &states[OBJECT_ACLS]);
@@ -16,6 +18,8 @@ static void on_audit_line(void *context, struct slice line)
     struct cluster *cluster = context;
     struct acls *acls = acls_of(cluster);
     const int64_t now_us = sim_now_us(cluster->sim);
+    if (line_has(line, "\"allowed\":false"))
+        acls->refusals_paid_us = max_i64(acls->refusals_paid_us, now_us) + 2 * SIM_SECOND / AUDITED_PER_SECOND;
     if (line_has(line, PLAIN_PASSWORD)) verdict_fail(&cluster->verdict, "U-AUDIT", "a line has a password: %.*s", SLICE_ARG(line));
     if (line_has(line, "\"allowed\":false,\"principal\":\"User:" PROBING_USER "\"")) acls->denial_audited_us = now_us;
     if (line_has(line, "\"event\":\"authentication\"")) acls->refusal_audited_us = now_us;

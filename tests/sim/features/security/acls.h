@@ -40,10 +40,17 @@ struct acls {
     } credential;
     int64_t denial_audited_us, refusal_audited_us, change_audited_us;
     int64_t catching_up_us[WORKLOAD_NODES_MAX]; /* until when each controller let only super users in */
+    int64_t refusals_paid_us;                   /* when the lines about refusals so far would be written at half the log's limit */
     int64_t probed_us; /* when the last request was sent that was allowed or denied */
     uint64_t allowed, denied, logins, refused_logins;
 };
 static inline struct acls *acls_of(const struct cluster *cluster) { return cluster_state(cluster, SIM_FEATURE_ACLS); }
+
+/* The audit log limits its rate, and the handshakes that fail with a wrong certificate can use that up. */
+static inline bool acls_is_refusal_audited(const struct admin_session *session, int64_t audited_us)
+{
+    return audited_us >= session->sent_us || acls_of(session->cluster)->refusals_paid_us > session->sent_us + SIM_SECOND;
+}
 
 /* acls_rules.c */
 void acls_draw_candidates(struct acls *acls, struct prng *prng);

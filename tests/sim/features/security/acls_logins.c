@@ -190,7 +190,8 @@ static void check_login(struct admin_session *session, bool is_accepted)
     VERSION_FOR_EACH (session->history, credential->object, acls_oldest_index(session), version)
         is_right |= is_accepted == (credential->valid_values >> version->state.fields[credential->field] & 1);
     session_demand(session, is_right, "U-LOGIN", is_accepted ? "an invalid credential is accepted" : session->dialer->failure);
-    session_demand(session, is_accepted || acls->refusal_audited_us >= session->sent_us, "U-AUDIT", "the refused login has no line");
+    session_demand(session, is_accepted || acls_is_refusal_audited(session, acls->refusal_audited_us), "U-AUDIT",
+                   "the refused login has no line");
     ++*(is_accepted ? &acls->logins : &acls->refused_logins);
 }
 

@@ -66,7 +66,8 @@ void acls_check_probe(struct admin_session *session, int16_t error, const void *
     }
     session_demand(session, is_right, is_allowed ? "U-DENY" : "U-ALLOW",
                    is_allowed ? "the ACLs forbid it, and it is allowed" : "the ACLs allow it, and it is denied");
-    session_demand(session, is_allowed || is_list || acls->denial_audited_us >= session->sent_us, "U-AUDIT", "the denial has no line");
+    session_demand(session, is_allowed || is_list || acls_is_refusal_audited(session, acls->denial_audited_us), "U-AUDIT",
+                   "the denial has no line");
     ++*(is_allowed ? &acls->allowed : &acls->denied);
     acls->probed_us = max_i64(acls->probed_us, session->sent_us);
 }
