@@ -30,7 +30,8 @@ static void note_quota(struct object_state states[static QUOTA_ENTITIES], const 
 {
     for (int entity = 0; entity < QUOTA_ENTITIES; entity++) {
         bool is_named = true;
-        for (int type = 0; type < QUOTA_ENTITY_TYPES; type++) is_named &= slice_equal_str(names[type], entities[entity][type]);
+        for (int type = 0; type < QUOTA_ENTITY_TYPES; type++)
+            is_named &= slice_compare(names[type], slice_str(entities[entity][type])) == 0;
         for (int field = 0; is_named && field < QUOTA_FIELDS; field++)
             if (slice_equal_str(key, quota_keys[field].key)) states[entity].fields[field] = (uint8_t)(value / quota_keys[field].unit);
     }

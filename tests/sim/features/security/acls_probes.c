@@ -9,7 +9,7 @@
 static const char *const probed_names[] = {"topic0", "topic-none"};
 
 static const struct probe {
-    int16_t api_key;
+    int api_key;
     enum acl_operation operation;
     enum acl_resource resource;
     bool is_forwarded;
@@ -105,7 +105,7 @@ void acls_probe(struct admin_session *session)
 {
     session->argument = session_draw(session, ARRAY_COUNT(probes));
     session->object = session_draw(session, ARRAY_COUNT(probed_names));
-    const int16_t api_key = probes[session->argument].api_key;
+    const int16_t api_key = (int16_t)probes[session->argument].api_key;
     struct slice name = slice_str(probed_names[session->object]);
     switch (api_key) {
     case API_HEARTBEAT: SEND(0, heartbeat, .group_id = name, .member_id = name); break;
