@@ -53,11 +53,12 @@ static uint64_t trusted_after(uint32_t steps)
     return issuer_after(steps - steps % ROTATION_STEPS) | issuer_after(steps + PRESENTS_NEXT - TRUSTS_NEXT);
 }
 
+/* Subjects are bare names, which need no mapping rules: the memory of PCRE2 would outlive a crashed process. */
 static void write_node_stores(const struct cluster_node *node)
 {
     struct sim *sim = node->cluster->sim;
     const struct tls_feature *tls = tls_of(node->cluster);
-    struct sim_certificate certificate = {"CN=node,O=Skiff", .issuer = issuer_after(steps_of(tls, node->index))};
+    struct sim_certificate certificate = {"node", .issuer = issuer_after(steps_of(tls, node->index))};
     const bool is_wrong = tls->misconfigured == node;
     (void)snprintf(certificate.host, sizeof certificate.host, "%s", is_wrong && tls->has_wrong_host ? "other" : sim_node_host(node->node));
     if (is_wrong && !tls->has_wrong_host) certificate.issuer = UNKNOWN_ISSUER;
@@ -73,11 +74,10 @@ static void write_client_stores(struct cluster *cluster)
     const uint32_t steps = steps_of(tls_of(cluster), CLIENTS);
     struct sim *sim = cluster->sim;
     sim_document_of(sim, CLIENT_TRUSTSTORE)->trusted_issuers = trusted_after(steps);
-    sim_document_of(sim, CLIENT_KEYSTORES SUPER_USER)->certificate =
-        (struct sim_certificate){"CN=" SUPER_USER ",O=Skiff", .issuer = issuer_after(steps)};
+    sim_document_of(sim, CLIENT_KEYSTORES SUPER_USER)->certificate = (struct sim_certificate){SUPER_USER, .issuer = issuer_after(steps)};
     sim_document_of(sim, CLIENT_KEYSTORES PROBING_USER)->certificate =
-        (struct sim_certificate){"CN=" PROBING_USER ",O=Skiff", .issuer = issuer_after(steps)};
-    sim_document_of(sim, CLIENT_KEYSTORES "untrusted")->certificate = (struct sim_certificate){"CN=node,O=Skiff", .issuer = UNKNOWN_ISSUER};
+        (struct sim_certificate){PROBING_USER, .issuer = issuer_after(steps)};
+    sim_document_of(sim, CLIENT_KEYSTORES "untrusted")->certificate = (struct sim_certificate){"node", .issuer = UNKNOWN_ISSUER};
     sim_document_of(sim, CLIENT_KEYSTORES "empty")->certificate = (struct sim_certificate){0};
 }
 
@@ -191,7 +191,6 @@ static void configure_tls(const struct cluster_node *node, struct config *config
     configure_secure_listeners(node, config);
     cluster_set_config(config, "ssl.keystore.location=%s", STORE_PATH(node->index, FIRST_KEYSTORE));
     cluster_set_config(config, "ssl.truststore.location=%s", STORE_PATH(node->index, TRUSTSTORE));
-    cluster_set_config(config, "ssl.principal.mapping.rules=RULE:^CN=([a-z]+),O=Skiff$/$1/");
     cluster_set_config(config, "ssl.transition=%s", tls_of(node->cluster)->is_optional ? "use" : "off");
     cluster_set_config(config, "listener.name.secure.ssl.client.auth=required");
     cluster_set_config(config, "listener.name.controller.ssl.client.auth=required");
