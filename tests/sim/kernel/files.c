@@ -364,6 +364,7 @@ enum err sim_file_list(struct env *env, const char *path, void (*each)(void *, c
     entries_assign(&copy, &directory->live_entries);
     for (uint32_t i = 0; i < copy.count; i++) each(context, copy.at[i].name, copy.at[i].inode->is_directory);
     entries_assign(&copy, &(struct entries){0});
+    sim_free(copy.at);
     return ERR_OK;
 }
 
