@@ -8,7 +8,7 @@
 
 #define PAUSE_US        (40L * SIM_MS)
 #define RETENTION_MS    600
-#define SURELY_KEPT_US  (300L * SIM_MS)   /* of the retention: clocks drift, and those of two nodes differ */
+#define SURELY_KEPT_US  (300L * SIM_MS)   /* of the retention: the wall clocks of two nodes differ */
 #define SURE_SESSION_US (2L * SIM_SECOND) /* less than any session timeout here */
 #define TOPIC_IDS_FROM  10                /* OffsetCommit, OffsetFetch */
 #define METADATA_MAX    24
@@ -16,9 +16,11 @@
 static const char *const topic_names[ADMIN_TOPICS] = {"lasting", "recreated"};
 
 static struct group_admin *admin_in(const struct cluster *cluster) { return cluster_state(cluster, SIM_FEATURE_GROUP_ADMIN); }
-static bool may_clocks_jump(const struct cluster *cluster)
+
+/* Drift adds up, and ages are exact only to CLOCK_TRUST_STEP_MS (clock_trust.h), which is more than the retention here. */
+static bool may_clocks_differ(const struct cluster *cluster)
 {
-    return cluster->is_enabled[FAULT_CLOCK] || cluster->is_enabled[FAULT_CALENDAR];
+    return cluster->is_enabled[FAULT_CLOCK] || cluster->is_enabled[FAULT_CALENDAR] || cluster->is_enabled[FAULT_DRIFT];
 }
 
 static struct slice metadata_of(int64_t offset, char text[static METADATA_MAX])
@@ -55,7 +57,7 @@ static void send_commit(struct group_admin *admin)
     struct offset_commit_request request = {slice_str(admin->group->key.name), -1, SLICE_LITERAL(""), SLICE_NULL, -1, &topic, 1};
     if (version <= 4 && admin->cluster->phase == PHASE_FAULTS) {
         request.retention_time_ms = RETENTION_MS;
-        admin->write.expires_us = poller_now_us(&admin->poller) + (may_clocks_jump(admin->cluster) ? 0 : SURELY_KEPT_US);
+        admin->write.expires_us = poller_now_us(&admin->poller) + (may_clocks_differ(admin->cluster) ? 0 : SURELY_KEPT_US);
     }
     send_for_group(admin, API_OFFSET_COMMIT, version, &request);
 }
@@ -193,7 +195,7 @@ static bool is_in_use(const struct group_admin *admin, const struct admin_group 
 /* An offset that was stamped in the future does not expire before that time. */
 static bool needs_final_read(const struct group_admin *admin, const struct admin_group *group)
 {
-    const bool must_expire = group->offsets[TOPIC_LASTING].current.expires_us > 0 && !may_clocks_jump(admin->cluster);
+    const bool must_expire = group->offsets[TOPIC_LASTING].current.expires_us > 0 && !may_clocks_differ(admin->cluster);
     return group < admin->groups + OWN_GROUPS && (!group->is_read || must_expire);
 }
 
