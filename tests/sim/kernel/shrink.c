@@ -107,7 +107,8 @@ bool shrink_parse(const char *text, struct seed_choices *choices)
         memcpy(name, text, length);
         text += length;
         const unsigned long first = take_time(&text, ':', 0), last = take_time(&text, '-', first);
-        if (first > last || last >= SEED_TIMES_MAX || (*text && *text++ != ',')) return false;
+        if (first > last || last >= SEED_TIMES_MAX || (*text && *text != ',')) return false;
+        text += *text == ',';
         for (unsigned long time = first; time <= last; time++) seed_choice_of(choices, name)->times |= UINT64_C(1) << time;
     }
     return true;
