@@ -7,6 +7,7 @@
 #include "broker/coordinators/share/core/share_runs.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #define CHUNK_BYTES      (1 << 20)
 #define CHUNKS_BYTES_MAX (32u << 20) /* of all queues; beyond it the chunk that was used least lately goes */
@@ -76,10 +77,12 @@ static void trim_chunks(struct queues *queues)
     while (queues->chunk_bytes > CHUNKS_BYTES_MAX) queue_drop_chunk(CONTAINER_OF(list_first(&queues->chunks), struct queue, chunk.node));
 }
 
+/* Only a leader knows the start. A replica that has failed or stops has forgotten the object store, and gives its local start. */
 static void follow_start_of_log(struct queue *queue, int64_t now_us)
 {
     struct replica_info info;
-    if (replica_manager_info(queue->queues->options.replicas, queue->key.topic_id, queue->key.partition, &info))
+    if (replica_manager_info(queue->queues->options.replicas, queue->key.topic_id, queue->key.partition, &info) &&
+        (info.role == PARTITION_LEADER || MUTANT("share_follows_failed_replica")))
         share_window_skip_to(&queue->window, info.log_start);
     else if (now_us - queue->chunk.read_us > FOREIGN_CHUNK_US)
         queue_drop_chunk(queue);
