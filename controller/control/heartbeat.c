@@ -45,6 +45,7 @@ static struct session *begin_session(struct heartbeats *heartbeats, const struct
     *session = (struct session){.broker_id = broker->id,
                                 .epoch = broker->epoch,
                                 .contact_us = now_us,
+                                .applied_us = now_us,
                                 .closed_us = now_us,
                                 .dial_at_us = now_us,
                                 .timeout_only_until_us = session->timeout_only_until_us};
@@ -71,9 +72,22 @@ void heartbeats_on_contact(struct heartbeats *heartbeats, int32_t broker_id, uin
     if (session->is_gone) session->timeout_only_until_us = saturating_add_i64(now_us, TIMEOUT_ONLY_US);
     session->is_gone = false;
     session->connection = connection;
+    if (applied_index > session->applied_index || now_us - session->contact_us > HEARTBEAT_STUCK_US / 2) session->applied_us = now_us;
     session->contact_us = now_us;
     session->dial_backoff_us = 0;
     session->applied_index = max_i64(session->applied_index, applied_index);
+}
+
+void heartbeats_on_caught_up(struct heartbeats *heartbeats, int32_t broker_id, int64_t now_us)
+{
+    struct session *session = find_broker_session(heartbeats, broker_id);
+    if (session) session->applied_us = now_us;
+}
+
+bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id)
+{
+    const struct session *session = find_broker_session(heartbeats, broker_id);
+    return session && session->contact_us - session->applied_us > HEARTBEAT_STUCK_US;
 }
 
 void heartbeats_on_shutting_down(struct heartbeats *heartbeats, int32_t broker_id, int64_t index)
@@ -132,7 +146,10 @@ void heartbeats_on_dialed(struct heartbeats *heartbeats, int32_t broker_id, uint
 void heartbeats_forgive(struct heartbeats *heartbeats, int64_t stalled_us)
 {
     ASSERT(stalled_us > 0);
-    MAP_FOR_EACH (&heartbeats->sessions, struct session, session) session->contact_us = saturating_add_i64(session->contact_us, stalled_us);
+    MAP_FOR_EACH (&heartbeats->sessions, struct session, session) {
+        session->contact_us = saturating_add_i64(session->contact_us, stalled_us);
+        session->applied_us = saturating_add_i64(session->applied_us, stalled_us);
+    }
 }
 
 static bool is_session_over(const struct heartbeats *heartbeats, const struct session *session, int64_t now_us)

@@ -21,6 +21,7 @@
 
 #define NO_CONNECTION 0
 #define NO_DIAL       0
+#define HEARTBEAT_STUCK_US 20000000
 
 struct session {
     int32_t broker_id;
@@ -34,6 +35,7 @@ struct session {
     int64_t dial_backoff_us;
     int64_t timeout_only_until_us;
     int64_t applied_index;
+    int64_t applied_us;     /* when it last applied something, or had nothing to apply */
     int64_t shutdown_index; /* a broker that has applied this index knows that the leaderships of this one have moved */
 };
 
@@ -52,6 +54,10 @@ void heartbeats_resign(struct heartbeats *heartbeats);
 void heartbeats_on_registered(struct heartbeats *heartbeats, const struct image_broker *broker, uint64_t connection, int64_t now_us);
 /* A heartbeat of the current epoch came in. */
 void heartbeats_on_contact(struct heartbeats *heartbeats, int32_t broker_id, uint64_t connection, int64_t applied_index, int64_t now_us);
+/* That heartbeat showed all committed metadata. */
+void heartbeats_on_caught_up(struct heartbeats *heartbeats, int32_t broker_id, int64_t now_us);
+/* Whether the broker sends heartbeats, but has applied none of the new metadata for HEARTBEAT_STUCK_US. */
+bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id);
 void heartbeats_on_shutting_down(struct heartbeats *heartbeats, int32_t broker_id, int64_t index);
 /* A connection has ended. Returns the broker whose current connection it was, which is worth a dial now; otherwise NO_BROKER. */
 int32_t heartbeats_on_closed(struct heartbeats *heartbeats, uint64_t connection, int64_t now_us);

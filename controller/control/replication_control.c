@@ -140,6 +140,37 @@ void replication_set_aside(struct control *control)
     }
 }
 
+static bool replace_stuck_leader(struct control *control, const struct heartbeats *heartbeats, const struct image_topic *topic,
+                                 int32_t index)
+{
+    struct node_ids replicas = image_replicas(&topic->partitions[index]);
+    struct partition_edit edit;
+    int32_t barred[REPLICAS_MAX];
+    partition_edit_begin(&edit, control, topic, index);
+    edit.barred = (struct node_ids){barred, 0};
+    for (uint32_t i = 0; i < replicas.count; i++)
+        if (heartbeats_is_stuck(heartbeats, replicas.ids[i]) || !can_take_records(control, replicas.ids[i], topic, index))
+            barred[edit.barred.count++] = replicas.ids[i];
+    edit.refusals = &(struct refusal_log){0};
+    edit.is_unclean_allowed = false;
+    partition_edit_leave(&edit, topic->partitions[index].leader);
+    struct partition_edit trial = edit;
+    if (!partition_edit_finish(&trial) || trial.after.leader == NO_LEADER) return false;
+    partition_edit_commit(&edit, control->records);
+    records_cut(control->records);
+    return true;
+}
+
+uint32_t replication_replace_stuck_leaders(struct control *control, const struct heartbeats *heartbeats)
+{
+    struct image_topic *topic;
+    uint32_t count = 0;
+    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            count += heartbeats_is_stuck(heartbeats, topic->partitions[i].leader) && replace_stuck_leader(control, heartbeats, topic, i);
+    return count;
+}
+
 static bool wants_another_leader(const struct control *control, const struct image_topic *topic, int32_t index, bool preferred_too)
 {
     const struct image_partition *partition = &topic->partitions[index];

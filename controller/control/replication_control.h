@@ -4,6 +4,7 @@
 #define SKIFF_CONTROLLER_CONTROL_REPLICATION_CONTROL_H
 
 #include "controller/control/control.h"
+#include "controller/control/heartbeat.h"
 #include "gen/controller_rpc.pb-c.h"
 
 /* KIP-497 with KIP-841 and KIP-903: compare-and-set of ISRs on (leader epoch, partition epoch). The response lives in the arena;
@@ -28,6 +29,9 @@ void replication_broker_arrives(struct control *control, int32_t broker_id);
  * They leave the ISR, and lose their leadership, if another in-sync replica can take records. Otherwise all stay: clients can go on
  * reading, and could not write to another leader either. */
 void replication_set_aside(struct control *control);
+/* A broker whose metadata log hangs or is full stays unfenced, but learns of no election and no change of an ISR. Its partitions get
+ * another leader where one with all committed records is not stuck, too. Returns how many. */
+uint32_t replication_replace_stuck_leaders(struct control *control, const struct heartbeats *heartbeats);
 /* Elects leaders where that has become possible, and with `preferred_too` gives leaderships back to the preferred replicas. Changes at most
  * `count_max` partitions, and returns how many. */
 uint32_t replication_balance(struct control *control, bool preferred_too, uint32_t count_max);

@@ -239,6 +239,8 @@ bool sessions_is_stepping(const struct controller_node *node, int32_t broker_id)
 void sessions_on_full(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat);
 /* A broker told which of its replicas are in a log directory that has failed. */
 void sessions_on_offline(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat);
+/* A broker that applies no metadata loses its leaderships. */
+void sessions_on_applied(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat, int64_t now_us);
 
 /* controller_watch.c */
 void watch_create(struct controller_node *node);

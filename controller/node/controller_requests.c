@@ -229,6 +229,7 @@ static void on_request_heartbeat(struct operation *operation)
         heartbeats_on_contact(&node->heartbeats, request->broker_id, operation->connection, request->applied_index, now_us);
         watch_on_word(node, request->broker_id, false, now_us);
         sessions_on_returning(node, request);
+        sessions_on_applied(node, request, now_us);
         sessions_on_full(node, request);
         sessions_on_offline(node, request);
         mover_on_heartbeat(node, broker, request);

@@ -2,6 +2,7 @@
  * replicas. */
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/replication_control.h"
 #include "controller/node/controller_internal.h"
@@ -241,6 +242,30 @@ static const struct operation_kind SET_ASIDE = {"set replicas aside", operation_
                                                 false};
 
 void sessions_set_aside(struct controller_node *node) { operation_submit(operation_create(node, &SET_ASIDE, NULL, SIZE_MAX)); }
+
+static void decide_replace_stuck(struct operation *operation)
+{
+    struct control control = operation_control(operation);
+    uint32_t count = replication_replace_stuck_leaders(&control, &operation->controller->heartbeats);
+    if (count == 0) return;
+    log_line(env_logger(operation->controller->env), LOG_WARN, "controller",
+             "broker %d has applied no metadata for %d s, so %u partitions get other leaders: check whether the disk of its metadata log "
+             "hangs or is full",
+             (int32_t)operation->broker_id, HEARTBEAT_STUCK_US / 1000000, count);
+}
+
+static const struct operation_kind REPLACE_STUCK = {"replace stuck leaders", operation_lock_all_brokers, decide_replace_stuck, NULL, false};
+
+void sessions_on_applied(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat, int64_t now_us)
+{
+    if (heartbeat->applied_index >= node->image.index) heartbeats_on_caught_up(&node->heartbeats, heartbeat->broker_id, now_us);
+    if (!heartbeats_is_stuck(&node->heartbeats, heartbeat->broker_id) || !image_is_active(&node->image, heartbeat->broker_id) ||
+        MUTANT("stuck_broker_leads_on"))
+        return;
+    struct operation *operation = operation_create(node, &REPLACE_STUCK, NULL, SIZE_MAX);
+    operation->broker_id = heartbeat->broker_id;
+    operation_submit(operation);
+}
 
 static void decide_return(struct operation *operation)
 {

@@ -20,13 +20,22 @@ enum lasting_fault {
     LASTING_MUTE,
     LASTING_LINK,
     LASTING_STALL,
+    LASTING_METADATA_STALL,
     LASTING_FULL,
     LASTING_RESTARTS,
     LASTING_COUNT
 };
-static const char *const lasting_names[LASTING_COUNT] = {
-    "lasting kill",           "lasting power cut",        "lasting pause", "lasting isolation", "lasting loss of input",
-    "lasting loss of output", "lasting loss of one link", "lasting stall", "lasting full disk", "lasting restarts"};
+static const char *const lasting_names[LASTING_COUNT] = {"lasting kill",
+                                                         "lasting power cut",
+                                                         "lasting pause",
+                                                         "lasting isolation",
+                                                         "lasting loss of input",
+                                                         "lasting loss of output",
+                                                         "lasting loss of one link",
+                                                         "lasting stall",
+                                                         "lasting stall of the metadata log",
+                                                         "lasting full disk",
+                                                         "lasting restarts"};
 
 struct liveness {
     uint32_t faulty, restarting, stalled; /* sets of nodes */
@@ -67,6 +76,10 @@ static void begin_lasting_fault(struct cluster_node *node, enum lasting_fault fa
         sim_disk_stall_commits(node->node, sim_now_us(cluster->sim) + 10 * PROGRESS_US);
         liveness_of(cluster)->stalled |= bit;
         node->has_bad_disk = true;
+        break;
+    case LASTING_METADATA_STALL:
+        if (sim_node_is_running(node->node)) sim_env_stall_commits(node->controller_env, sim_now_us(cluster->sim) + 10 * PROGRESS_US);
+        liveness_of(cluster)->stalled |= bit;
         break;
     case LASTING_FULL: faults_fill_disk(node, INT64_MAX); break;
     case LASTING_RESTARTS: liveness_of(cluster)->restarting |= bit; break;
@@ -237,7 +250,7 @@ void liveness_check(struct cluster *cluster)
 static void report_liveness(struct cluster *cluster, struct seed_run *run)
 {
     const struct liveness *liveness = liveness_of(cluster);
-    for (int fault = 0; fault < LASTING_COUNT; fault++) seed_count(run, lasting_names[fault], liveness->fault_counts[fault], 100);
+    for (int fault = 0; fault < LASTING_COUNT; fault++) seed_count(run, lasting_names[fault], liveness->fault_counts[fault], 200);
     seed_count(run, "partitions and features that progressed under a lasting fault", liveness->checked, 5);
     seed_count(run, "that were excused", liveness->excused, 0);
 }

@@ -1,6 +1,7 @@
 /* The file calls of struct env on the simulated disk, and its faults. */
 #include "tests/sim/kernel/sim_internal.h"
 
+#include "common/checked.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
@@ -425,7 +426,7 @@ static int64_t commit_delay(const struct sim_env *env)
     struct disk *disk = &env->node->disk;
     int64_t delay_us = sim_delay(&disk->prng, disk->commit_least_us, disk->commit_mean_us);
     int64_t waited_us = env->node->is_starting ? env->node->start_blocked_us : env->blocked.duration_us;
-    int64_t stall_us = disk->stall_until_us - env->node->sim->now_us - waited_us;
+    int64_t stall_us = max_i64(disk->stall_until_us, env->stall_until_us) - env->node->sim->now_us - waited_us;
     return stall_us > delay_us ? stall_us : delay_us;
 }
 
@@ -494,6 +495,7 @@ void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_
     node->disk.commit_mean_us = mean_us;
 }
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us) { node->disk.stall_until_us = until_us; }
+void sim_env_stall_commits(struct env *env, int64_t until_us) { sim_env_of(env)->stall_until_us = until_us; }
 void sim_disk_fail_commits(struct sim_node *node, uint32_t count) { node->disk.commits_to_fail = count; }
 void sim_disk_fail_writes(struct sim_node *node, uint32_t count) { node->disk.writes_to_fail = count; }
 void sim_disk_fail_reads(struct sim_node *node, uint32_t count) { node->disk.reads_to_fail = count; }

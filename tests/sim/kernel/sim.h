@@ -151,6 +151,8 @@ void sim_disk_crash_at(struct sim_node *node, uint64_t operation);
 void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_t mean_us);
 /* Commits asked for from now on complete no earlier than this time. */
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us);
+/* The same for one loop, as if its files had a disk of their own. */
+void sim_env_stall_commits(struct env *env, int64_t until_us);
 /* The next `count` commits fail with ERR_IO; their pages count as clean: no later commit brings them back. */
 void sim_disk_fail_commits(struct sim_node *node, uint32_t count);
 /* The next `count` writes fail with ERR_IO. */

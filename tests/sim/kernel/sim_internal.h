@@ -105,7 +105,7 @@ struct sim_env {
     bool is_turn_missed;           /* while paused */
     struct sim_standstill blocked; /* in this turn ... */
     int64_t longest_call_us;       /* ... by one call */
-    int64_t busy_until;
+    int64_t busy_until, stall_until_us;
     int64_t turns_window_start;
     uint32_t turns_in_window;
     struct list inbox, messages, operations, streams, unsent;
