@@ -9,7 +9,8 @@ static const struct seed_run *run_made_up_seed(void *is_racy, const struct seed_
 {
     static struct seed_run run;
     bool has_feature = false, has_kill = false, has_wipe = false, has_first_kill = false;
-    run = (struct seed_run){.input = *input};
+    memset(&run, 0, sizeof run);
+    run.input = *input;
     for (int i = 0; i < 30; i++) {
         char name[16];
         (void)snprintf(name, sizeof name, "feature%d", i);

@@ -248,9 +248,9 @@ static void report_mistakes(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "old copies put back", counts->made[MISTAKE_OLD_COPY], 20);
     seed_count(run, "kills and power cuts without flushes", counts->made[MISTAKE_OS_POWER], 60);
     seed_count(run, "truncations refused", sim_mark_count(cluster->sim, "a follower refused a truncation"), 60);
-    seed_count(run, "tails set aside", sim_mark_count(cluster->sim, "a replica set records aside"), 60);
-    seed_count(run, "acknowledged records only set aside", counts->saved, 60);
-    seed_count(run, "acknowledged records taken by a mistake", counts->lost, 60);
+    seed_count(run, "tails set aside", sim_mark_count(cluster->sim, "a replica set records aside"), 400);
+    seed_count(run, "acknowledged records only set aside", counts->saved, 400);
+    seed_count(run, "acknowledged records taken by a mistake", counts->lost, 200);
     seed_count(run, "unconfirmed tails kept", sim_mark_count(cluster->sim, "a replica kept an unconfirmed tail"), 60);
     seed_count(run, "elections by the operator", counts->operator_elections, 0);
     seed_count(run, "disks replaced", counts->replaced_disks, 0);

@@ -67,7 +67,8 @@ static void narrow_tiers(uint64_t seed, struct cluster_options *options)
 
 static void narrow_mistakes(uint64_t seed, struct cluster_options *options)
 {
-    focus_on(options, WITH(MISTAKES) | WITH(PRODUCERS) | (seed % 4 == 0 ? WITH(OS_FLUSH) : 0));
+    focus_on(options, WITH(MISTAKES) | WITH(PRODUCERS) | (seed % 3 == 0 ? WITH(OS_FLUSH) : 0));
+    options->faults = ~with_mistakes.excluded_faults & ~(seed % 3 == 0 ? BIT(POWER) : 0);
 }
 
 static void narrow_undeletes(uint64_t seed, struct cluster_options *options)

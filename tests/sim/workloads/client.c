@@ -323,12 +323,16 @@ static bool is_all_read(void *context)
 void workload_final_read(struct workload *workload, int64_t timeout_us)
 {
     struct client *client = workload->clients[0];
+    int64_t starts[WORKLOAD_PARTITIONS_MAX];
+    for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++) starts[p] = workload->history.partitions[p].trim_asked;
     for (uint32_t p = 0; p < workload->partition_count; p++)
         if (!workload_topic_of(workload, p)->is_transactional) consumer_begin_final(&client->consumers[p]);
     (void)sim_wait(workload->sim, is_all_read, workload, timeout_us);
     for (uint32_t p = 0; p < workload->partition_count && !workload->verdict->id; p++) {
         const struct workload_topic *topic = workload_topic_of(workload, p);
-        const struct consumer *read = &client->consumers[p];
+        struct consumer *read = &client->consumers[p];
+        /* A leader may have proposed a new start of the store just before retention was switched off. L-START has checked its age. */
+        if (topic->is_tiered && topic->retention_ms && read->start >= starts[p]) read->start = workload->history.partitions[p].trim_asked;
         if (!read->is_done && !topic->is_deleted && !topic->is_transactional)
             verdict_fail(workload->verdict, "N-STUCK", "partition %u: the final read stays at offset %lld of %lld", p,
                          (long long)read->offset, (long long)workload->history.partitions[p].count);

@@ -19,7 +19,7 @@ fi
 build_released af3dc46a || cannot_run "$why_not"
 
 mkdir -p "$root/build/soak"
-out=$(mktemp -d "$root/build/soak/$(date +%Y%m%d-%H%M%S)-XXX") || exit 1
+out=$(mktemp -d "$root/build/soak/$(date +%Y%m%d-%H%M%S)-XXXXXX") || exit 1
 for i in 0 1 2; do
   volume=$out/node$i.volume
   must "node $i has a network namespace" add_machine "$i" infinity

@@ -124,7 +124,7 @@ const struct credentials *__wrap_credentials_get(void)
     tool.credentials = (struct credentials){
         .protocol = workload_protocol(workload),
         .has_tls = workload->has_tls,
-        .tls = {.texts = {[TLS_KEYSTORE_LOCATION] = CLIENT_KEYSTORES SUPER_USER, [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
+        .tls = {.texts = {[TLS_KEYSTORE_LOCATION] = (CLIENT_KEYSTORES SUPER_USER), [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
                 .checks_host = true},
         .login = {.mechanism = SASL_PLAIN, .user = workload->has_sasl ? SUPER_USER : NULL, .password = PLAIN_PASSWORD}};
     return workload->has_tls || workload->has_sasl ? &tool.credentials : NULL;

@@ -82,6 +82,6 @@ void operator_replace_disk(struct cluster_node *node)
 
 void operator_give_votes(struct cluster *cluster)
 {
-    while (!cluster_await(cluster, cluster_has_all_voters, 100 * SIM_MS) && operator_may_retry(cluster))
+    while (!cluster_await(cluster, cluster_has_all_voters, 100L * SIM_MS) && operator_may_retry(cluster))
         for (uint32_t i = 0; i < cluster->workload.voter_count; i++) (void)operator_run(cluster, "quorum add %u", i);
 }

@@ -41,7 +41,7 @@ struct acls {
     int64_t denial_audited_us, refusal_audited_us, change_audited_us;
     int64_t catching_up_us[WORKLOAD_NODES_MAX]; /* until when each controller let only super users in */
     int64_t refusals_paid_us;                   /* when the lines about refusals so far would be written at half the log's limit */
-    int64_t probed_us; /* when the last request was sent that was allowed or denied */
+    int64_t probed_us;                          /* when the last request was sent that was allowed or denied */
     uint64_t allowed, denied, logins, refused_logins;
 };
 static inline struct acls *acls_of(const struct cluster *cluster) { return cluster_state(cluster, SIM_FEATURE_ACLS); }
