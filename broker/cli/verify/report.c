@@ -168,6 +168,8 @@ int verify_report_verdict(struct verifier *v, const char *obstacle)
     if (totals.acked > 0 || status == CLI_FAILED) print_verify_totals(v, &totals);
     if (obstacle) terminal_printf(stdout, "COULD NOT CHECK%s: %s\n", totals.acked > 0 ? " EVERYTHING" : "", obstacle);
     if (status == CLI_FAILED) (void)printf("FAILED: anomalies were found\n");
+    if (status == CLI_OK && v->judge.kept_ms == 0)
+        (void)printf("With this retention, records that are missing at the start of a log count as expired, not as lost.\n");
     if (status == CLI_OK) (void)printf("OK: no anomaly was found\n");
     (void)fflush(stdout);
     return status;
