@@ -542,6 +542,27 @@ START_TEST(a_follower_rejoins_more_partitions_than_one_fetch_names)
 }
 END_TEST
 
+/* Node 1 sends heartbeats, and is elected when node 3 dies. But it never learns of that. */
+START_TEST(n_live_a_leader_whose_metadata_log_hangs_is_replaced)
+{
+    struct fixture *f = fixture_create_nodes("", 5);
+    fixture_create_topic_on(f, "alone", (int32_t[]){1}, 1);
+    fixture_create_topic_on(f, "events", (int32_t[]){3, 1, 2}, 3);
+    sim_run_for(f->sim, 30L * SIM_SECOND);
+    ck_assert_int_eq(seen_by(f, 2)->leader_epoch, 0); /* nobody is stuck who has nothing to apply */
+    sim_env_hold_up(f->nodes[1].controller_loop, 3600L * SIM_SECOND);
+    sim_node_crash(f->nodes[3].host.node, SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    ck_assert_int_eq(seen_by(f, 2)->leader, 1);
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    ck_assert_int_eq(seen_by(f, 2)->leader, 2);
+    ck_assert_int_eq(fixture_topic(f, 2, "alone")->partitions[0].leader, 1);
+    fixture_connect_to(f, 2);
+    fixture_fill(f, "events", -1, 1, fixture_batch("goes on"));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -559,6 +580,7 @@ int main(void)
         TEST_LOOP(find_coordinator_never_names_one_that_just_died, 0, 5),
         TEST(find_coordinator_waits_for_nobody_who_lives_nor_for_long),
         TEST(p_isr_a_replica_whose_disk_failed_does_not_come_back),
+        TEST(n_live_a_leader_whose_metadata_log_hangs_is_replaced),
         TEST(a_follower_rejoins_more_partitions_than_one_fetch_names),
     };
     return check_main("failover", tests, COUNT_OF(tests), NULL, NULL);

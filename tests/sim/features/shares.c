@@ -234,6 +234,8 @@ static void check_logged_records(const struct ending *ending, struct share_place
 {
     struct cluster *cluster = ending->cluster;
     bool gets_aborted = !cluster->shares.groups[place.group].is_committed;
+    /* The start of the store may have moved since the log was read: see workload_final_read(). */
+    place.offset = max_i64(place.offset, cluster->workload.history.partitions[place.partition].trim_asked);
     for (; place.offset < ending->ends[place.partition]; place.offset++) {
         const struct logged_record *logged = &ending->logs[place.partition][place.offset];
         if (!logged->may_be_cleaned && (logged->kind == LOGGED_RECORD || (logged->kind == LOGGED_ABORTED && gets_aborted)))
