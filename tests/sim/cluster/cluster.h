@@ -88,6 +88,7 @@ struct cluster_node {
     struct broker_node *broker;
     struct process *process; /* of cluster_node.c */
     int64_t started_us, start_index; /* of the process; cluster_leaders_index() at that time */
+    int64_t controller_start_index;  /* what its controller must know before it decides by ACLs */
     bool is_stopping;
     bool may_end;       /* an operator is removing it, or has replaced its quorum */
     int64_t restart_at; /* when it is dead */

@@ -216,6 +216,8 @@ static void start_process(void *user, struct sim_node *sim_node)
     node->is_stopping = false;
     node->started_us = sim_now_us(node->cluster->sim);
     node->start_index = cluster_leaders_index(node->cluster);
+    /* A heartbeat that has waited for its connection tells an older commit index. A follower that had kept running would lag as much. */
+    node->controller_start_index = sim_net_is_dialed(sim_node) ? 0 : node->start_index;
     load_config(process);
     if (cluster_is_broker(node)) start_broker(process);
     if (sim_node_is_running(sim_node)) start_controller(process);

@@ -314,3 +314,12 @@ void sim_net_cut(struct sim *sim, const struct sim_node *a, const struct sim_nod
         if (forth || back) sim_connection_reset(connection);
     }
 }
+
+bool sim_net_is_dialed(const struct sim_node *node)
+{
+    LIST_FOR_EACH (&node->sim->connections, link) {
+        const struct sim_connection *connection = CONTAINER_OF(link, struct sim_connection, sim_link);
+        if (connection->nodes[1] == node && connection->handshake == HANDSHAKE_SYN) return true;
+    }
+    return false;
+}

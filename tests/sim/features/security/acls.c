@@ -114,7 +114,7 @@ static void look_at_authorizer(const struct cluster_node *node)
     int64_t *until_us = &acls_of(cluster)->catching_up_us[node->index];
     const bool is_loaded = node->controller->authorizer->is_loaded;
     *until_us = is_loaded ? min_i64(*until_us, sim_now_us(cluster->sim)) : INT64_MAX;
-    if (is_loaded && node->controller->image.index < node->start_index)
+    if (is_loaded && node->controller->image.index < node->controller_start_index)
         verdict_fail(&cluster->verdict, "U-DENY", "controller %u decides by ACLs from before its start", node->index);
 }
 

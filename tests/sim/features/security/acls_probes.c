@@ -45,7 +45,8 @@ static bool is_probe_allowed(const struct acls *acls, const struct object_state 
 int64_t acls_oldest_index(const struct admin_session *session)
 {
     const struct cluster_node *node = session->node;
-    return max_i64(session->node_index, node->started_us < session->sent_us ? node->start_index : 0);
+    const int64_t start_index = session->is_direct ? node->controller_start_index : node->start_index;
+    return max_i64(session->node_index, node->started_us < session->sent_us ? start_index : 0);
 }
 
 void acls_check_probe(struct admin_session *session, int16_t error, const void *response)
