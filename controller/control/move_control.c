@@ -201,6 +201,18 @@ static void start_move(struct step *step, const struct plan_partition *planned, 
     step->moves += note_of_move(topic, planned->index) == NULL;
 }
 
+/* An operator's reassignment is never touched, and one to a broker that is down for good would hold the drain up for ever. */
+static struct slice find_blocked_reassignment(const struct control *control, const struct plan_partition *partition)
+{
+    for (uint32_t i = 0; partition->is_moving && i < partition->replica_count; i++)
+        if (!image_is_active(control->image, partition->replicas[i]))
+            return arena_printf(
+                control->arena,
+                "the reassignment of %.*s-%d waits for broker %d: start it, or cancel with skiff reassign-partitions --cancel",
+                SLICE_ARG(partition->topic), partition->index, partition->replicas[i]);
+    return SLICE_NULL;
+}
+
 static void start_drain_moves(struct step *step)
 {
     struct plan plan;
@@ -214,6 +226,7 @@ static void start_drain_moves(struct step *step)
         enum plan_obstacle obstacle = plan_drain(&plan, partition);
         if (obstacle != PLAN_NO_OBSTACLE && !step->outcome.obstacle.n)
             step->outcome.obstacle = plan_explain(step->control->arena, partition, obstacle);
+        if (!step->outcome.obstacle.n) step->outcome.obstacle = find_blocked_reassignment(step->control, partition);
         if (!partition->is_changed) continue;
         start_move(step, partition, plan_pauses_writes(partition) ? NOTE_MOVE_RUSH : NOTE_MOVE_DRAIN);
         backlog += partition->bytes;

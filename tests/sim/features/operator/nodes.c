@@ -88,8 +88,10 @@ static bool try_to_empty(struct cluster_node *node, enum node_fact claim, const 
 
 static bool empty_node(struct cluster_node *node, enum node_fact claim, const char *verb)
 {
-    while (!try_to_empty(node, claim, verb, 5))
+    while (!try_to_empty(node, claim, verb, 5)) {
         if (is_each_broker_needed(node->cluster) || !operator_may_retry(node->cluster)) return false;
+        if (node->cluster->workload.absent >> node->index & 1) operator_ask(node->cluster, nodes_cancel_blocked_reassignments);
+    }
     return true;
 }
 

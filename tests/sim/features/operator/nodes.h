@@ -49,6 +49,8 @@ void nodes_configure_quorum(const struct cluster_node *node, struct raft_node_co
 /* nodes_requests.c, for operator_ask() */
 void nodes_send_wrong_requests(struct cluster *cluster, struct client *client);
 void nodes_elect_preferred_leaders(struct cluster *cluster, struct client *client);
+/* Those to the node that leaves, which is off. A drain never touches them, and the controller's log asks for this. */
+void nodes_cancel_blocked_reassignments(struct cluster *cluster, struct client *client);
 /* Leaves two replicas to a partition of __consumer_offsets. The controller must add a third. */
 void nodes_shrink_offsets_topic(struct cluster *cluster, struct client *client);
 

@@ -5,6 +5,8 @@
 #include "proto/api.h"
 #include "proto/codec.h"
 
+#include <stdio.h>
+
 #define NO_SUCH_ID 99 /* of a node, or a partition */
 #define WAIT_MS    50
 
@@ -139,4 +141,24 @@ void nodes_shrink_offsets_topic(struct cluster *cluster, struct client *client)
     int32_t brokers[] = {(int32_t)cluster->workload.first_broker, (int32_t)cluster->workload.first_broker + 1};
     const struct alter_partition_reassignments_request_partitions partition = {.replicas = brokers, .replicas_count = 2};
     (void)ask_to_reassign(&asker, "__consumer_offsets", partition, true);
+}
+
+void nodes_cancel_blocked_reassignments(struct cluster *cluster, struct client *client)
+{
+    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
+    const struct list_partition_reassignments_request request = {.timeout_ms = 1000, .topics_count = -1};
+    const struct list_partition_reassignments_response *list = router_ask_any(&asker.router, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
+    for (int32_t t = 0; list && t < list->topics_count; t++) {
+        char name[256];
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(list->topics[t].name));
+        for (int32_t i = 0; i < list->topics[t].partitions_count; i++) {
+            const struct list_partition_reassignments_response_partitions *move = &list->topics[t].partitions[i];
+            const int32_t dead = (int32_t)node_changes_of(cluster)->leaver->index;
+            const bool is_target =
+                node_ids_contain((struct node_ids){move->replicas, (uint32_t)move->replicas_count}, dead) &&
+                !node_ids_contain((struct node_ids){move->removing_replicas, (uint32_t)move->removing_replicas_count}, dead);
+            const struct alter_partition_reassignments_request_partitions cancel = {move->partition_index, NULL, -1};
+            if (is_target) (void)ask_to_reassign(&asker, name, cancel, true);
+        }
+    }
 }

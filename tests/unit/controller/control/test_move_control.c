@@ -322,6 +322,17 @@ START_TEST(a_broker_that_dies_during_moves_can_be_drained)
 }
 END_TEST
 
+START_TEST(a_drain_names_the_reassignment_that_waits_for_a_dead_broker)
+{
+    join(3, 4), join(4, 5);
+    ck_assert_int_eq(reassign("t", 0, 3, 1, 0), 0);
+    meta_fence(&meta, 3);
+    set("", "drained.brokers", "3");
+    decide();
+    ck_assert_ptr_nonnull(strstr(said, "reassignment of t-0 waits for broker 3"));
+}
+END_TEST
+
 START_TEST(an_unregistered_broker_can_be_drained)
 {
     join(3, 4);
@@ -384,6 +395,7 @@ int main(void)
         TEST_LOOP(an_undrained_broker_gets_its_share_back, 0, 2),
         TEST(moves_to_a_dead_broker_go_elsewhere_after_the_delay),
         TEST(a_broker_that_dies_during_moves_can_be_drained),
+        TEST(a_drain_names_the_reassignment_that_waits_for_a_dead_broker),
         TEST(an_unregistered_broker_can_be_drained),
         TEST(nothing_moves_without_the_sizes),
         TEST(the_throttle_of_a_refill_ends_with_it),
