@@ -49,13 +49,6 @@ void store_log_drop_segment(struct store_log *log, struct log_segment *segment)
     destroy_segment(segment);
 }
 
-int64_t store_log_bytes(const struct store_log *log)
-{
-    int64_t bytes = 0;
-    LIST_FOR_EACH (&log->segments, node) bytes += CONTAINER_OF(node, struct log_segment, node)->size;
-    return bytes;
-}
-
 size_t store_log_segment_count(const struct store_log *log)
 {
     size_t count = 0;

@@ -78,7 +78,6 @@ void store_log_close(struct store_log *log);
 void store_log_abandon(struct store_log *log);
 /* Removes every segment, because nothing in them was ever acknowledged. */
 void store_log_clear(struct store_log *log);
-int64_t store_log_bytes(const struct store_log *log);
 /* Includes segments that are replaced and still exist. */
 size_t store_log_segment_count(const struct store_log *log);
 /* Makes an empty log. Call it before anything else. */
