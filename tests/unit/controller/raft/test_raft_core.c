@@ -501,6 +501,28 @@ START_TEST(a_learner_without_a_leader_looks_for_one_soon)
 }
 END_TEST
 
+/* Learners that passed a dead leader on to each other would refuse their votes for ever. */
+START_TEST(a_learner_does_not_pass_on_a_leader_that_it_has_only_heard_of)
+{
+    struct fixture f;
+    setup(&f, 3, 2);
+    f.raft->config.self = member(0, 77);
+    raft_become_learner(f.raft);
+    struct raft_message message = {.type = RAFT_PROBE_ANSWER,
+                                   .from = member(2, 12),
+                                   .to = member(0, 77),
+                                   .term = 1,
+                                   .probe = {.is_born = true, .leader = member(1, 11)}};
+    receive(&f, message);
+    ck_assert_int_eq(later(&f, RAFT_FOLLOW)->to.id, 1);
+    message.type = RAFT_PROBE;
+    message.probe.leader = RAFT_NO_MEMBER;
+    receive(&f, message);
+    ck_assert_int_eq(now(&f, RAFT_PROBE_ANSWER)->probe.leader.id, RAFT_NOBODY);
+    raft_destroy(f.raft);
+}
+END_TEST
+
 /* A candidate's term may never get a leader, and is forgotten when the candidate dies before it is durable: who took it over would
  * refuse every leader of a lower one. Found by the simulator. */
 START_TEST(a_learner_takes_over_terms_of_leaders_only)
@@ -802,6 +824,7 @@ int main(void)
         TEST(a_learner_votes_when_it_is_asked_as_what_it_is),
         TEST(a_voter_that_the_leader_does_not_count_follows_as_a_learner),
         TEST(a_learner_without_a_leader_looks_for_one_soon),
+        TEST(a_learner_does_not_pass_on_a_leader_that_it_has_only_heard_of),
         TEST(an_empty_directory_joins_the_expected_cluster_only),
         TEST(a_learner_takes_over_terms_of_leaders_only),
         TEST(birth_waits_for_everybody_listed),
