@@ -503,6 +503,22 @@ START_TEST(g_own_a_deleted_topic_stays_held_through_migrations)
 }
 END_TEST
 
+START_TEST(a_topic_that_sync_left_out_is_assigned_after_an_undelete)
+{
+    world.cluster.deleted_by_id = kept_by_id;
+    world.cluster.deleted_by_name = kept_by_name;
+    const char *old = classic_alone(0, 0xf);
+    BEAT("new", 0);
+    struct ask *joined = join_owning(&f, CLASSIC(old), 0);
+    set_topic(0, 0);
+    ck_assert_uint_eq(synced(sync_after(&f, joined, NULL)), 0);
+    set_topic(0, 4);
+    fail_over(&f);
+    ck_assert_int_eq(heartbeat(&f, old, generation_of(joined), NULL), KAFKA_REBALANCE_IN_PROGRESS);
+    ck_assert_uint_eq(synced(sync_after(&f, join_owning(&f, CLASSIC(old), 0), NULL)), 0x3);
+}
+END_TEST
+
 START_TEST(user_data_stops_the_upgrade_only_with_a_custom_assignor)
 {
     struct ask *joined = prepare_join(&f, CLASSIC(""));
@@ -619,6 +635,7 @@ int main(void)
         TEST_LOOP(user_data_stops_the_upgrade_only_with_a_custom_assignor, 0, 2),
         TEST(a_refused_migration_leaves_the_group_as_it_was),
         TEST(g_own_a_deleted_topic_stays_held_through_migrations),
+        TEST(a_topic_that_sync_left_out_is_assigned_after_an_undelete),
         TEST(half_an_upgrade_gives_no_partition_away),
         TEST(the_policy_binds_only_groups_with_members),
         TEST(a_static_member_changes_its_protocol),

@@ -143,6 +143,16 @@ static struct consumer_member *find_classic_member(const struct group *group, st
     return *error ? NULL : member;
 }
 
+static bool is_assigned_deleted_topic(const struct group_cluster *cluster, const struct consumer_member *member, struct arena *arena)
+{
+    int32_t count = 0;
+    const struct held_topic *topics = held_set_by_topic(&member->holding.assigned, arena, &count);
+    struct known_topic topic;
+    for (int32_t i = 0; i < count; i++)
+        if (cluster_has_deleted(cluster, topics[i].id, &topic)) return true;
+    return false;
+}
+
 /* Any protocol of the member is taken: its JoinGroup may have been answered by the classic group, which chose among them. */
 static enum kafka_error sync_consumer_group(struct group_shard *shard, struct group *group, struct group_request *request)
 {
@@ -161,7 +171,9 @@ static enum kafka_error sync_consumer_group(struct group_shard *shard, struct gr
     timer_cancel(shard, &member->deadline);
     request->out.sync.protocol_type = in->protocol_type;
     request->out.sync.protocol_name = in->protocol_name;
-    request->out.sync.assignment = consumer_encode_assignment(shard, member, &request->arena);
+    request->out.sync.assignment = consumer_encode_assignment(shard, member, false, &request->arena);
+    /* Otherwise an undelete before the next heartbeat would go unnoticed, and the member would never get these partitions. */
+    if (is_assigned_deleted_topic(shard->config->cluster, member, &request->arena)) consumer_look_at_topics(shard, group);
     return KAFKA_NONE;
 }
 

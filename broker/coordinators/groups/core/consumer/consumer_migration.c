@@ -61,7 +61,8 @@ struct consumer_owned consumer_owned_by(const struct group_shard *shard, const s
 }
 
 /* In the version of the member's subscription. */
-struct slice consumer_encode_assignment(const struct group_shard *shard, const struct consumer_member *member, struct arena *arena)
+struct slice consumer_encode_assignment(const struct group_shard *shard, const struct consumer_member *member, bool with_deleted,
+                                        struct arena *arena)
 {
     const struct group_cluster *cluster = shard->config->cluster;
     struct reader r = reader_make(member->profile.protocols[0].metadata);
@@ -71,7 +72,7 @@ struct slice consumer_encode_assignment(const struct group_shard *shard, const s
     struct consumer_protocol_assignment out = {.assigned_partitions = arena_calloc(arena, (size_t)count, sizeof *out.assigned_partitions)};
     for (int32_t i = 0; i < count; i++) {
         struct known_topic topic;
-        if (find_held_by_id(cluster, topics[i].id, &topic))
+        if (with_deleted ? find_held_by_id(cluster, topics[i].id, &topic) : cluster->topic_by_id(cluster, topics[i].id, &topic))
             out.assigned_partitions[out.assigned_partitions_count++] =
                 (struct consumer_protocol_assignment_assigned_partitions){topic.name, topics[i].partitions, topics[i].count};
     }
@@ -296,7 +297,7 @@ static void list_classic_members(const struct group_shard *shard, const struct g
             .rebalance_timeout = member->profile.rebalance_timeout_ms,
             .session_timeout = member->profile.session_timeout_ms,
             .subscription = consumer_protocol_metadata(member, value->protocol),
-            .assignment = consumer_encode_assignment(shard, member, arena),
+            .assignment = consumer_encode_assignment(shard, member, true, arena),
         };
 }
 

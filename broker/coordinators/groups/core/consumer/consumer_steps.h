@@ -152,8 +152,9 @@ void consumer_on_rebalance_timeout(struct group_shard *shard, struct group_timer
 bool consumer_parse_subscription(struct slice metadata, struct arena *arena, struct consumer_protocol_subscription *out);
 struct consumer_owned consumer_owned_by(const struct group_shard *shard, const struct consumer_protocol_subscription *subscription,
                                         struct arena *arena);
-/* The assigned partitions of a classic member, as SyncGroup gives them. */
-struct slice consumer_encode_assignment(const struct group_shard *shard, const struct consumer_member *member, struct arena *arena);
+/* The assigned partitions of a classic member, in the format of SyncGroup. `with_deleted` includes topics that can be undeleted. */
+struct slice consumer_encode_assignment(const struct group_shard *shard, const struct consumer_member *member, bool with_deleted,
+                                        struct arena *arena);
 /* SLICE_NULL if the member does not support the protocol. */
 struct slice consumer_protocol_metadata(const struct consumer_member *member, struct slice protocol);
 /* Whether all classic members support the protocol. */
