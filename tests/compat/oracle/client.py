@@ -57,11 +57,14 @@ class Client:
         self.in_flight: dict[int, tuple[Request, socket.socket]] = {}
         self.sessions: dict[tuple[str, str, str], socket.socket] = {}  # a share session ends with its connection
         self.sent: list[Request] = []
+        self.left_during_rebalance = False  # of the last LeaveGroup
 
     # ---- requests ----
 
     def send(self, number: int, request: Request) -> None:
         user = self.user if request.is_restricted else ""
+        if request.api == "LeaveGroup":
+            self.left_during_rebalance = self.describe_classic(request.body["GroupId"])["GroupState"] == "PreparingRebalance"
         if request.api in IN_SHARE_SESSION:
             key = request.body["GroupId"], request.body["MemberId"], user
             connection = self.sessions[key] = self.sessions.get(key) or self.broker.borrow(user)
@@ -110,6 +113,9 @@ class Client:
     def describe_classic(self, group: str) -> Message:
         return self.call("DescribeGroups", 0, Groups=[group])["Groups"][0]
 
+    def leave(self, kind: str, group: str, member: str) -> Message:
+        return self.call(f"{kind}GroupHeartbeat", int(kind != "Streams"), GroupId=group, MemberId=member, MemberEpoch=-1)
+
     def _encode(self, request: Request) -> bytes:
         data = encode(request.api, request.version, self.symbols.resolve(request.body), request.client_id)
         for symbol, value in self.replacements:
@@ -143,7 +149,7 @@ class Client:
                 self._learn_topics()
         elif api in ("EndTxn", "InitProducerId") and body["TransactionalId"]:
             wait_for(f"{self.broker.name}'s markers", lambda: self._has_ended(body["TransactionalId"]))
-        elif api == "LeaveGroup":
+        elif api == "LeaveGroup" and not self.left_during_rebalance:
             wait_for(f"{self.broker.name}'s group to become empty", lambda: not self._is_becoming_empty(body["GroupId"]))
         elif api == "ShareGroupHeartbeat" and not response["ErrorCode"] and body["MemberEpoch"] >= 0:
             wait_for(f"{self.broker.name}'s share states", lambda: self._has_share_states(body["GroupId"]), 3)
@@ -163,7 +169,7 @@ class Client:
         return not state["TransactionState"].startswith("Prepare")
 
     def _is_becoming_empty(self, group: str) -> bool:
-        """If a member id is pending when the last member leaves, a timer of 0 ms ends the rebalance."""
+        """If a member id is pending when the last member leaves, a timer of 0 ms ends the new rebalance. An earlier one keeps its timer."""
         described = self.describe_classic(group)
         return described["GroupState"] == "PreparingRebalance" and not described["Members"]
 
@@ -203,7 +209,7 @@ class Client:
         for kind in ("Consumer", "Share", "Streams"):
             if f"{kind}GroupHeartbeat" in apis:
                 for member in self.describe(kind, group)["Members"]:
-                    self.call(f"{kind}GroupHeartbeat", int(kind != "Streams"), GroupId=group, MemberId=member["MemberId"], MemberEpoch=-1)
+                    self.leave(kind, group, member["MemberId"])
         if "JoinGroup" in apis:
             members = [member["MemberId"] for member in self.describe_classic(group)["Members"]]
             members += [value for value in self.symbols.values.values() if isinstance(value, str)]

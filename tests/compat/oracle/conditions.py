@@ -170,10 +170,11 @@ def took_consumer_instance(case: Case) -> bool:
 
 
 def stale_join_met_empty_group(case: Case) -> bool:
+    """Kafka drops the group without a record, so its reads still show it until the next commit. A heartbeat sees the latest state."""
     refused = {body["GroupId"] for body, response in case.earlier("JoinGroup") if response["ErrorCode"] == 25 and response["MemberId"]}
     kafka, skiff = case.comparison.kafka, case.comparison.skiff
     return any(
-        kafka.describe(kind, group)["ErrorCode"] and skiff.describe(kind, group)["GroupState"] == "Empty"
+        skiff.describe(kind, group)["GroupState"] == "Empty" and kafka.leave(kind, group, "nobody")["ErrorCode"] == 69
         for group in refused
         for kind in ("Consumer", "Streams")
     )
