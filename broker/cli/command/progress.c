@@ -43,9 +43,9 @@ static void *run_progress_thread(void *user)
     (void)pthread_mutex_lock(&progress->mutex);
     while (!progress->is_ended) {
         struct timespec next;
-        (void)clock_gettime(CLOCK_REALTIME, &next);
+        (void)clock_gettime(CLOCK_MONOTONIC, &next);
         next.tv_sec++;
-        if (pthread_cond_timedwait(&progress->ended, &progress->mutex, &next) == 0) continue;
+        if (pthread_cond_clockwait(&progress->ended, &progress->mutex, CLOCK_MONOTONIC, &next) == 0) continue;
         if (++seconds % FILE_PERIOD_S == 0 || is_terminal) draw_progress_line(progress, seconds, is_terminal);
     }
     (void)pthread_mutex_unlock(&progress->mutex);

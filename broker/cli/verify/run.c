@@ -12,7 +12,8 @@
 #include <unistd.h>
 
 #define CLIENT_THREADS_MAX (VERIFY_PRODUCERS_MAX + 5)
-#define CLIENTS_STOP_S     3
+#define CLIENTS_STOP_MS    4000
+#define JOIN_POLL_US       10000
 
 struct verify_run {
     struct verifier *v;
@@ -49,13 +50,18 @@ static bool start_client_threads(struct verify_run *run, void (*work)(struct ver
     return true;
 }
 
-/* librdkafka can block for minutes while the cluster is down. */
+/* librdkafka can block for minutes while the cluster is down. This polls, because the thread sanitizer does not know
+ * pthread_clockjoin_np(), and pthread_timedjoin_np() follows the wall clock. */
 static void join_client_threads(struct verify_run *run)
 {
-    struct timespec deadline = {.tv_sec = console_wall_ms() / 1000 + 1 + CLIENTS_STOP_S};
+    int64_t deadline_ms = verifier_now_ms() + CLIENTS_STOP_MS;
     verifier_set_phase(run->v, VERIFY_ENDED);
-    while (run->thread_count > 0 && pthread_timedjoin_np(run->threads[run->thread_count - 1].thread, NULL, &deadline) == 0)
-        run->thread_count--;
+    while (run->thread_count > 0 && verifier_now_ms() < deadline_ms) {
+        if (pthread_tryjoin_np(run->threads[run->thread_count - 1].thread, NULL) == 0)
+            run->thread_count--;
+        else
+            (void)usleep(JOIN_POLL_US);
+    }
 }
 
 /* Waits a moment, and shows what is new. Returns false after a signal. */
