@@ -702,14 +702,3 @@ const char *raft_role_name(enum raft_role role)
     ASSERT((size_t)role < ARRAY_COUNT(names));
     return names[role];
 }
-
-const char *raft_message_name(enum raft_message_type type)
-{
-    static const char *const names[] = {
-        "PROBE",    "PROBE_ANSWER",    "VOTE",        "VOTE_ANSWER",        "APPEND", "APPEND_ANSWER", "HEARTBEAT", "HEARTBEAT_ANSWER",
-        "SNAPSHOT", "SNAPSHOT_ANSWER", "TIMEOUT_NOW", "TIMEOUT_NOW_ANSWER", "FOLLOW",
-    };
-    _Static_assert(ARRAY_COUNT(names) == RAFT_MESSAGE_TYPES, "a name for each");
-    ASSERT((size_t)type < RAFT_MESSAGE_TYPES);
-    return names[type];
-}

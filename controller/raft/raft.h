@@ -390,7 +390,6 @@ void raft_describe_snapshot(const struct raft *raft, int64_t index, struct raft_
 const char *raft_role_name(enum raft_role role);
 const char *raft_refusal_text(enum raft_refusal refusal);
 const char *raft_change_text(enum raft_change_verdict verdict);
-const char *raft_message_name(enum raft_message_type type);
 /* Whether messages of this type are requests, which want an answer. An APPEND or SNAPSHOT that answers a FOLLOW wants none. */
 bool raft_message_is_request(enum raft_message_type type);
 

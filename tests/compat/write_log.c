@@ -6,6 +6,7 @@
 #include "common/io/io.h"
 #include "common/prng.h"
 #include "proto/records/record_batch.h"
+#include "tests/support/close_log.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,6 +9,7 @@
 #include "proto/records/record_batch.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/kernel/sim.h"
+#include "tests/support/close_log.h"
 
 #include <stdio.h>
 

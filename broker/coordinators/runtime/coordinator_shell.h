@@ -66,7 +66,7 @@ struct shell_binding {
     void (*appended)(struct office *office, uint64_t token, enum kafka_error error, int64_t now_us);
     /* Optional. A record batch of `bytes` is committed, and the binding has heard of all that lies below `end` (-1: not known). */
     void (*grown)(struct office *office, int64_t bytes, int64_t end, int64_t now_us);
-    /* The time of office_wake_at() has come. */
+    /* The time of office_wake_at() has come. NULL in a binding that never calls that. */
     void (*tick)(struct office *office, int64_t now_us);
     /* Answers all that waits and frees the core. No outcome of an append comes any more. */
     void (*close)(struct office *office, int64_t now_us);

@@ -222,8 +222,6 @@ static void on_states_loaded(struct office *office, int64_t now_us)
     delete_orphaned_states(office);
 }
 
-static void tick_states(struct office *office, int64_t now_us) { (void)office, (void)now_us; }
-
 static void close_states(struct office *office, int64_t now_us)
 {
     struct state_core *core = states_in(office);
@@ -246,7 +244,6 @@ static const struct shell_binding state_binding = {
     .loaded = on_states_loaded,
     .appended = on_state_appended,
     .grown = on_state_log_grown,
-    .tick = tick_states,
     .close = close_states,
 };
 

@@ -307,7 +307,7 @@ void disks_open_logs(struct disks *disks, struct dir_openings *dirs, size_t dir_
 
 /* To be called with each checkpoint. */
 void log_dir_save_logs(struct log_dir *dir, struct used_logs used);
-/* As plog_close_clean(), for all logs of the directory. */
+/* Calls plog_close_together() for all logs of the directory. ERR_AGAIN: one may not close yet. */
 NODISCARD enum err log_dir_close_logs(struct log_dir *dir);
 
 /* ---- disk_repair.c ---- */

@@ -122,10 +122,9 @@ bool log_dir_is_skiffs_note(const char *name);
 bool plog_is_unfinished_work(const char *name);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
- * is written. ERR_AGAIN: a flush, a truncation or a file of the log is under way, or it needs a write-back. */
-NODISCARD enum err plog_close_clean(struct plog *log);
-/* The same for many logs, with two commits. plog_may_close() must be true for each. */
+ * is written. All logs share two commits. plog_may_close() must be true for each. */
 NODISCARD enum err plog_close_together(struct plog *const *logs, size_t count);
+/* False while a flush, a truncation or a file of the log is under way, or it needs a write-back. */
 bool plog_may_close(const struct plog *log);
 /* Operations under way still end, and call done(). The memory is freed after the last of them. */
 void plog_destroy(struct plog *log);

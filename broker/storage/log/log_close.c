@@ -90,5 +90,3 @@ enum err plog_close_together(struct plog *const *logs, size_t count)
     mem_free(closings);
     return err;
 }
-
-enum err plog_close_clean(struct plog *log) { return plog_may_close(log) ? plog_close_together(&log, 1) : ERR_AGAIN; }

@@ -1,5 +1,7 @@
 #include "tests/unit/controller/raft/raft_stage.h"
 
+#include "common/array.h"
+#include "common/assert.h"
 #include "common/mem.h"
 
 #include <inttypes.h>
@@ -143,6 +145,17 @@ static void show_voters(struct stage *stage, const struct raft_voters *voters)
 {
     for (uint32_t v = 0; v < voters->count; v++)
         fprintf(stage->out, " %d/%d", voters->voters[v].id, voters->voters[v].directory_id.bytes[0]);
+}
+
+static const char *raft_message_name(enum raft_message_type type)
+{
+    static const char *const names[] = {
+        "PROBE",    "PROBE_ANSWER",    "VOTE",        "VOTE_ANSWER",        "APPEND", "APPEND_ANSWER", "HEARTBEAT", "HEARTBEAT_ANSWER",
+        "SNAPSHOT", "SNAPSHOT_ANSWER", "TIMEOUT_NOW", "TIMEOUT_NOW_ANSWER", "FOLLOW",
+    };
+    _Static_assert(ARRAY_COUNT(names) == RAFT_MESSAGE_TYPES, "a name for each");
+    ASSERT((size_t)type < RAFT_MESSAGE_TYPES);
+    return names[type];
 }
 
 static void show_message(struct stage *stage, const struct raft_message *m, bool is_later)

@@ -6,6 +6,7 @@
 #include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"
+#include "tests/support/close_log.h"
 #include "tests/support/suite.h"
 
 #include <ftw.h>
