@@ -413,6 +413,36 @@ START_TEST(a_replica_gets_a_log_of_its_own_with_its_first_record)
 }
 END_TEST
 
+static void count_listed(struct replica_list_offset *request, int64_t now_us)
+{
+    (void)now_us;
+    ++*(int *)request->user;
+}
+
+/* A time waits for the disk, and the log start for the end of the turn. */
+START_TEST(an_abandoned_offset_lookup_is_not_answered)
+{
+    struct world w;
+    int answers = 0;
+    begin_with_cold_records(&w);
+    sim_disk_fail_reads(w.host.node, 0);
+    struct replica_list_offset kept = {.topic_id = world_topic_id(&w, "t"),
+                                       .current_leader_epoch = -1,
+                                       .timestamp = _i ? 1 : LIST_OFFSETS_EARLIEST,
+                                       .done = count_listed,
+                                       .user = &answers};
+    struct replica_list_offset abandoned = kept;
+    replica_manager_list_offset(w.manager, &abandoned);
+    replica_manager_list_offset(w.manager, &kept);
+    CHECK_EQ(abandoned.cold != NULL, _i);
+    replica_manager_abandon_list_offset(&abandoned);
+    sim_disk_set_cold_rate(w.host.node, 0);
+    sim_run_for(w.sim, SIM_SECOND);
+    CHECK(answers == 1 && kept.error == KAFKA_NONE && kept.offset == 0);
+    world_end(&w);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -430,6 +460,7 @@ int main(void)
         TEST_LOOP(a_follower_that_starts_over_reports_its_start_as_soon_as_the_disk_has_it, 0, 3),
         TEST(producers_expire_by_a_clock_of_their_own),
         TEST(a_replica_gets_a_log_of_its_own_with_its_first_record),
+        TEST_LOOP(an_abandoned_offset_lookup_is_not_answered, 0, 2),
     };
     return check_main("replica_disk", tests, COUNT_OF(tests), NULL, NULL);
 }

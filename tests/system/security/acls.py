@@ -92,6 +92,14 @@ def consuming():
     check("a topic is not created for who may not", produce("bob", "new") and connect("bob").ask("Metadata", 12, {"Topics": [{"Name": "new"}]}) and "new" not in visible("admin"))
 
 
+def subscribing_by_regex() -> None:
+    acls("--add --allow-principal User:alice --operation Read --group matching")
+    join = {"GroupId": "matching", "MemberId": "m", "RebalanceTimeoutMs": 60000, "SubscribedTopicRegex": "orders.*", "TopicPartitions": []}
+    assigned = connect("alice").ask("ConsumerGroupHeartbeat", 1, join)["Assignment"]["TopicPartitions"]
+    allowed = connect("admin").ask("Metadata", 12, {"Topics": [{"Name": "orders"}, {"Name": "orders-eu"}]})["Topics"]
+    same("a regex matches only topics that its user may describe", {t["TopicId"] for t in allowed}, {t["TopicId"] for t in assigned})
+
+
 def streaming():
     def heartbeat():
         answer = connect("bob").ask("StreamsGroupHeartbeat", 0, streams_member.join("a"))
@@ -173,7 +181,22 @@ def undeleting():
     tool_of("admin", "topics", "--delete", "--topic", "mistake")
 
 
-for part in (patterns, undeleting, consuming, streaming, controllers, without_controller_listener, auditing, restart):
+def controller_without_authorizer() -> None:
+    controller = Node("lax", {"PLAINTEXT": "PLAINTEXT"}, {}).start()
+    broker = Node("strict", {"PLAINTEXT": "PLAINTEXT", "SASL": "SASL_PLAINTEXT"}, {
+        **AUTHORIZER, "super.users": "User:admin;User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": USERS,
+        "process.roles": "broker", "controller.quorum.voters": controller.settings["controller.quorum.voters"]}, node_id=2)
+    broker.settings["listeners"] = ",".join(f"{name}://{broker.address(name)}" for name in ("PLAINTEXT", "SASL"))
+    broker.start()
+    request = {"Topics": [{"Name": "new", "NumPartitions": 1, "ReplicationFactor": 1}], "TimeoutMs": 10000}
+    same("a controller without an authorizer applies the rules of the broker that forwards", [NO_TOPIC_RIGHT, 0],
+         [worst(logged_in(broker.ports["SASL"], user, "x").ask("CreateTopics", 7, request)) for user in ("alice", "admin")])
+    broker.stop()
+    controller.stop()
+
+
+for part in (patterns, undeleting, consuming, subscribing_by_regex, streaming, controllers, without_controller_listener, auditing, restart):
     part()
 node.stop()
+controller_without_authorizer()
 finish()

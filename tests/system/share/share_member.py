@@ -5,7 +5,7 @@ import os
 import sys
 
 import wire_cases as w
-from wire_cases_share import ACCEPT, LIMITS, acks, starts
+from wire_cases_share import ACCEPT, LIMITS, REJECT, acks, starts
 from wire_peer import SCHEMA, Peer, kmsg
 
 
@@ -56,6 +56,18 @@ def accepted_late():
     late = {**former.session, **acks(PEER, (0, 5, ACCEPT), topic=NAME)}
     PEER.call("ShareAcknowledge", 1, kmsg.encode(SCHEMA["ShareAcknowledgeRequest"], 1, late), kept=former.socket)
     print(*Member("new").fetch())
+
+
+def rejected_without_topic() -> None:
+    """Rejects four records while the dead-letter topic does not exist, and waits until the group's start has passed them."""
+    setting = {"Name": "errors.deadletterqueue.topic.name", "Value": "dlq.missing"}
+    PEER.insist("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 32, "ResourceName": NAME, "Configs": [setting]}]})
+    begin_at_0()
+    member = Member("m")
+    member.fetch()
+    member.acknowledge((0, 3, REJECT))
+    PEER.insist("DescribeShareGroupOffsets", 0, {"Groups": [{"GroupId": NAME, "Topics": None}]},
+                lambda answer: answer["Groups"][0]["Topics"][0]["Partitions"][0]["StartOffset"] == 4)
 
 
 if __name__ == "__main__":

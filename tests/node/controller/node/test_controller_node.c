@@ -768,6 +768,21 @@ START_TEST(n_metric_a_node_with_a_new_disk_has_one_lag)
 }
 END_TEST
 
+START_TEST(a_malformed_raft_request_closes_only_its_connection)
+{
+    struct controllers cluster;
+    controllers_begin(&cluster, 3, 1);
+    int32_t leader = controllers_leader(&cluster);
+    caller_connect(&cluster.caller, &cluster.brokers[leader].host, &cluster.brokers[leader].host, CONTROLLER_PORT);
+    caller_send_raw(&cluster.caller, PRIVATE_API_VOTE, PRIVATE_API_VERSION, false, buf_copy(SLICE_LITERAL("\xff")));
+    CHECK(caller_wait(&cluster.caller, SIM_SECOND) && cluster.caller.err != ERR_OK);
+    sim_run_for(cluster.sim, 10 * SIM_SECOND);
+    CHECK_EQ(controllers_leader(&cluster), leader);
+    controllers_create_topic(&cluster, "t", 1, 3, KAFKA_NONE);
+    controllers_end(&cluster);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -797,6 +812,7 @@ int main(void)
         TEST_LOOP(controlled_shutdown_is_quick_and_moves_all, 0, 5),
         TEST_LOOP(u_deny_a_restarted_controller_decides_only_after_catching_up, 0, 5),
         TEST(n_metric_a_node_with_a_new_disk_has_one_lag),
+        TEST(a_malformed_raft_request_closes_only_its_connection),
     };
     return check_main("controller_node", tests, COUNT_OF(tests), NULL, NULL);
 }

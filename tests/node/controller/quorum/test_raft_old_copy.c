@@ -1,5 +1,7 @@
 /* An older copy of a controller's own directory is put back: it has forgotten entries and votes. The leader knows what was confirmed. */
 #include "common/mem.h"
+#include "controller/quorum/raft_node_internal.h"
+#include "controller/raft/raft_state.h"
 #include "tests/sim/cluster/raft_rig.h"
 #include "tests/support/suite.h"
 
@@ -174,6 +176,33 @@ START_TEST(a_learner_just_catches_up)
 }
 END_TEST
 
+/* An older version answers a heartbeat although it has lost entries. The test gives that answer in its place. */
+START_TEST(the_leader_warns_of_a_version_that_does_not_notice)
+{
+    struct raft_rig *rig = raft_rig_create(1, 3);
+    raft_rig_start_all(rig);
+    ck_assert_int_eq(raft_rig_write(rig, 5, 50), 5);
+    int leader = raft_rig_leader(rig), old = (leader + 1) % 3;
+    struct copy *copy = copy_directory(rig, old);
+    ck_assert_int_eq(raft_rig_write(rig, 40, 50), 40);
+    put_back(copy);
+    ck_assert_int_eq(raft_rig_write(rig, 5, 50), 5);
+    raft_rig_start(rig, old);
+    struct raft_node *node = rig->nodes[leader].raft;
+    struct raft_event event = raft_node_event(node, RAFT_RECEIVE);
+    event.message = &(struct raft_message){.type = RAFT_HEARTBEAT_ANSWER,
+                                           .from = {old, raft_node_directory_id(rig->nodes[old].raft)},
+                                           .to = node->raft->config.self,
+                                           .cluster_id = node->raft->hard.cluster_id,
+                                           .term = node->raft->hard.term};
+    raft_node_process(node, &event);
+    sim_run_for(rig->sim, 20 * SIM_SECOND);
+    ck_assert_int_eq(raft_rig_lines(rig, leader, "refuses metadata that follows"), 1);
+    ck_assert_int_eq(rig->nodes[old].applied_index, rig->nodes[leader].applied_index);
+    raft_rig_destroy(rig);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -181,6 +210,7 @@ int main(void)
         TEST(it_says_so_and_comes_back_as_a_learner),
         TEST(with_the_third_one_down_nothing_spins),
         TEST(a_learner_just_catches_up),
+        TEST(the_leader_warns_of_a_version_that_does_not_notice),
     };
     return check_main("raft_old_copy", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -41,6 +41,7 @@ struct rig {
     int times_full;
     enum err open_err;
     bool is_reopened;
+    bool dies_when_installed;
     bool is_settled; /* a new identity is durable before anything else, as for every node that has peers */
     struct raft_store_recovered recovered;
 };
@@ -76,6 +77,10 @@ static void on_installed(void *user, int64_t index, int64_t now_us)
     struct rig *rig = user;
     (void)now_us;
     rig->durable_snapshot = index;
+    if (rig->dies_when_installed) {
+        sim_node_exit(rig->node);
+        return;
+    }
     feed(rig, (struct raft_event){.type = RAFT_SNAPSHOT_INSTALLED, .snapshot_installed = {.index = index}});
     raft_store_flush(rig->store);
 }
@@ -601,6 +606,47 @@ START_TEST(what_a_failed_flush_left_in_memory_is_not_believed)
 }
 END_TEST
 
+/* The process dies when a snapshot is installed, before the log restarts behind it. */
+static void play_until_installed(struct rig *rig)
+{
+    join(rig);
+    append(rig, 1, 1, 0, 0, 5, 0, 30);
+    settle(rig);
+    rig->dies_when_installed = true;
+    chunk(rig, 40, 4, SLICE_LITERAL("state"), 0, 5);
+    settle(rig);
+    ck_assert(!is_alive(rig));
+}
+
+START_TEST(a_log_that_ends_before_the_snapshot_is_given_up_on_a_full_disk)
+{
+    bool is_through = false;
+    for (uint64_t operation = 1; !is_through; operation++) {
+        struct rig *rig = begin(operation);
+        start_and_play(rig, play_until_installed);
+        sim_disk_set_capacity(rig->node, sim_disk_used(rig->node));
+        start_and_play(rig, settle);
+        ck_assert(rig->open_err == ERR_OK && rig->recovered.raft.count == 0);
+        set_space(rig, -1);
+        sim_disk_set_outcome(rig->node, (enum sim_disk_outcome)_i);
+        sim_disk_crash_at(rig->node, sim_disk_operations(rig->node) + operation);
+        append(rig, 2, 4, 40, 4, 3, 40, 30);
+        settle(rig);
+        sim_run_for(rig->sim, 6 * SIM_SECOND);
+        is_through = is_alive(rig);
+        sim_disk_crash_at(rig->node, 0);
+        sim_node_crash(rig->node, SIM_CRASH_POWER);
+        rig->is_reopened = true;
+        sim_node_start(rig->node);
+        ck_assert_int_eq(rig->open_err, ERR_OK);
+        ck_assert_int_eq(rig->recovered.raft.first_index, 41);
+        ck_assert(!is_through || rig->recovered.raft.count == 3);
+        raft_store_forget(&rig->recovered);
+        end(rig);
+    }
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -614,6 +660,7 @@ int main(void)
         TEST(another_nodes_directory_is_refused),
         TEST(a_failed_commit_is_final),
         TEST(what_a_failed_flush_left_in_memory_is_not_believed),
+        TEST_LOOP(a_log_that_ends_before_the_snapshot_is_given_up_on_a_full_disk, 0, SIM_DISK_OUTCOME_COUNT),
     };
     return check_main("raft_store", tests, COUNT_OF(tests), NULL, NULL);
 }

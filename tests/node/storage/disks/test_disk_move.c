@@ -449,6 +449,30 @@ START_TEST(a_refused_start_leaves_the_marks_as_it_found_them)
 }
 END_TEST
 
+/* Before the switch the move is given up. During it the log goes offline. */
+START_TEST(a_stalled_disk_leaves_no_log_frozen_and_online)
+{
+    int offline = 0, given_up = 0;
+    bool is_under_way = true;
+    for (int events = 0; is_under_way; events++) {
+        struct rig *rig = start_two_dirs(1);
+        const struct rig_log *log = &rig->logs[0];
+        is_under_way = move_for(rig, events);
+        bool was_frozen = is_frozen(rig);
+        sim_disk_stall_commits(rig->host.node, sim_now_us(rig->sim) + 11 * SIM_SECOND);
+        sim_run_for(rig->sim, 10500 * SIM_MS);
+        bool is_offline = log->is_stranded || !log_dir_is_online(disk_log_dir(log->disk));
+        CHECK(is_offline || !is_frozen(rig));
+        offline += log->is_stranded;
+        given_up += was_frozen && !is_offline && disk_log_dir(log->disk) == dir_number(rig, 0);
+        sim_run_for(rig->sim, SIM_SECOND);
+        rig_cut_power(rig, SIM_DISK_RANDOM);
+        check_after_fault(rig, _i);
+    }
+    CHECK(offline > 0 && given_up > 0);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -468,6 +492,7 @@ int main(void)
         TEST(epochs_wait_for_a_free_descriptor),
         TEST(damage_that_no_controller_has_heard_of_outlives_the_process),
         TEST_LOOP(a_refused_start_leaves_the_marks_as_it_found_them, 0, 2),
+        TEST_LOOP(a_stalled_disk_leaves_no_log_frozen_and_online, 0, 3),
     };
     return check_main("disk_move", tests, COUNT_OF(tests), NULL, NULL);
 }

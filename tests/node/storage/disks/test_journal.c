@@ -453,6 +453,17 @@ START_TEST(without_space_for_the_replay_the_start_says_so_and_loses_nothing)
 }
 END_TEST
 
+#define REPAIR_EVENTS 10
+
+START_TEST(j_repair_a_power_cut_at_any_step_of_it_loses_nothing)
+{
+    fail_next_write_back();
+    for (int i = 0; i < _i; i++) CHECK(sim_step(rig->sim));
+    CHECK(_i < REPAIR_EVENTS || marks("a failed write-back was repaired") == 1);
+    check_power_cut_loses_nothing();
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -483,6 +494,7 @@ int main(void)
         TEST(the_journal_has_its_space_from_the_start),
         TEST(without_space_for_a_journal_the_files_are_flushed),
         TEST(without_space_for_the_replay_the_start_says_so_and_loses_nothing),
+        TEST_LOOP(j_repair_a_power_cut_at_any_step_of_it_loses_nothing, 0, REPAIR_EVENTS + 1),
     };
     return check_main("journal", tests, COUNT_OF(tests), create_rig, destroy_rig);
 }

@@ -4,6 +4,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_clean.h"
+#include "common/hidden_name.h"
 #include "tests/support/suite.h"
 
 #define TWO_DIRS        "log.dirs=/data,/other\n"
@@ -441,6 +442,52 @@ START_TEST(a_compacted_log_moves_with_its_gaps_and_is_compacted_on)
 }
 END_TEST
 
+static bool has_first_file(const struct fixture *f, const char *path)
+{
+    return sim_disk_read(f->nodes[0].host.node, path, NULL, 0, &(size_t){0});
+}
+
+START_TEST(a_replica_whose_target_fails_during_the_switch_is_offline_until_a_restart)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    CHECK_EQ(ask_move(f, "triple", 0, "/data"), KAFKA_NONE);
+    for (int i = 0; !has_first_file(f, "/data/triple-0/partition.metadata"); i++) CHECK(i < 10000 && sim_step(f->sim));
+    disk_log_on_error(first_replica(f, "safe")->disk, "a test", ERR_IO);
+    sim_run_for(f->sim, SIM_SECOND);
+    expect_state(f, "triple", 2, 1);
+    expect_served(f, "single", 1, 5);
+    restart_first(f);
+    expect_served(f, "triple", 3, 5);
+    fixture_end(f);
+}
+END_TEST
+
+static void count_stray(void *count, const char *name, bool is_directory) { *(int *)count += is_directory && strstr(name, "-stray"); }
+
+/* A directory was away, and its replica was refilled in the other one. The old or the new log has the name of a deleted topic. */
+START_TEST(of_a_log_under_both_of_its_names_the_newer_one_stays)
+{
+    struct fixture *f = create_filled(TWO_DIRS);
+    char hidden[HIDDEN_NAME_SIZE], path[PATH_BYTES_MAX];
+    (void)hidden_name_write(SLICE_LITERAL("triple"), fixture_topic(f, 0, "triple")->id, hidden);
+    f->settings = "";
+    restart_first(f);
+    fixture_connect_to(f, fixture_topic(f, 0, "triple")->partitions[0].leader);
+    fixture_fill(f, "triple", -1, 2, fixture_batch("value"));
+    sim_run_for(f->sim, 6 * SIM_SECOND);
+    (void)snprintf(path, sizeof path, "%s/%s-0", _i ? "/data" : "/other", hidden);
+    rename_on_first(f, _i ? "/data/triple-0" : "/other/triple-0", path);
+    f->settings = TWO_DIRS;
+    restart_first(f);
+    expect_served(f, "triple", 3, 7);
+    ck_assert_str_eq(dir_of(f, "triple"), "/data");
+    int strays = 0;
+    CHECK_EQ(env_list(f->nodes[0].host.env, "/other", count_stray, &strays), ERR_OK);
+    CHECK_EQ(strays, 1);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -458,6 +505,8 @@ int main(void)
         TEST_LOOP(a_throttled_move_shows_its_progress, 0, 2),
         TEST_LOOP(a_compacted_log_moves_with_its_gaps_and_is_compacted_on, 0, 2),
         TEST(producers_and_the_isr_notice_nothing_of_moves),
+        TEST(a_replica_whose_target_fails_during_the_switch_is_offline_until_a_restart),
+        TEST_LOOP(of_a_log_under_both_of_its_names_the_newer_one_stays, 0, 2),
     };
     return check_main("log_dirs", tests, COUNT_OF(tests), NULL, NULL);
 }

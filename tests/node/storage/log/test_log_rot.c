@@ -245,6 +245,29 @@ START_TEST(a_flaw_before_an_unreadable_sector_is_listed)
 }
 END_TEST
 
+/* The checkpoint of the log start became durable, and the records before it did not. */
+START_TEST(a_log_that_ends_below_its_start_begins_there_empty)
+{
+    struct ward w;
+    ward_begin(&w, (uint64_t)_i + 1, _i % 2);
+    struct plog_claims claims = {.recovery_point = w.bench.model.end, .log_start = w.bench.model.end + 5};
+    model_clear(&w.bench.model, claims.log_start);
+    for (int i = 0; i < 2; i++) {
+        struct plog_recovery report;
+        sim_node_crash(w.bench.host.node, SIM_CRASH_POWER);
+        bench_start(&w.bench);
+        CHECK_EQ(bench_open(&w.bench, &claims, &report), ERR_OK);
+        CHECK_EQ(plog_start(w.bench.log), claims.log_start);
+        CHECK_EQ(plog_end(w.bench.log), claims.log_start + i);
+        CHECK(!sim_disk_read(w.bench.host.node, FIRST_FILE(".log"), NULL, 0, &(size_t){0}));
+        CHECK_EQ(bench_append(&w.bench, &(struct batch_wish){.epoch = 9, .records = 1, .timestamp_ms = 2000}), PLOG_APPENDED);
+        CHECK(bench_flush(&w.bench));
+        bench_check_all(&w.bench);
+    }
+    bench_end(&w.bench);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -259,6 +282,7 @@ int main(void)
         TEST_LOOP(a_torn_snapshot_is_written_again, 0, 2),
         TEST_LOOP(a_lack_of_descriptors_is_not_taken_for_a_missing_file, 0, 2),
         TEST(a_flaw_before_an_unreadable_sector_is_listed),
+        TEST_LOOP(a_log_that_ends_below_its_start_begins_there_empty, 0, 4),
     };
     return check_main("log_rot", tests, COUNT_OF(tests), NULL, NULL);
 }
