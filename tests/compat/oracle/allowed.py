@@ -107,6 +107,7 @@ RULES = [
          when.acknowledges_finished_record),
     Rule("DescribeShareGroupOffsets", r"StartOffset: |Lag: Kafka -1", "response", "Kafka's start offset can be behind", when.is_ahead),
     Rule("ShareFetch", r"Records|Kafka 'absent'", "sequence", "a fetch may stop at another record", when.stops_elsewhere),
+    Rule("ShareFetch", r"Records|Kafka 'absent'", "sequence", "an added partition starts at offset 0", when.starts_added_partition_at_zero),
     Rule("AlterShareGroupOffsets", r"'zero'\]: Kafka 'absent'.*'ErrorCode': 29", "response", "the id of a denied topic is hidden"),
     Rule("ShareFetch|ShareAcknowledge|DescribeShareGroupOffsets", r"", "sequence", "Kafka's leader keeps serving a state that was reset",
          when.was_reset_after_fetch),

@@ -111,10 +111,12 @@ def has_wrong_producer_epoch(case: Case) -> bool:
 
 def assignors_chose_differently(case: Case) -> bool:
     """Whether both assignors have covered the same partitions in a group of several members, but with other owners."""
+    clients = case.comparison.kafka, case.comparison.skiff
+    symbols = {value: symbol for client in clients for symbol, value in client.symbols.values.items()}  # a client may have two members
     for groups in case.groups("Consumer", "Streams"):
         kafka, skiff = (
             {
-                (member["ClientId"], role, entry.get("TopicName") or entry["SubtopologyId"], partition)
+                ((member["ClientId"], symbols.get(member["MemberId"])), role, entry.get("TopicName") or entry["SubtopologyId"], partition)
                 for member in group["Members"]
                 for role, entries in member["TargetAssignment"].items()
                 for entry in entries
@@ -299,6 +301,26 @@ def deliveries(response: Message) -> list[tuple[int, int, Message]]:
 def is_ahead(case: Case) -> bool:
     pairs = zip(partitions_of(case.kafka["Groups"][0]), partitions_of(case.skiff["Groups"][0]), strict=True)
     return bool(case.earlier("ShareFetch")) and all(kafka["StartOffset"] <= skiff["StartOffset"] for kafka, skiff in pairs)
+
+
+def starts_added_partition_at_zero(case: Case) -> bool:
+    """Whether Skiff delivers offset 0 of a partition that was added after the group's first heartbeat."""
+    history = case.earlier("ShareGroupHeartbeat|CreatePartitions")
+    since = dropwhile(lambda exchange: exchange[0].get("GroupId") != case.request.body["GroupId"], history)
+    grown = {result["Name"] for _, response in since for result in response.get("Results", []) if not result["ErrorCode"]}
+    created = {
+        topic["Name"]: len(topic.get("Assignments", [])) or topic["NumPartitions"]
+        for body, response in case.earlier("CreateTopics")
+        for topic in body["Topics"]
+        if any(result["Name"] == topic["Name"] and not result["ErrorCode"] for result in response["Topics"])
+    }
+    return any(
+        partition["PartitionIndex"] >= max(created.get(name, 1), 1) and (acquired["FirstOffset"], acquired["DeliveryCount"]) == (0, 1)
+        for topic in case.skiff["Responses"]
+        if (name := topic["TopicId"].partition("#")[0]) in grown
+        for partition in topic["Partitions"]
+        for acquired in partition["AcquiredRecords"]
+    )
 
 
 def stops_elsewhere(case: Case) -> bool:
