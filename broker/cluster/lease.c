@@ -11,6 +11,7 @@ void lease_on_applied(struct lease *lease, int64_t applied_index)
 {
     if (lease->pending_until.now_us == INT64_MIN || applied_index < lease->pending_index) return;
     if (lease->pending_until.now_us > lease->until.now_us) lease->until = lease->pending_until;
+    lease->others_applied = lease->pending_others_applied;
     lease->pending_until = NEVER;
 }
 
@@ -19,13 +20,13 @@ void lease_on_promise(struct lease *lease, const struct lease_promise *promise, 
     int64_t lasts_us = LEASE_SHARE(promise->session_timeout_us) - promise->confirmed_ago_us;
     if (promise->session_timeout_us <= 0 || promise->confirmed_ago_us < 0) return;
     lease->session_timeout_us = promise->session_timeout_us;
-    lease->others_applied = promise->others_applied;
     lease_on_applied(lease, applied_index);
     /* A pending lease is not replaced by a newer one. If it were, a broker whose metadata is always a little late would never get one. */
     if (lease->pending_until.now_us != INT64_MIN || lasts_us <= 0) return;
     lease->pending_until =
         (struct lease_time){saturating_add_i64(sent.now_us, lasts_us), saturating_add_i64(sent.wall_ms, lasts_us / 1000)};
     lease->pending_index = promise->index;
+    lease->pending_others_applied = promise->others_applied;
     lease_on_applied(lease, applied_index);
 }
 
@@ -36,8 +37,13 @@ bool lease_holds(const struct lease *lease, struct lease_time now)
     return (now.now_us < lease->until.now_us && now.wall_ms < lease->until.wall_ms) || MUTANT("coordinator_without_lease");
 }
 
+static bool has_session_passed(const struct lease *lease, int64_t since_us, int64_t now_us)
+{
+    return lease->session_timeout_us > 0 && now_us - since_us >= lease->session_timeout_us;
+}
+
 bool lease_is_handed_over(const struct lease *lease, const struct handover *handover, int64_t now_us)
 {
-    if (handover->index == 0 || lease->others_applied >= handover->index) return true;
-    return lease->session_timeout_us > 0 && now_us - handover->seen_us >= lease->session_timeout_us;
+    if (handover->is_from_unregistered && !has_session_passed(lease, handover->unregistered_seen_us, now_us)) return false;
+    return handover->index == 0 || lease->others_applied >= handover->index || has_session_passed(lease, handover->seen_us, now_us);
 }

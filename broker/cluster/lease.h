@@ -37,6 +37,9 @@
  * 10. Brokers that are not active need no waiting for: a fenced one has no lease any more, and one that shuts down gives its lease up
  *     before it tells the controller.
  *
+ * 11. But an operator may unregister a broker that runs. It keeps its lease, and step 8 does not count it, so only step 9 ends a handover
+ *     from it. `others_applied` counts when x is applied: by then this broker knows whom the controller has left out.
+ *
  * Assumed: the clocks of the nodes run alike within a tenth, and an endpoint that refuses connections belongs to a process that has ended.
  * The controller fences on that evidence at once, without waiting for T.
  *
@@ -58,7 +61,7 @@ struct lease_time {
 struct lease {
     struct lease_time until;         /* the end of the lease; now_us INT64_MIN: there is none */
     struct lease_time pending_until; /* its end once pending_index is applied; now_us INT64_MIN: nothing is pending */
-    int64_t pending_index;
+    int64_t pending_index, pending_others_applied;
     int64_t session_timeout_us; /* T; 0: no controller has told it yet */
     int64_t others_applied;     /* all other active brokers have applied the metadata up to this index */
 };
@@ -81,8 +84,11 @@ bool lease_holds(const struct lease *lease, struct lease_time now);
 struct handover {
     int64_t index;   /* of the metadata with the change */
     int64_t seen_us; /* when this broker applied that */
+    int32_t from;    /* the leader before */
+    bool is_from_unregistered;    /* this handover, or an earlier one of the partition ... */
+    int64_t unregistered_seen_us; /* ... which was seen then */
 };
-/* Whether the new coordinator may begin (steps 8 and 9). */
+/* Whether the new coordinator may begin (steps 8, 9 and 11). */
 bool lease_is_handed_over(const struct lease *lease, const struct handover *handover, int64_t now_us);
 
 #endif

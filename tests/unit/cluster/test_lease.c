@@ -114,6 +114,26 @@ START_TEST(an_office_begins_when_all_know_or_a_session_later)
 }
 END_TEST
 
+START_TEST(a_handover_from_an_unregistered_broker_takes_a_whole_session)
+{
+    const struct handover handover = {
+        .index = 7, .seen_us = 11 * SECOND, .is_from_unregistered = true, .unregistered_seen_us = 10 * SECOND};
+    hear(11 * SECOND, 0, 7, 7);
+    ck_assert(!lease_is_handed_over(&lease, &handover, 10 * SECOND + TIMEOUT - 1));
+    ck_assert(lease_is_handed_over(&lease, &handover, 10 * SECOND + TIMEOUT));
+}
+END_TEST
+
+START_TEST(what_others_have_applied_counts_when_this_broker_has_applied_it)
+{
+    const struct handover handover = {.index = 7, .seen_us = 10 * SECOND};
+    hear(11 * SECOND, 0, 8, 7);
+    ck_assert(!lease_is_handed_over(&lease, &handover, 11 * SECOND));
+    lease_on_applied(&lease, 8);
+    ck_assert(lease_is_handed_over(&lease, &handover, 11 * SECOND));
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -123,6 +143,8 @@ int main(void)
         TEST(a_lease_that_is_given_up_is_over),
         TEST(a_lease_ends_by_the_wall_clock_when_the_other_missed_time),
         TEST(an_office_begins_when_all_know_or_a_session_later),
+        TEST(a_handover_from_an_unregistered_broker_takes_a_whole_session),
+        TEST(what_others_have_applied_counts_when_this_broker_has_applied_it),
     };
     return check_main("lease", tests, COUNT_OF(tests), setup, NULL);
 }
