@@ -200,10 +200,20 @@ enum kafka_error shell_partition_of(const struct coordinator_shell *shell, struc
     return KAFKA_NONE;
 }
 
+/* A broker whose metadata log hangs has no lease, and may have been replaced. Its load then never ends, and COORDINATOR_LOAD_IN_PROGRESS
+ * would keep clients here. A broker that has just started gets a session's time for its first lease. */
+static enum kafka_error error_while_loading(const struct office *office)
+{
+    const struct coordinator_shell *shell = office->shell;
+    int64_t session_us = controller_channel_lease(shell->controller)->session_timeout_us;
+    bool is_late = session_us > 0 && env_now_us(shell->env) - office->began_us > session_us;
+    return is_late && !shell_holds_lease(shell) ? KAFKA_NOT_COORDINATOR : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
 struct office *shell_office_at(const struct coordinator_shell *shell, int32_t partition, enum kafka_error *error)
 {
     struct office *office = partition >= 0 && partition < shell->partition_count ? shell->offices[partition] : NULL;
-    *error = !office ? KAFKA_NOT_COORDINATOR : office->is_serving ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    *error = !office ? KAFKA_NOT_COORDINATOR : office->is_serving ? KAFKA_NONE : error_while_loading(office);
     return *error ? NULL : office;
 }
 

@@ -208,6 +208,30 @@ START_TEST(g_offdur_a_coordinator_that_loads_says_so)
 }
 END_TEST
 
+/* The new coordinator cannot finish its load, and never hears that it is replaced. */
+START_TEST(n_live_a_loading_coordinator_without_a_lease_sends_clients_away)
+{
+    struct lag lag = {0};
+    int16_t error = 0;
+    int32_t dead = lag.leader = begin(&lag.f, "offsets.topic.num.partitions=1\n", 3);
+    struct fixture *f = lag.f;
+    sim_net_set_delay(f->sim, 20 * SIM_MS, 0);
+    lag.end = log_of(&lag, lag.leader).log_end + 1;
+    send_commit(f, "", -1, 8);
+    ck_assert(sim_wait(f->sim, is_in_all_logs, &lag, SIM_SECOND));
+    sim_node_crash(f->nodes[dead].host.node, SIM_CRASH_PROCESS);
+    ck_assert(sim_wait(f->sim, is_led_elsewhere, &lag, 20 * SIM_SECOND));
+    sim_node_pause(f->nodes[3 - dead - lag.leader].host.node);
+    fixture_connect_to(f, lag.leader);
+    (void)fetch_offset(f, &error);
+    ck_assert_int_eq(error, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    sim_run_for(f->sim, 20 * SIM_SECOND);
+    (void)fetch_offset(f, &error);
+    ck_assert_int_eq(error, KAFKA_NOT_COORDINATOR);
+    fixture_end(f);
+}
+END_TEST
+
 /* To the leader, from there to a follower while the leader flushes, the follower's flush, back, and the answer: nothing else is waited
  * for, and nobody lingers. */
 START_TEST(a_commit_takes_four_ways_and_one_flush)
@@ -814,6 +838,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(the_offsets_topic_comes_when_it_is_asked_for),
+        TEST(n_live_a_loading_coordinator_without_a_lease_sends_clients_away),
         TEST_LOOP(the_first_question_waits_for_the_offsets_topic, 0, 2),
         TEST_LOOP(g_offdur_offsets_members_and_generation_outlive_the_coordinator, 0, 2),
         TEST(g_offdur_offsets_outlive_all_nodes),
