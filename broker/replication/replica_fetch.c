@@ -127,10 +127,25 @@ static int32_t preferred_replica(const struct replica_fetch *request, const stru
     return best ? best->id : -1;
 }
 
+/* The local log has no epochs below its start, but the manifest has. A follower in the ISR needs no such check, and a wrong epoch in the
+ * store must not make it start over. */
+static bool diverges_from_store(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position,
+                                struct fetch_result *result)
+{
+    const struct partition *p = &replica->partition;
+    if (!is_follower(request) || position->offset != p->log_start || !replica_is_offloaded(replica)) return false;
+    return !isr_has(p->isr, (size_t)partition_find(p, request->replica_id)) &&
+           replica_tier_epoch_end(replica, position->last_fetched_epoch, &result->diverging_epoch, &result->diverging_end_offset) &&
+           result->diverging_end_offset < position->offset;
+}
+
 /* Whether the client's log diverges from ours: its last epoch ended earlier in our log, or is not there. The answer is that of KIP-595. */
-static bool find_divergence(const struct replica *replica, const struct fetch_position *position, struct fetch_result *result)
+static bool find_divergence(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position,
+                            struct fetch_result *result)
 {
     if (position->last_fetched_epoch < 0 || is_in_store(replica, position)) return false;
+    result->is_diverging = diverges_from_store(request, replica, position, result);
+    if (result->is_diverging) return true;
     plog_epoch_end(replica->log, position->last_fetched_epoch, &result->diverging_epoch, &result->diverging_end_offset);
     /* A compacted log may start in a gap, whose epochs it has never seen. So it cannot confirm what a follower has there. */
     bool is_in_first_gap = plog_gaps_end(replica->log) > 0 && plog_epoch_at(replica->log, result->diverging_end_offset - 1) < 0;
@@ -158,7 +173,7 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
     enum kafka_error error =
         replica ? check_access(request, replica, position) : replica_absent_error(m, position->target.topic_id, position->target.partition);
     ASSERT(replica || (error != KAFKA_NONE && error != KAFKA_OFFSET_OUT_OF_RANGE));
-    bool is_diverging = error == KAFKA_NONE && find_divergence(replica, position, result);
+    bool is_diverging = error == KAFKA_NONE && find_divergence(request, replica, position, result);
     if (error == KAFKA_NONE && !is_diverging && position->offset > replica->partition.log_end)
         error = error_beyond_end(request, replica, position);
     result->error = error;
@@ -524,7 +539,7 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .offset = position->offset,
                        .log_start = position->log_start,
                        .is_full = is_without_space(request, position),
-                       .is_matching = !find_divergence(replica, position, &unused)},
+                       .is_matching = !find_divergence(request, replica, position, &unused)},
     };
     const struct partition *p = &replica->partition;
     if (position->offset < p->log_end && position->offset == p->replicas[partition_find(p, request->replica_id)].end_offset)

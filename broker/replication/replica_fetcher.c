@@ -503,11 +503,13 @@ static bool is_fetcher_wanted(const struct fetch_call *call, const struct replic
 
 /* A leader cannot tell whether a log that ends at its start has its history. If it has not, our last records may stand in the place of a
  * marker, and that transaction would stay open here for ever. The records are deleted anyway, so only the state of producers is given up.
- */
+ * A tiered log would keep the records. Its high watermark does not confirm them, because there may have been an unclean election. */
 static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_start)
 {
     const struct partition *p = &replica->partition;
-    return p->log_end == leader_start && p->high_watermark < p->log_end && plog_size(replica->log) > 0 && !partition_is_vouched_for(p) &&
+    bool is_doubtful =
+        p->high_watermark < p->log_end || (replica_tier_state(replica)->is_on && plog_last_epoch(replica->log) < p->leader_epoch);
+    return p->log_end == leader_start && is_doubtful && plog_size(replica->log) > 0 && !partition_is_vouched_for(p) &&
            !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
 }
 

@@ -197,12 +197,25 @@ static bool may_copy_from(const struct tier_keeper *keeper, const Skiff__TierMan
     return local.end <= replica_visible_end(replica, !MUTANT("tier_copies_open_transactions"));
 }
 
-static void close_due_segment(const struct replica *replica)
+/* Replicas roll at different offsets. So what the store has lost may be in this leader's open segment, which cannot be copied. */
+static bool is_open_segment_missed(const struct tier_keeper *keeper)
 {
+    const Skiff__TierManifest *manifest =
+        keeper->missing.count > 0 && keeper->tier->state.is_on ? tier_current_manifest(keeper->tier) : NULL;
+    struct plog_closed_segment closed;
+    if (!manifest) return false;
+    int64_t from = first_offset_to_copy(keeper, manifest);
+    return from < keeper->tier->state.end && !plog_closed_segment_at(keeper->tier->replica->log, from, &closed);
+}
+
+static void close_due_segment(const struct tier_keeper *keeper)
+{
+    const struct replica *replica = keeper->tier->replica;
     const struct topic_settings *settings = replica->settings;
     struct plog *log = replica_used_log(replica);
     int64_t idle_ms = settings->local_retention_ms == -2 ? settings->retention_ms : settings->local_retention_ms;
-    if (log) plog_close_when_due(log, settings->log.is_compacted && !settings->is_deleted_by_age ? -1 : idle_ms);
+    if (settings->log.is_compacted && !settings->is_deleted_by_age) idle_ms = -1;
+    if (log) plog_close_when_due(log, is_open_segment_missed(keeper) ? 0 : idle_ms);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "closing a segment", ERR_IO);
 }
 
@@ -287,7 +300,7 @@ static void on_keeper_look(struct env_timer *timer, int64_t now_us)
             tiers_report(tier->tiers, REPLICA_NAME(replica), "nothing is copied: this node has no remote.log.storage.url");
         return;
     }
-    if (settings->is_tiered && !settings->is_copy_disabled && tier_keeper_leads(keeper)) close_due_segment(replica);
+    if (settings->is_tiered && !settings->is_copy_disabled && tier_keeper_leads(keeper)) close_due_segment(keeper);
     keeper = tier_part(replica)->tier ? tier->keeper : NULL; /* the disk may have failed */
     if (keeper && is_keeper_free(keeper)) begin_tier_job(keeper, now_us);
 }

@@ -41,7 +41,7 @@ void plog_close_when_due(struct plog *log, int64_t idle_ms)
     const struct segment *active = plog_active(log);
     if (active->size == 0 || log->is_failed || plog_is_busy(log)) return;
     clock_trust_look(&log->shared->clock, env_wall_ms(env), env_now_us(env));
-    bool is_idle = idle_ms >= 0 && plog_segment_age_ms(log, active) > idle_ms;
+    bool is_idle = idle_ms == 0 || (idle_ms > 0 && plog_segment_age_ms(log, active) > idle_ms);
     int64_t open_ms = clock_age_ms(active->created_us, env_now_us(env));
     /* A restart must not begin the time anew. A wrong wall clock only closes the segment early. */
     if (active->file_ms >= 0) open_ms = max_i64(open_ms, env_wall_ms(env) - active->file_ms);

@@ -18,7 +18,7 @@ int64_t plog_closed_bytes_above(const struct plog *log, int64_t offset);
 int64_t plog_bytes_from(const struct plog *log, int64_t offset);
 /* Where the log would start after plog_delete_old_segments() with these limits. To be called right after that function. */
 int64_t plog_expired_end(struct plog *log, int64_t retention_ms, int64_t retention_bytes, int64_t limit);
-/* Closes the open segment after segment.ms even if nobody writes, or when its newest record is older than `idle_ms` (-1: never). */
+/* Closes the open segment after segment.ms even if nobody writes, or when its newest record is older than `idle_ms` (0: now, -1: never). */
 void plog_close_when_due(struct plog *log, int64_t idle_ms);
 
 /* ---- an export ---- */

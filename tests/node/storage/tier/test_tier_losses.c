@@ -43,6 +43,21 @@ START_TEST(o_seen_segments_that_the_store_has_lost_are_copied_again_before_they_
 }
 END_TEST
 
+/* Only a leader closes a segment that nobody writes to. */
+START_TEST(o_whole_a_new_leader_closes_its_open_segment_to_copy_it_again)
+{
+    begin_tiered(3, (int32_t[]){0, 1}, 2);
+    produce_and_copy(1);
+    set_topic("segment.ms", "3600000");
+    set_topic("retention.ms", "-1");
+    move_to_node(1);
+    size_t stored = stored_segments();
+    lose_objects(".log");
+    AWAIT(stored_segments() == stored);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- segments that the leader loses before it has copied them ---- */
 
 static bool is_below_offset_20(void *context, const char *path)
@@ -226,6 +241,31 @@ START_TEST(o_whole_the_winner_of_an_unclean_election_makes_the_lost_manifest_bef
 }
 END_TEST
 
+/* Node 0 has offsets 10 to 14 of the old history. The winner has others there, and only in the store. */
+START_TEST(q_match_a_log_that_ends_where_the_leaders_begins_is_compared_with_the_store)
+{
+    begin_tiered(5, (int32_t[]){0, 1}, 2);
+    set_topic("unclean.leader.election.enable", "true");
+    produce_and_offload(10);
+    sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);
+    sim_store_faults(f->sim)->forbidden = 1U << STORE_PUT;
+    produce_more(5);
+    sim_run_for(f->sim, 6L * SIM_SECOND); /* for the checkpoint of the high watermark */
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_store_faults(f->sim)->forbidden = 0;
+    sim_node_start(f->nodes[1].host.node);
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    ask_node(1);
+    awaited = 10;
+    produce_and_offload(5);
+    set_topic("local.retention.bytes", "-2");
+    sim_node_start(f->nodes[0].host.node);
+    AWAIT(replica_on(1).isr_count == 2);
+    ck_assert_int_eq(replica_on(0).local_start, 15);
+    fixture_end(f);
+}
+END_TEST
+
 /* The winner's log is empty. A manifest that counted on it would name objects that never come, in place of those that are put back. */
 START_TEST(o_whole_a_winner_without_the_records_of_a_lost_segment_waits_until_that_is_put_back)
 {
@@ -399,6 +439,8 @@ int main(void)
         TEST(q_missing_a_follower_takes_over_and_copies_what_the_leader_has_lost),
         TEST(q_missing_a_follower_that_comes_too_late_sets_aside_what_the_store_lacks),
         TEST(o_seen_a_follower_that_does_not_see_the_store_keeps_its_records_and_joins),
+        TEST(o_whole_a_new_leader_closes_its_open_segment_to_copy_it_again),
+        TEST(q_match_a_log_that_ends_where_the_leaders_begins_is_compared_with_the_store),
         TEST_LOOP(o_whole_a_lost_manifest_is_made_again_from_the_segments, 0, 2),
         TEST_LOOP(o_whole_a_manifest_is_not_made_again_from_a_damaged_copy, 0, 2),
         TEST(o_whole_a_forbidden_list_is_not_taken_for_an_empty_store),
