@@ -288,6 +288,8 @@ static void on_heartbeat(struct stream_thread *thread, const struct streams_grou
 static void on_committed(struct stream_thread *thread, const struct offset_commit_response *response)
 {
     struct group_history *history = &thread->app->active[thread->subtopology];
+    /* As in Kafka, a broker checks the partition first, and one with old metadata lacks those that were added. */
+    if (response->topics->partitions->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return;
     if (!take_error(thread, response->topics->partitions->error_code)) return;
     group_history_acked(history, thread->partition, thread->offset, poller_now_us(&thread->poller));
     group_history_confirmed(history, thread->index, 1u << thread->partition, thread->poller.sent_us);

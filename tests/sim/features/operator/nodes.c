@@ -86,10 +86,19 @@ static bool try_to_empty(struct cluster_node *node, enum node_fact claim, const 
     return nodes_run(node, claim, verb, options);
 }
 
+/* Brokers with full disks drop the logs of a deleted topic. After an undelete, the only copy may then be on the node that is off. */
+static bool has_last_copy(const struct cluster_node *node)
+{
+    const struct cluster *cluster = node->cluster;
+    return cluster->ops.is_calm && sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic") > 0 &&
+           strstr(cluster->ops.complaint, "start the broker that has them");
+}
+
 static bool empty_node(struct cluster_node *node, enum node_fact claim, const char *verb)
 {
     while (!try_to_empty(node, claim, verb, 5)) {
         if (is_each_broker_needed(node->cluster) || !operator_may_retry(node->cluster)) return false;
+        if (has_last_copy(node)) operator_switch_on(node);
         if (node->cluster->workload.absent >> node->index & 1) operator_ask(node->cluster, nodes_cancel_blocked_reassignments);
     }
     return true;
