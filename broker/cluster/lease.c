@@ -37,6 +37,34 @@ bool lease_holds(const struct lease *lease, struct lease_time now)
     return (now.now_us < lease->until.now_us && now.wall_ms < lease->until.wall_ms) || MUTANT("coordinator_without_lease");
 }
 
+/* Whether a broker may still believe that it leads the partition: the leader before, if it is another broker and active or unregistered,
+ * or an unknown one if this broker has not seen every leader epoch. */
+static bool may_old_leader_answer(const struct image *image, int32_t node_id, const struct partition_change *change)
+{
+    int32_t epoch = partition_change_now(change)->leader_epoch;
+    if (epoch == change->old_leader_epoch || (change->is_new && epoch == 0)) return false;
+    if (change->is_new || epoch > change->old_leader_epoch + 1) return true;
+    if (change->old_leader == node_id || change->old_leader == NO_LEADER) return false;
+    return image_is_active(image, change->old_leader) || !image_broker_get(image, change->old_leader);
+}
+
+void handover_on_change(struct handover *handover, const struct image *image, int32_t node_id, const struct partition_change *change,
+                        int64_t now_us)
+{
+    if (!may_old_leader_answer(image, node_id, change)) return;
+    handover->index = image->index;
+    handover->seen_us = now_us;
+    handover->from = change->is_new ? NO_LEADER : change->old_leader;
+    handover_on_brokers(handover, image);
+}
+
+void handover_on_brokers(struct handover *handover, const struct image *image)
+{
+    if (handover->index == 0 || handover->from == NO_LEADER || image_broker_get(image, handover->from)) return;
+    handover->is_from_unregistered = true;
+    handover->unregistered_seen_us = handover->seen_us;
+}
+
 static bool has_session_passed(const struct lease *lease, int64_t since_us, int64_t now_us)
 {
     return lease->session_timeout_us > 0 && now_us - since_us >= lease->session_timeout_us;

@@ -47,8 +47,7 @@
 #ifndef SKIFF_BROKER_CLUSTER_LEASE_H
 #define SKIFF_BROKER_CLUSTER_LEASE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "controller/metadata/delta.h"
 
 #define LEASE_SHARE(timeout_us) ((timeout_us) / 4 * 3)
 
@@ -88,6 +87,10 @@ struct handover {
     bool is_from_unregistered;    /* this handover, or an earlier one of the partition ... */
     int64_t unregistered_seen_us; /* ... which was seen then */
 };
+/* To be called for each change of the partition, and of any broker. `node_id` is this broker. */
+void handover_on_change(struct handover *handover, const struct image *image, int32_t node_id, const struct partition_change *change,
+                        int64_t now_us);
+void handover_on_brokers(struct handover *handover, const struct image *image);
 /* Whether the new coordinator may begin (steps 8, 9 and 11). */
 bool lease_is_handed_over(const struct lease *lease, const struct handover *handover, int64_t now_us);
 

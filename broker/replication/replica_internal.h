@@ -67,6 +67,7 @@ struct replica_manager {
     struct replica_manager_options options;
     const struct image *image;
     struct controller_channel *channel;
+    struct handover schemas_handover;
     struct peer_network network;
     int64_t broker_epoch;
     bool is_closing;
@@ -102,6 +103,8 @@ const struct replica *replica_next(const struct replica_manager *manager, const 
 enum kafka_error replica_absent_error(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 /* Whether this leader has reason to doubt that its log is the newest: it may be cut off, and another replica could have taken over. */
 bool replica_may_be_replaced(const struct replica *replica);
+/* REG-FRESH: whether an earlier leader of `_schemas` may still answer registries by its lease. If so, asks the controller for news. */
+bool replica_awaits_schemas_handover(const struct replica_manager *manager);
 /* The current leader, for an answer with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH; -1 and -1 with other errors. */
 void replica_leader_hint(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, enum kafka_error error,
                          int32_t *leader_id, int32_t *leader_epoch);

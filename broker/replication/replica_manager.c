@@ -8,6 +8,7 @@
 #include "broker/replication/replica_tier_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/features.h"
 
@@ -80,6 +81,13 @@ enum kafka_error replica_absent_error(const struct replica_manager *m, struct uu
 {
     if (!image_topic_by_id(m->image, topic_id)) return KAFKA_UNKNOWN_TOPIC_ID;
     return image_partition_get(m->image, topic_id, partition) ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+bool replica_awaits_schemas_handover(const struct replica_manager *m)
+{
+    if (lease_is_handed_over(controller_channel_lease(m->channel), &m->schemas_handover, env_now_us(m->env))) return false;
+    controller_channel_ask(m->channel);
+    return !MUTANT("registry_skips_handover");
 }
 
 bool replica_may_be_replaced(const struct replica *replica)

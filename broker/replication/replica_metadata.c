@@ -200,11 +200,21 @@ static void apply_brokers(struct replica_manager *m, const struct broker_list *b
     for (uint32_t i = 0; i < brokers->count; i++) replica_fetchers_on_broker(m, brokers->ids[i]);
 }
 
+static void note_schemas_handover(struct replica_manager *m, const struct image_delta *delta)
+{
+    const struct image_topic *schemas = image_topic_by_name(m->image, SLICE_LITERAL(SCHEMAS_TOPIC));
+    handover_on_brokers(&m->schemas_handover, m->image);
+    for (uint32_t i = 0; schemas && i < delta->partition_count; i++)
+        if (delta->partitions[i].topic == schemas && delta->partitions[i].partition == 0)
+            handover_on_change(&m->schemas_handover, m->image, m->options.node_id, &delta->partitions[i], env_now_us(m->env));
+}
+
 void replica_manager_apply(struct replica_manager *m, const struct image_delta *delta)
 {
     if (!is_started(m) || m->is_closing) return;
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
+    note_schemas_handover(m, delta);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
     if (delta->deleted_changed || delta->broker_configs.count) deleted_logs_apply(m);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);

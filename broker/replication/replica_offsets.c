@@ -169,6 +169,7 @@ static enum kafka_error check_list_offset(const struct replica_list_offset *requ
         controller_channel_renew_lease(replica->manager->channel);
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
+    if (request->needs_sure_leader && replica_awaits_schemas_handover(replica->manager)) return KAFKA_OFFSET_NOT_AVAILABLE;
     return request->timestamp == LIST_OFFSETS_LATEST && is_end_hidden(request, replica) ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE;
 }
 

@@ -261,6 +261,7 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
     /* Another leader may have appended a marker since the guard was taken. */
     if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (part->request->condition.is_set && replica_awaits_schemas_handover(replica->manager)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     /* The end of a transaction may use the reserved space, because consumers and the cleaner wait for it. */
     if (replica_lacks_space(replica) && !part->is_marker && !part->request->may_use_reserve) {
         explain_produce(part, log_dir_produce_refusal(replica->dir));

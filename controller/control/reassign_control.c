@@ -201,14 +201,14 @@ static uint32_t internal_topic_factor(const struct control *control, const struc
 
 uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor, uint32_t count_max)
 {
-    static const char *const NAMES[] = {"__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas"};
+    static const char *const NAMES[] = {"__consumer_offsets", "__transaction_state", "__share_group_state", SCHEMAS_TOPIC};
     uint32_t done = 0;
     ASSERT(factor <= REPLICAS_MAX);
     if (image_feature_level(control->image, "skiff.version") < 2) return 0;
     bool has_registry = image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES;
     for (size_t n = 0; n < ARRAY_COUNT(NAMES); n++) {
         const struct image_topic *topic = image_topic_by_name(control->image, slice_str(NAMES[n]));
-        if (!topic || (!has_registry && strcmp(topic->name, "_schemas") == 0)) continue;
+        if (!topic || (!has_registry && strcmp(topic->name, SCHEMAS_TOPIC) == 0)) continue;
         struct hosts hosts = active_hosts(control, topic);
         uint32_t wanted = internal_topic_factor(control, topic, factor);
         for (int32_t i = 0; i < topic->partition_count && done < count_max; i++) done += grow_partition(control, topic, i, &hosts, wanted);

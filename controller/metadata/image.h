@@ -15,6 +15,8 @@
 #include "common/uuid.h"
 #include "controller/metadata/acl.h"
 
+#define SCHEMAS_TOPIC "_schemas" /* of the schema registry */
+
 #define NO_LEADER    (-1)
 #define NO_BROKER    (-1)
 #define INLINE_NODES 6 /* replicas + ISR + ELR of three replicas */

@@ -74,37 +74,12 @@ static void grow_coordinator(struct coordinator_shell *shell, int32_t count)
     shell->partition_count = count;
 }
 
-/* Whether a broker may still believe that it leads the partition: the leader before, if it is another broker and active or unregistered,
- * or an unknown one if this broker has not seen every leader epoch. */
-static bool is_handover(const struct coordinator_shell *shell, const struct partition_change *change)
-{
-    int32_t epoch = partition_change_now(change)->leader_epoch;
-    if (epoch == change->old_leader_epoch || (change->is_new && epoch == 0)) return false;
-    if (change->is_new || epoch > change->old_leader_epoch + 1) return true;
-    if (change->old_leader == shell->node_id || change->old_leader == NO_LEADER) return false;
-    return image_is_active(shell->image, change->old_leader) || !image_broker_get(shell->image, change->old_leader);
-}
-
 static void note_handovers(struct coordinator_shell *shell, const struct image_delta *delta, int64_t now_us)
 {
     for (uint32_t i = 0; i < delta->partition_count; i++) {
         const struct partition_change *change = &delta->partitions[i];
-        if (strcmp(change->topic->name, shell->binding->topic) != 0 || !is_handover(shell, change)) continue;
-        struct handover *handover = &shell->handovers[change->partition];
-        handover->index = shell->image->index;
-        handover->seen_us = now_us;
-        handover->from = change->is_new ? NO_LEADER : change->old_leader;
-    }
-}
-
-/* Step 11 of lease.h. */
-static void note_unregistered_leaders(struct coordinator_shell *shell)
-{
-    for (int32_t p = 0; p < shell->partition_count; p++) {
-        struct handover *handover = &shell->handovers[p];
-        if (handover->index == 0 || handover->from == NO_LEADER || image_broker_get(shell->image, handover->from)) continue;
-        handover->is_from_unregistered = true;
-        handover->unregistered_seen_us = handover->seen_us;
+        if (strcmp(change->topic->name, shell->binding->topic) == 0)
+            handover_on_change(&shell->handovers[change->partition], shell->image, shell->node_id, change, now_us);
     }
 }
 
@@ -113,7 +88,6 @@ static void look_at_leaders(struct coordinator_shell *shell, const struct image_
     const struct image_topic *topic = shell_topic(shell);
     if (topic && topic->partition_count > shell->partition_count) grow_coordinator(shell, topic->partition_count);
     if (delta) note_handovers(shell, delta, now_us);
-    note_unregistered_leaders(shell);
     for (int32_t p = 0; p < shell->partition_count; p++) {
         bool is_here = is_led_here(shell, topic, p);
         if (shell->offices[p] && !(is_here && is_same_office(shell->offices[p], topic)))
@@ -141,7 +115,8 @@ void shell_init(struct coordinator_shell *shell) { shell_init_stores(shell); }
 
 void shell_apply(struct coordinator_shell *shell, const struct image_delta *delta, int64_t now_us)
 {
-    if (delta->brokers.count > 0) note_unregistered_leaders(shell);
+    for (int32_t p = 0; delta->brokers.count > 0 && p < shell->partition_count; p++)
+        handover_on_brokers(&shell->handovers[p], shell->image);
     if (touches_own_topic(shell, delta)) look_at_leaders(shell, delta, now_us);
 }
 

@@ -6,8 +6,7 @@
 #include "broker/registry/core/shapes.h"
 #include "common/list.h"
 #include "common/map.h"
-
-#define SCHEMAS_TOPIC "_schemas"
+#include "controller/metadata/image.h"
 
 /* Of a text, by two hashes with secret seeds. */
 struct fingerprint {
