@@ -1,5 +1,7 @@
 #include "common/crc32c.h"
 
+#include "common/attr.h"
+
 /* Reflected polynomial 0x82f63b78, four bits a step: 64 bytes of constants instead of a table built at start. */
 static const uint32_t nibble_table[16] = {
     0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1, 0x417b1dbc, 0x5125dad3, 0x61c69362, 0x7198540d,
@@ -59,8 +61,35 @@ __attribute__((target("sse4.2,pclmul"))) static uint32_t extend_sse42(uint32_t c
     return ~(uint32_t)state;
 }
 
+/* Folding: a carry-less multiplication moves each 16 bytes 256 bytes ahead, where they are added to the input without changing its CRC. In
+ * the end only the last 256 bytes are left. The factors are x^(2048 + 31) and x^(2048 - 33), for the two halves of the 16 bytes. */
+#define FOLD_BYTES   ((size_t)256)
+#define FOLD_LOW     0xdcb17aa4
+#define FOLD_HIGH    0xb9e02b86
+#define XOR_OF_THREE 0x96
+
+__attribute__((target("avx512f,vpclmulqdq"))) static uint32_t extend_by_folding(uint32_t crc, struct slice bytes)
+{
+    const __m512i factors = _mm512_broadcast_i32x4(_mm_set_epi64x(FOLD_HIGH, FOLD_LOW));
+    __m512i sums[FOLD_BYTES / sizeof factors] NOT_ZEROED, last[FOLD_BYTES / sizeof factors] NOT_ZEROED;
+    size_t at = FOLD_BYTES;
+    memcpy(sums, bytes.p, sizeof sums);
+    sums[0] = _mm512_xor_si512(sums[0], _mm512_maskz_set1_epi32(1, (int32_t)~crc));
+    for (; at + FOLD_BYTES <= bytes.n; at += FOLD_BYTES) {
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 4; i++)
+            sums[i] = _mm512_ternarylogic_epi64(_mm512_clmulepi64_epi128(sums[i], factors, 0x00),
+                                                _mm512_clmulepi64_epi128(sums[i], factors, 0x11),
+                                                _mm512_loadu_si512(bytes.p + at + i * sizeof factors), XOR_OF_THREE);
+    }
+    memcpy(last, sums, sizeof last); /* so that `sums` can stay in registers */
+    return extend_sse42(extend_sse42(UINT32_MAX, slice_make(last, sizeof last)), slice_make(bytes.p + at, bytes.n - at));
+}
+
 uint32_t crc32c_extend(uint32_t crc, struct slice bytes)
 {
+    if (bytes.n >= 2 * FOLD_BYTES && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq"))
+        return extend_by_folding(crc, bytes);
     bool is_fast = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
     return is_fast ? extend_sse42(crc, bytes) : crc32c_extend_portable(crc, bytes);
 }

@@ -1,4 +1,4 @@
-/* The CRC of two adjacent pieces, combined from the CRC of each. */
+/* The CRC of two adjacent pieces, combined from the CRC of each; and the fast implementations. */
 #include "common/crc32c.h"
 #include "common/prng.h"
 #include "tests/support/suite.h"
@@ -17,10 +17,25 @@ START_TEST(the_value_of_two_pieces_is_that_of_the_whole)
 }
 END_TEST
 
+START_TEST(the_processors_instructions_agree_with_the_table_at_each_size)
+{
+    static uint8_t bytes[3400];
+    struct prng prng;
+    prng_init(&prng, 2);
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)prng_next(&prng);
+    for (size_t size = 0; size <= sizeof bytes; size++) {
+        const struct slice end = slice_make(bytes + sizeof bytes - size, size);
+        const uint32_t before = (uint32_t)prng_next(&prng);
+        ck_assert_uint_eq(crc32c_extend(before, end), crc32c_extend_portable(before, end));
+    }
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST(the_value_of_two_pieces_is_that_of_the_whole),
+        TEST(the_processors_instructions_agree_with_the_table_at_each_size),
     };
     return check_main("crc32c", tests, COUNT_OF(tests), NULL, NULL);
 }
