@@ -182,7 +182,7 @@ FLAGS_system := -D_GNU_SOURCE
 FLAGS_small := $(if $(filter release,$(MODE)),-Os)
 FLAGS_cold := $(FLAGS_small) $(if $(filter asan tsan,$(MODE)),-O0)
 FLAGS_OF = $(foreach trait,$(TRAITS_$1),$(FLAGS_$(trait))) $(if $(filter hot,$(TRAITS_$1)),,$(BY_CALLS)) -Ibuild/inc/$(subst /,.,$1)
-SOURCES := $(filter-out proto/kmsgc.c,$(sort $(wildcard $(FOLDERS:=/*.c))))
+SOURCES := $(filter-out proto/kmsgc%,$(sort $(wildcard $(FOLDERS:=/*.c))))
 # The objects of some sources or patterns; the archives of a folder and of all that it may use.
 objects = $(patsubst %.c,$(B)/%.o,$(sort $(wildcard $1)))
 archives = $(SEES_$1:%=$(B)/%.a)
@@ -194,7 +194,7 @@ PB_H := $(patsubst proto/%.proto,$(GEN)/gen/%.pb-c.h,$(PB))
 PB_O := $(patsubst proto/%.proto,$(B)/gen/%.pb-c.o,$(PB))
 ifneq ($(KMSG),)
 GEN_H += $(GEN)/gen/kmsg.h
-GEN_O += $(B)/gen/kmsg.o
+GEN_O += $(B)/gen/kmsg.o $(B)/gen/kmsg_hot.o
 endif
 GEN_H += $(PB_H)
 GEN_O += $(PB_O)
@@ -207,6 +207,11 @@ $(GEN)/gen/kmsg.h: build/kmsgc $(KMSG)
 	$(if $(V),,@echo "  KM $@")
 	$(Q)build/kmsgc $(GEN)/gen/kmsg $(KMSG)
 $(GEN)/gen/kmsg.c: $(GEN)/gen/kmsg.h ;
+build/kmsgc_hot: proto/kmsgc_hot.c $(GEN)/gen/kmsg.h proto/schema.h proto/codec_fields.h
+	$(BEGIN_CC)
+	$(Q)$(BUILD_CC) $(BASE) $(WARN) -Wno-overlength-strings -I. -I$(GEN) -o $@ $< $(GEN)/gen/kmsg.c
+$(GEN)/gen/kmsg_hot.c: build/kmsgc_hot
+	$(Q)$< >$@
 $(GEN)/gen/%.pb-c.h: proto/%.proto
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  PB $@")
@@ -254,7 +259,7 @@ $(SOURCES:%.c=$(B)/%.o): $(B)/%.o: %.c $(GEN_H) | build/inc/.done
 # The assembler embeds these, so the compiler's list of dependencies lacks them.
 $(B)/broker/http/web_files.o: $(wildcard broker/http/web/*)
 
-$(foreach f,$(FOLDERS),$(eval $(B)/$f.a: $(filter-out %/kmsgc.o,$(call objects,$f/*.c))))
+$(foreach f,$(FOLDERS),$(eval $(B)/$f.a: $(filter-out $(B)/proto/kmsgc%,$(call objects,$f/*.c))))
 $(B)/proto.a: $(GEN_O)
 $(B)/%.a:
 	@rm -f $@

@@ -2,6 +2,7 @@
 #ifndef SKIFF_COMMON_ATTR_H
 #define SKIFF_COMMON_ATTR_H
 
+#define ALWAYS_INLINE                             inline __attribute__((always_inline))
 #define NODISCARD                                 __attribute__((warn_unused_result))
 #define NORETURN                                  __attribute__((noreturn))
 #define PRINTF_LIKE(format_index, first_argument) __attribute__((format(printf, format_index, first_argument)))

@@ -3,7 +3,7 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/map.h"
-#include "proto/codec_fields.h"
+#include "proto/codec_hot.h"
 
 const char *codec_name(enum kmsg kmsg)
 {
@@ -389,11 +389,34 @@ size_t codec_decode_budget(size_t wire_size)
     return wire_size * DECODE_BUDGET_FACTOR + DECODE_BUDGET_BASE;
 }
 
+/* After false the message is zeroed, and the arena is as it was. `field_bytes` limits all of the input but its records. */
+static ALWAYS_INLINE bool decode_hot(enum kmsg kmsg, int16_t version, struct hot_reader *in, size_t field_bytes, void *message)
+{
+    const struct hot_codec *hot = hot_codec_of(kmsg);
+    const size_t size = (size_t)(in->end - in->at);
+    if (!hot) return false;
+    const struct arena_mark mark = in->arena ? arena_mark(in->arena) : (struct arena_mark){0};
+    if (hot->decode(version, in, message) && size - in->records <= field_bytes) return true;
+    if (in->arena) arena_rewind(in->arena, mark);
+    memset(message, 0, codec_struct_size(kmsg));
+    return false;
+}
+
+static struct hot_reader hot_reader_of(struct slice bytes, struct arena *arena, size_t entries)
+{
+    return (struct hot_reader){.at = bytes.p, .end = bytes.n ? bytes.p + bytes.n : bytes.p, .arena = arena, .entries = entries};
+}
+
 enum err codec_decode(enum kmsg kmsg, int16_t version, struct reader *r, struct arena *arena, void *message)
 {
     uint16_t layout = message_layout(kmsg, version);
-    struct decoder d = {.r = *r, .arena = arena};
+    struct hot_reader in = hot_reader_of((struct slice){r->p, r->left}, arena, SIZE_MAX);
     memset(message, 0, codec_struct_size(kmsg));
+    if (decode_hot(kmsg, version, &in, SIZE_MAX, message)) {
+        (void)reader_bytes(r, (size_t)(in.at - r->p));
+        return ERR_OK;
+    }
+    struct decoder d = {.r = *r, .arena = arena};
     decode_struct(&d, layout, message);
     *r = d.r;
     if (reader_ok(r)) return ERR_OK;
@@ -417,9 +440,17 @@ enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct slice byte
 enum err codec_decode_limited(enum kmsg kmsg, int16_t version, struct slice bytes, struct decode_limits *limits, struct arena *arena,
                               void *message)
 {
-    struct decoder d = {.r = reader_make(bytes), .arena = arena, .limits = limits, .counted = bytes.p, .copies = limits->copies};
+    uint16_t layout = message_layout(kmsg, version);
+    struct hot_reader in = hot_reader_of(bytes, arena, limits->entries);
     memset(message, 0, codec_struct_size(kmsg));
-    decode_struct(&d, message_layout(kmsg, version), message);
+    if (limits->copies == 0 && decode_hot(kmsg, version, &in, limits->field_bytes, message)) {
+        limits->entries = in.entries;
+        limits->field_bytes -= bytes.n - in.records;
+        limits->has_too_many_entries = limits->has_too_many_bytes = false;
+        return ERR_OK;
+    }
+    struct decoder d = {.r = reader_make(bytes), .arena = arena, .limits = limits, .counted = bytes.p, .copies = limits->copies};
+    decode_struct(&d, layout, message);
     (void)reader_bytes(&d.r, d.r.left); /* bytes behind the message would be forwarded with it */
     if (spend_limits(&d, 0)) return ERR_OK;
     return d.is_over_budget ? ERR_LIMIT : ERR_CORRUPT;

@@ -1,5 +1,5 @@
 /* Reads and writes Kafka messages. One interpreter of the tables in schema.h does this for every message and version. The structs and enum
- * kmsg come from gen/kmsg.h.
+ * kmsg come from gen/kmsg.h. The most frequent messages first try generated code (codec_hot.h).
  *
  * Decoding needs the message in contiguous bytes. Strings, bytes and records become slices that point into them. Arrays and nullable
  * structs are allocated in the caller's arena, which should have the limit codec_decode_budget(size).

@@ -5,7 +5,7 @@
 #include "common/big_endian.h"
 #include "common/checked.h"
 #include "common/limits.h"
-#include "proto/codec_fields.h"
+#include "proto/codec_hot.h"
 #include "proto/errors.h"
 
 /* ---- encoding, first pass: measure and check --------------------------------------------------------------------- */
@@ -134,16 +134,6 @@ enum err codec_size(enum kmsg kmsg, int16_t version, const void *message, size_t
 
 /* ---- encoding, second pass: write what was measured; nothing can fail -------------------------------------------- */
 
-struct encoder {
-    uint8_t *at;
-    const uint8_t *start;
-    size_t before; /* bytes in the writer before `start` */
-    codec_records_fn *on_records;
-    void *context;
-    bool is_answer; /* replace error codes that this API version does not know: */
-    int16_t api_key, api_version;
-};
-
 static void encode_struct(struct encoder *e, uint16_t index, const uint8_t *base);
 
 static void put_codec_big_endian(struct encoder *e, uint64_t value, size_t n)
@@ -269,11 +259,26 @@ static void encode_struct(struct encoder *e, uint16_t index, const uint8_t *base
     if (layout->is_flexible) encode_tags(e, end, end + layout->tagged, base);
 }
 
+static bool encode_hot(const struct hot_codec *hot, int16_t version, const void *message, struct writer *w, struct encoder *options,
+                       size_t *records_bytes)
+{
+    struct hot_writer out = {.encoder = options};
+    if (!hot || !hot->measure(version, &out, message) || out.size > ANSWER_BYTES_MAX || out.size + out.records > INT32_MAX) return false;
+    if (records_bytes) *records_bytes = out.records;
+    size_t size = options->on_records ? out.size : out.size + out.records;
+    options->before = writer_size(w);
+    out.start = writer_reserve(w, size);
+    bool is_written = hot->encode(version, &out, message);
+    ASSERT(is_written && out.size == size);
+    return true;
+}
+
 /* `made` has the options of the encoder. This function sets where it writes. */
 static enum err encode_codec(enum kmsg kmsg, int16_t version, const void *message, struct writer *w, struct encoder made,
                              size_t *records_bytes)
 {
     uint16_t layout = message_layout(kmsg, version);
+    if (encode_hot(hot_codec_of(kmsg), version, message, w, &made, records_bytes)) return ERR_OK;
     struct sizer z = size_message(layout, message);
     if (records_bytes) *records_bytes = z.records;
     if (z.err) return z.err;

@@ -16,7 +16,7 @@ LIMITS = "tests/lint/circles.txt"
 
 def read_uses():
     """Maps each source file to those whose symbols it uses."""
-    sources = [path for top in ("common", "proto", "controller", "broker") for path in Path(top).rglob("*.c") if path.name != "kmsgc.c"]
+    sources = [path for top in ("common", "proto", "controller", "broker") for path in Path(top).rglob("*.c") if "kmsgc" not in path.name]
     source_of = {f"build/release/{path.with_suffix('.o')}": path for path in sources}
     defined_in, needs = {}, defaultdict(set)
     for line in subprocess.check_output(["nm", "-APg", *source_of], text=True).splitlines():

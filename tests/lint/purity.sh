@@ -16,7 +16,7 @@ done
 headers='<(uv\.h|openssl/.*|fcntl\.h|unistd\.h|sys/(socket|stat|uio|epoll|sendfile|mman|time|file|statvfs)\.h|netinet/.*|arpa/.*|netdb\.h|pthread\.h|poll\.h|signal\.h|time\.h|dirent\.h)>|"common/io/'
 found=$(grep -rnE "^ *# *include +($headers)" common proto controller broker --include='*.[ch]' |
   grep -vE '^common/crypto/crypto\.c:.*<openssl/(core_names|ec|err|evp|hmac|param_build|rsa)\.h>' |
-  grep -vE "^(($impure)/[^/:]+:|proto/kmsgc\.c)")
+  grep -vE "^(($impure)/[^/:]+:|proto/kmsgc(_hot)?\.c)")
 [ -n "$found" ] && { echo "includes across the purity line:"; echo "$found"; bad=1; }
 [ "$bad" = 0 ] && echo "purity: ok ($# archives)"
 exit "$bad"

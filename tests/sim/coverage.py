@@ -32,7 +32,7 @@ class Source:
 
 def read_folder(folder: Path) -> Iterator[Source]:
     """A file that the simulator does not link counts as never run."""
-    objects = [BUILD / path.with_suffix(".o") for path in sorted(folder.glob("*.c")) if path.name != "kmsgc.c"]
+    objects = [BUILD / path.with_suffix(".o") for path in sorted(folder.glob("*.c")) if "kmsgc" not in path.name]
     reports = subprocess.run(["gcov", "--branch-probabilities", "--json-format", "--stdout", *objects], capture_output=True, check=True)
     for report in reports.stdout.splitlines():
         for file in json.loads(report)["files"]:

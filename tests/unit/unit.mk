@@ -10,6 +10,8 @@ UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off error_versio
 
 # Its system calls answer as some kernels and signals make them.
 LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync)
+# It switches the generated code off, to compare it with the interpreter.
+LINK_test_codec_hot := $(call wrap,hot_codec_of)
 # Its crashes take the process's memory, too.
 LINK_test_raft_store := $(SIM_WRAP)
 
