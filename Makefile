@@ -71,8 +71,10 @@ SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
 SAN_tsan := -fsanitize=thread
 SAN_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 ifeq ($(MODE),release)
+# gcc zeroes and copies structs with `rep` instructions, which take longer to start than memset() takes in all.
+STRINGS_x86_64 := $(if $(CC_IS_CLANG),,-mstringop-strategy=libcall)
 # Unwind tables are a tenth of the program. So they go with the debug information, which packages leave out; frame pointers stay.
-CFLAGS_MODE := -O2 $(HARDEN) -fPIE -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables -fno-unwind-tables
+CFLAGS_MODE := -O2 $(HARDEN) $(STRINGS_$(CPU)) -fPIE -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables -fno-unwind-tables
 LDFLAGS_MODE := $(LDHARD) -Wl,--gc-sections
 else ifeq ($(MODE),debug)
 CFLAGS_MODE := -O0 -DSKIFF_VERIFY=1

@@ -48,7 +48,7 @@ void arena_rewind(struct arena *arena, struct arena_mark mark)
     if (mark.chunk) memset(arena->at, 0, (size_t)(arena->end - arena->at)); /* allocations must be zeroed */
 }
 
-static void grow_arena(struct arena *arena, size_t size)
+static NOINLINE void grow_arena(struct arena *arena, size_t size)
 {
     size_t want = max_size(min_size(max_size(arena->used, CHUNK_MIN), CHUNK_MAX), size);
     struct arena_chunk *chunk = mem_alloc(CHUNK_HEADER + want);

@@ -4,6 +4,7 @@
 
 #define ALWAYS_INLINE                             inline __attribute__((always_inline))
 #define NODISCARD                                 __attribute__((warn_unused_result))
+#define NOINLINE                                  __attribute__((noinline)) /* for a rare path, so that the usual one saves no registers */
 #define NORETURN                                  __attribute__((noreturn))
 #define PRINTF_LIKE(format_index, first_argument) __attribute__((format(printf, format_index, first_argument)))
 

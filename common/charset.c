@@ -40,7 +40,7 @@ size_t charset_utf8_size(const uint8_t *p, size_t left)
 void charset_mend_utf8(uint8_t *text, size_t size)
 {
     for (size_t at = 0, n; at < size; at += n) {
-        if ((n = charset_utf8_size(text + at, size - at)) > 0) continue;
+        if ((n = text[at] < 0x80 ? 1 : charset_utf8_size(text + at, size - at)) > 0) continue;
         text[at] = '?';
         n = 1;
     }

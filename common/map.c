@@ -6,6 +6,7 @@
 #define SLOT_EMPTY   0u
 #define SLOT_REMOVED UINT32_MAX
 #define SLOTS_MIN    8u
+#define SCANNED_MAX  4u /* comparing so many keys is cheaper than hashing one */
 
 static inline uint64_t rotate_left(uint64_t x, unsigned bits) { return (x << bits) | (x >> (64 - bits)); }
 
@@ -41,11 +42,7 @@ uint64_t map_hash(uint64_t seed, struct slice key)
         sip_word(&s, word);
     }
     uint64_t tail = (uint64_t)key.n << 56;
-    if (key.n > at) {
-        uint64_t word = 0;
-        memcpy(&word, key.p + at, key.n - at);
-        tail |= word;
-    }
+    for (size_t i = 0; at + i < key.n; i++) tail |= (uint64_t)key.p[at + i] << 8 * i;
     sip_word(&s, tail);
     s.v2 ^= 0xff;
     for (int i = 0; i < 3; i++) sip_round(&s);
@@ -105,6 +102,11 @@ static void rebuild(struct map *map)
 
 void *map_get(const struct map *map, struct slice key)
 {
+    if (map->entry_count <= SCANNED_MAX) {
+        for (uint32_t i = 0; i < map->entry_count; i++)
+            if (map->entries[i].value && slice_equal(map->entries[i].key, key)) return map->entries[i].value;
+        return NULL;
+    }
     uint32_t at = find_slot(map, key, map_hash(map->seed, key));
     return at == SLOT_REMOVED ? NULL : map->entries[map->slots[at] - 1].value;
 }

@@ -49,7 +49,7 @@ void *mem_realloc(void *pointer, size_t count, size_t size)
 {
     size_t total = 0;
     if (!checked_mul_size(count, size, &total)) out_of_memory(SIZE_MAX);
-    void *grown = realloc(pointer, total ? total : 1);
+    void *grown = pointer ? realloc(pointer, max_size(total, 1)) : malloc(max_size(total, 1));
     if (!grown) out_of_memory(total);
     return grown;
 }

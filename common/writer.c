@@ -22,8 +22,11 @@ struct buf *writer_take(struct writer *w)
     return buf->capacity - buf->size > SPARE_MAX ? buf_shrink(buf) : buf;
 }
 
-static void grow_writer(struct writer *w, size_t needed)
+static NOINLINE void grow_writer(struct writer *w, size_t more)
 {
+    size_t needed = 0;
+    bool fits = checked_add_size(writer_size(w), more, &needed);
+    ASSERT(fits);
     size_t capacity = max_size(w->buf ? w->buf->capacity * 2 : CAPACITY_MIN, needed);
     struct buf *bigger = buf_create(capacity);
     if (w->buf) {
@@ -36,12 +39,9 @@ static void grow_writer(struct writer *w, size_t needed)
 
 uint8_t *writer_reserve(struct writer *w, size_t n)
 {
-    size_t needed = 0;
-    bool fits = checked_add_size(writer_size(w), n, &needed);
-    ASSERT(fits);
-    if (!w->buf || needed > w->buf->capacity) grow_writer(w, needed);
+    if (!w->buf || n > w->buf->capacity - w->buf->size) grow_writer(w, n);
     uint8_t *at = w->buf->data + w->buf->size;
-    w->buf->size = needed;
+    w->buf->size += n;
     return at;
 }
 

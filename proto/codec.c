@@ -81,7 +81,8 @@ static void set_struct_defaults(uint16_t of, struct arena *arena, uint8_t *base)
     memset(base, 0, s->size);
     for (uint16_t i = 0; i < s->field_count; i++) {
         const struct schema_field *field = &schema_fields[s->field_first + i];
-        field_set_default(field, arena, base + field->offset);
+        bool is_zero = wire_sizes[field->type] && field->value == 0 && !(field->flags & SCHEMA_NULL_DEFAULT);
+        if (!is_zero) field_set_default(field, arena, base + field->offset);
     }
 }
 

@@ -110,7 +110,7 @@ enum err io_file_pwritev(struct env *env, struct env_file *file, const struct sl
     (void)env;
     size_t skip = 0; /* bytes of slices[0] that are written */
     while (count > 0) {
-        struct iovec parts[SLICES_PER_CALL];
+        struct iovec parts[SLICES_PER_CALL] NOT_ZEROED;
         size_t used = 0, total = 0, written = 0;
         for (; used < count && used < SLICES_PER_CALL; used++) {
             size_t skipped = used == 0 ? skip : 0;

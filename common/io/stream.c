@@ -15,6 +15,7 @@
 #define READS_PER_TURN       4         /* of one stream, before others have their turn */
 #define WRITE_BYTES_PER_TURN (4 << 20) /* the same */
 #define PARTS_PER_CALL       64
+#define PIECES_KEPT          4     /* a queue of this size stays allocated for the next response */
 #define SEAL_IN_PLACE_BYTES  16384 /* shorter pieces are copied together, so that they share a TLS record */
 #define FINISH_US            5000000
 
@@ -323,7 +324,7 @@ static void advance(struct io_stream *stream, int64_t size)
 
 static ssize_t send_bufs(struct io_stream *stream)
 {
-    struct iovec parts[PARTS_PER_CALL];
+    struct iovec parts[PARTS_PER_CALL] NOT_ZEROED;
     uint32_t count = 0;
     for (; count < stream->count && count < PARTS_PER_CALL; count++) {
         const struct env_piece *piece = &stream->pieces[(stream->first + count) % stream->capacity];
@@ -427,9 +428,12 @@ static bool write_socket(struct io_stream *stream)
 
 static void on_drained(struct io_stream *stream)
 {
-    mem_free(stream->pieces);
-    stream->pieces = NULL;
-    stream->first = stream->capacity = 0;
+    stream->first = 0;
+    if (stream->capacity > PIECES_KEPT) {
+        mem_free(stream->pieces);
+        stream->pieces = NULL;
+        stream->capacity = 0;
+    }
     if (!stream->is_finishing) {
         if (stream->tells_drained) {
             stream->tells_drained = false;
@@ -467,7 +471,7 @@ void io_flush(struct io *io)
 
 static void grow_stream(struct io_stream *stream)
 {
-    uint32_t capacity = stream->capacity ? stream->capacity * 2 : 4;
+    uint32_t capacity = stream->capacity ? stream->capacity * 2 : PIECES_KEPT;
     struct env_piece *pieces = mem_calloc(capacity, sizeof *pieces);
     for (uint32_t i = 0; i < stream->count; i++) pieces[i] = stream->pieces[(stream->first + i) % stream->capacity];
     mem_free(stream->pieces);

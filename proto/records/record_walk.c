@@ -83,7 +83,7 @@ static void skip(struct stream *s, size_t n)
 }
 
 /* `bits` is 32 or 64. A longer number is invalid, as it is for consumers. */
-static uint64_t uvarint_slow(struct stream *s, unsigned bits)
+static NOINLINE uint64_t uvarint_slow(struct stream *s, unsigned bits)
 {
     uint64_t value = 0;
     for (unsigned shift = 0; shift < bits; shift += 7) {
