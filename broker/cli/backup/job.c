@@ -166,9 +166,8 @@ const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker
 }
 
 /* `known` has the topics of another broker's answer, by name. */
-static bool knows_more_partitions(struct job *job, int32_t broker, const char *topic, const struct map *known)
+static bool knows_more_partitions(struct job *job, int32_t broker, const struct metadata_response *answer, const struct map *known)
 {
-    const struct metadata_response *answer = job_ask_metadata(job, broker, topic);
     for (int32_t t = 0; answer && t < answer->topics_count; t++) {
         const struct metadata_response_topics *told = &answer->topics[t], *same = map_get(known, told->name);
         if (told->partitions_count <= (same ? same->partitions_count : 0)) continue;
@@ -185,17 +184,25 @@ const struct metadata_response *job_ask_whole_metadata(struct job *job, const ch
     if (!answer || MUTANT("backup_believes_stale_broker")) return answer;
     size_t count = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
+    int32_t answered = 0;
     struct map known;
     map_init(&known, env_random64(client_env(job->client)));
     for (int32_t t = 0; t < answer->topics_count; t++)
         if (!map_get(&known, answer->topics[t].name)) map_put(&known, answer->topics[t].name, &answer->topics[t]);
     for (size_t i = 0; answer && i < count; i++) {
         struct arena_mark mark = arena_mark(job_scratch(job));
-        if (nodes[i].id != router_node(&job->router) && knows_more_partitions(job, nodes[i].id, topic, &known)) answer = NULL;
+        const struct metadata_response *other =
+            nodes[i].id == router_node(&job->router) ? answer : job_ask_metadata(job, nodes[i].id, topic);
+        answered += other != NULL;
+        if (knows_more_partitions(job, nodes[i].id, other, &known)) answer = NULL;
         arena_rewind(job_scratch(job), mark);
     }
     map_deinit(&known);
-    return answer;
+    /* Dead brokers soon leave current metadata, but stay in that of a broker which is cut off. */
+    if (!answer || 2 * answered > answer->brokers_count) return answer;
+    job_fail(job, "only %d of %d brokers answer, and these may not know the newest topics: start the others, or check the network to them",
+             answered, answer->brokers_count);
+    return NULL;
 }
 
 /* ---- leaders ------------------------------------------------------------------------------------------------------- */

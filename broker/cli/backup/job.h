@@ -58,7 +58,7 @@ const void *job_ask(struct job *job, int32_t broker, int16_t api_key, const void
 const void *job_ask_coordinator(struct job *job, struct slice group, int16_t api_key, const void *request);
 /* `topic` NULL: all topics. Otherwise the answer has exactly one. */
 const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker, const char *topic);
-/* The same from any broker, unless another one knows a partition that it lacks. A broker that is cut off misses new topics. */
+/* The same from any broker, if most brokers answer and none knows more partitions. One that is cut off misses new topics. */
 const struct metadata_response *job_ask_whole_metadata(struct job *job, const char *topic);
 
 /* Who leads the partitions of one topic. */
