@@ -9,19 +9,26 @@
 
 /* ---- scan: one batch ----------------------------------------------------------------------------------------------- */
 
-enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good)
+enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc)
 {
-    uint32_t crc = 0;
+    *crc = 0;
     for (size_t at = RECORD_BATCH_CRC_FROM; at < size;) {
         struct slice bytes = SLICE_NULL;
         size_t n = min_size(size - at, segment_cursor_reach(cursor, position + (int64_t)at));
         enum err err = segment_cursor_bytes(cursor, position + (int64_t)at, n, &bytes);
         if (err) return err;
-        crc = crc32c_extend(crc, bytes);
+        *crc = crc32c_extend(*crc, bytes);
         at += n;
     }
-    *is_good = crc == expected;
     return ERR_OK;
+}
+
+enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good)
+{
+    uint32_t crc = 0;
+    enum err err = recovery_compute_crc(cursor, position, size, &crc);
+    if (!err) *is_good = crc == expected;
+    return err;
 }
 
 /* *is_good: there is a batch at `position`, its CRC is right, and its offset is `expected` or above. */

@@ -137,11 +137,26 @@ static enum err is_whole_but_for_length(struct suspect *suspect, bool *is_whole)
 
 /* ---- the verdict --------------------------------------------------------------------------------------------------- */
 
+/* Whether another last byte would make the checksum right. */
+static enum err lacks_only_last_byte(struct suspect *suspect, bool *lacks)
+{
+    uint32_t crc = 0;
+    enum err err = recovery_compute_crc(&suspect->cursor, suspect->at, (size_t)(suspect->end - suspect->at) - 1, &crc);
+    *lacks = false;
+    for (uint8_t byte = UINT8_MAX; !err && byte > 0; byte--) *lacks |= crc32c_extend(crc, slice_make(&byte, 1)) == suspect->crc;
+    return err;
+}
+
 /* For a batch that the file contains up to its end. */
 static enum err judge_whole(struct suspect *suspect, bool *is_torn)
 {
     /* If the checksum is right, only fields outside it can be wrong. Of these, only the offset can be lost with a sector. */
-    return find_hole(suspect, suspect->is_crc_right ? suspect->at + RECORD_BATCH_PREFIX : suspect->end, is_torn);
+    if (suspect->is_crc_right) return find_hole(suspect, suspect->at + RECORD_BATCH_PREFIX, is_torn);
+    enum err err = find_hole(suspect, suspect->end, is_torn);
+    if (err || !*is_torn || suspect->end != suspect->file_size || suspect->end % SECTOR != 1) return err;
+    /* Most batches end with a zero, the number of headers. Alone in the file's last sector, it looks like a hole. */
+    err = find_hole(suspect, suspect->end - 1, is_torn);
+    return err || *is_torn ? err : lacks_only_last_byte(suspect, is_torn);
 }
 
 /* For a batch whose length is invalid, or reaches over the end of the file. */

@@ -49,6 +49,7 @@ NODISCARD enum err recovery_count_saved(const struct recovery *recovery, struct 
 NODISCARD enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found);
 /* Compares the CRC of the batch at `position`, which has `size` bytes. */
 NODISCARD enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good);
+NODISCARD enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc);
 /* Whether a power cut can have caused the damage, if no flush had covered these bytes. The caller must know whether one had. */
 NODISCARD enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage, bool *is_torn);
 

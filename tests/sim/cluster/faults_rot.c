@@ -53,13 +53,28 @@ static int64_t draw_closed_segment(struct prng *prng, const struct inode *direct
     return drawn;
 }
 
+/* Returns where the batch with this byte begins. */
+static size_t find_batch_around(const struct inode *file, size_t at, size_t *size)
+{
+    size_t begin = 0;
+    while (record_batch_peek_size(slice_make(file->live.p + begin, file->live.size - begin), size) == ERR_OK && begin + *size <= at)
+        begin += *size;
+    return begin;
+}
+
 /* Between the gaps of a compacted log a batch can move by a few offsets, and nothing shows it. */
 static bool is_low_in_base_offset(const struct inode *file, size_t at)
 {
-    size_t begin = 0, size = 0;
-    while (record_batch_peek_size(slice_make(file->live.p + begin, file->live.size - begin), &size) == ERR_OK && begin + size <= at)
-        begin += size;
+    size_t size = 0, begin = find_batch_around(file, at, &size);
     return at - begin == 6 || at - begin == 7;
+}
+
+/* A value that fills the file's last sector with zeros looks like a torn write. Above the checkpoints nothing can tell the two apart. */
+static bool ends_like_a_torn_write(const struct inode *file, size_t at)
+{
+    static const uint8_t zeros[512];
+    size_t size = 0, begin = find_batch_around(file, at, &size), tail = file->live.size % sizeof zeros;
+    return begin + size == file->live.size && tail > 1 && memcmp(file->live.p + file->live.size - tail, zeros, tail) == 0;
 }
 
 static bool flip_in_segment(struct cluster_node *node, struct rot *rot, const char *directory, int64_t base_offset, bool has_gaps)
@@ -72,7 +87,7 @@ static bool flip_in_segment(struct cluster_node *node, struct rot *rot, const ch
     const struct inode *file = disk_find(&node->node->disk, rot->path);
     if (!file || file->live.size == 0 || !list_is_empty(&file->changes)) return false;
     size_t at = prng_below(prng, file->live.size);
-    if (has_gaps && is_low_in_base_offset(file, at)) return false;
+    if ((has_gaps && is_low_in_base_offset(file, at)) || ends_like_a_torn_write(file, at)) return false;
     if (!sim_disk_flip_bit(node->node, rot->path, (int64_t)at, (unsigned)prng_below(prng, 8))) return false;
     rot->node = node->node;
     rot->position = at - min_size(at, sizeof rot->bytes / 2);

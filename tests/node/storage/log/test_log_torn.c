@@ -224,6 +224,20 @@ START_TEST(a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpo
 }
 END_TEST
 
+START_TEST(a_last_byte_alone_in_its_sector_is_no_hole)
+{
+    struct stage stage;
+    stage_begin(&stage, 1);
+    append_zeros(&stage, 443);
+    stage_flush(&stage);
+    look(&stage);
+    stage_close(&stage);
+    ck_assert_uint_eq(stage.size, SECTOR + 1);
+    flip_everywhere(&stage, &(struct plog_claims){0});
+    bench_end(&stage.bench);
+}
+END_TEST
+
 START_TEST(zeros_that_were_appended_are_no_hole)
 {
     struct stage stage;
@@ -314,6 +328,7 @@ int main(void)
         TEST_LOOP(what_recovery_has_cut_does_not_come_back_after_another_power_cut, 0, 40),
         TEST_LOOP(a_flipped_bit_in_what_was_flushed_is_never_cut, 0, 8),
         TEST(a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpoints),
+        TEST(a_last_byte_alone_in_its_sector_is_no_hole),
         TEST(zeros_that_were_appended_are_no_hole),
         TEST(a_short_file_is_damage_only_below_the_checkpoints),
         TEST(a_hole_reaches_over_segments),
