@@ -41,7 +41,7 @@
  *     from it. `others_applied` counts when x is applied: by then this broker knows whom the controller has left out.
  *
  * Assumed: the clocks of the nodes run alike within a tenth, and an endpoint that refuses connections belongs to a process that has ended.
- * The controller fences on that evidence at once, without waiting for T.
+ * The controller fences on that evidence at once, without waiting for T. `skiff recover` fences all brokers, so they must be stopped.
  *
  * Pure; one owner thread: the broker's. */
 #ifndef SKIFF_BROKER_CLUSTER_LEASE_H

@@ -67,6 +67,7 @@ static bool draw_bearable_loss(struct cluster *cluster)
 static void lose_quorum(struct cluster *cluster)
 {
     const struct quorum_loss *loss = quorum_loss_of(cluster);
+    bool is_one_forgotten = false;
     for (struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         const bool is_lost = node_ids_contain(lost_nodes(loss), (int32_t)node->index);
         node->may_end = !cluster_is_voter(node) && prng_chance(&cluster->ops.prng, 1, 3);
@@ -74,7 +75,10 @@ static void lose_quorum(struct cluster *cluster)
         /* One may turn up again with its disk, if the old voters are no majority even then. */
         const bool may_turn_up = (int32_t)node->index == loss->lost[0];
         if (is_lost && !(may_turn_up && operator_decides(cluster, 30, "turns-up", node))) operator_replace_disk(node);
+        is_one_forgotten |= node->may_end;
     }
+    /* Nothing can take its lease away, which is why the manual has all survivors stopped. No person recovers within a session. */
+    if (is_one_forgotten) cluster_pass(cluster, cluster->session_timeout_ms * SIM_MS);
 }
 
 /* ---- the recovery ---- */
