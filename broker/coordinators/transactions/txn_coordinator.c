@@ -6,6 +6,7 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "controller/metadata/features.h"
+#include "controller/metadata/image_deleted.h"
 
 /* An office's core. */
 struct txn_desk {
@@ -192,6 +193,7 @@ struct txn_coordinator *txn_coordinator_create(struct env *env, const struct con
 
 void txn_coordinator_apply(struct txn_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
+    if (delta->deleted_changed || c->undelete_index == 0) c->undelete_index = c->shell.image->index;
     if (delta->partition_count == 0 && delta->topics_removed.count == 0) return;
     shell_apply(&c->shell, delta, now_us);
     txn_markers_reroute(&c->markers);
@@ -248,6 +250,24 @@ static enum kafka_error look_up_txn_partitions(const struct image *image, struct
     return error;
 }
 
+/* D-UNDELETE: a leader that has missed both the deletion and the undelete knows nothing of the marker in the metadata. It would add the
+ * producer's next records to the transaction that is still open there. So the next one waits until a leader knows. */
+static bool awaits_undeleted_leader(const struct txn_coordinator *c, const struct txn_request *request)
+{
+    const struct image *image = c->shell.image;
+    if (request->type != TXN_ADD || map_count(&image->markers) == 0) return false;
+    bool do_all_know = controller_channel_lease(c->shell.controller)->others_applied >= c->undelete_index;
+    for (const struct txn_partition *added = request->partitions; added < request->partitions + request->partition_count; added++) {
+        const struct image_topic *topic = image_topic_by_name(image, added->topic);
+        if (!topic || (do_all_know && topic->partitions[added->partition].leader != NO_LEADER)) continue;
+        MAP_FOR_EACH (&image->markers, const struct image_marker, marker)
+            if (marker->key.producer_id == request->producer.id && marker->key.partition == added->partition &&
+                uuid_equal(marker->key.topic_id, topic->id))
+                return true;
+    }
+    return false;
+}
+
 static void warn_if_txn_pool_full(struct txn_coordinator *c, const struct txn_request *request)
 {
     if (pool_percent_used(&c->pool, NULL, request->user, 0) < 99) return; /* a new id counts before it is judged */
@@ -266,6 +286,11 @@ void txn_coordinator_send(struct txn_coordinator *c, struct txn_call *call)
     request->granted = TXN_NO_PRODUCER;
     request->error = look_up_txn_partitions(c->shell.image, request);
     struct office *office = request->error ? NULL : find_txn_office(c, request->transactional_id, &request->error);
+    if (office && awaits_undeleted_leader(c, request)) {
+        controller_channel_ask(c->shell.controller);
+        request->error = KAFKA_CONCURRENT_TRANSACTIONS;
+        office = NULL;
+    }
     if (!office) {
         call->done(call);
         return;

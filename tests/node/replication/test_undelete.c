@@ -246,12 +246,18 @@ static void produce_in_txn(struct txn_writer writer)
     buf_unref(batch);
 }
 
+/* batch_make() takes the id 0 for none. */
+static void use_up_first_producer_id(void)
+{
+    struct init_producer_id_request first_id = {.transactional_id = SLICE_NULL, .producer_id = -1, .producer_epoch = -1};
+    EVENTUALLY(f, ((const struct init_producer_id_response *)answer_to(f, API_INIT_PRODUCER_ID, 4, &first_id))->error_code == KAFKA_NONE);
+}
+
 START_TEST(d_undelete_a_transaction_that_ended_meanwhile_keeps_its_outcome)
 {
     bool is_commit = _i;
     begin(ONE_COPY "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1", 1, 0);
-    struct init_producer_id_request first_id = {.transactional_id = SLICE_NULL, .producer_id = -1, .producer_epoch = -1};
-    EVENTUALLY(f, ((const struct init_producer_id_response *)answer_to(f, API_INIT_PRODUCER_ID, 4, &first_id))->error_code == KAFKA_NONE);
+    use_up_first_producer_id();
     struct txn_writer writer = init_writer(f);
     commit_offset_of_group(1);
     produce_in_txn(writer);
@@ -271,6 +277,31 @@ START_TEST(d_undelete_a_transaction_that_ended_meanwhile_keeps_its_outcome)
     mem_free(aborted.txns);
     CHECK_EQ(group_offset(f, true), is_commit ? 2 : 1);
     EVENTUALLY(f, map_count(&broker_node_image(f->nodes[0].broker)->markers) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The leader hears of the deletion and the undelete only after the producer has sent its next transaction there. */
+START_TEST(d_undelete_a_leader_that_missed_the_deletion_merges_no_transactions)
+{
+    f = fixture_create_nodes(SETTINGS "min.insync.replicas=1\n", 5);
+    use_up_first_producer_id();
+    struct txn_writer writer = init_writer(f);
+    int32_t leader = go_to_leader(f, TRANSACTIONS_TOPIC) == 4 ? 3 : 4;
+    fixture_create_topic_on(f, TOPIC, &leader, 1);
+    topic_id = fixture_topic(f, leader, TOPIC)->id;
+    produce_in_txn(writer);
+    sim_env_hold_up(f->nodes[leader].controller_loop, 5 * SIM_SECOND);
+    (void)go_to_leader(f, TRANSACTIONS_TOPIC);
+    delete_events();
+    end_txn(f, 5, &writer, false);
+    writer = init_writer(f);
+    undelete();
+    CHECK_EQ(fixture_topic(f, leader, TOPIC)->partitions[0].leader_epoch, 0);
+    fixture_connect_to(f, leader);
+    produce_in_txn(writer);
+    EVENTUALLY(f, stable_offset() > 0);
+    CHECK_EQ(stable_offset(), 2); /* the first record and its marker */
     fixture_end(f);
 }
 END_TEST
@@ -569,6 +600,7 @@ int main(void)
         TEST_LOOP(d_undelete_records_offsets_and_settings_come_back, 0, 2),
         TEST(d_undelete_the_name_is_free_and_a_newer_topic_is_never_replaced),
         TEST_LOOP(d_undelete_a_transaction_that_ended_meanwhile_keeps_its_outcome, 0, 2),
+        TEST(d_undelete_a_leader_that_missed_the_deletion_merges_no_transactions),
         TEST(a_marker_for_a_deleted_topic_is_refused_by_a_newer_one),
         TEST(d_undelete_a_tiered_topic_keeps_its_objects_until_it_is_purged),
         TEST(d_undelete_the_delay_begins_anew_after_recover),
