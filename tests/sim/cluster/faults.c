@@ -135,6 +135,8 @@ static void make_space(struct cluster_node *node)
 bool faults_may_lose_disk(const struct cluster_node *node)
 {
     bool is_only_voter = cluster_is_voter(node) && node->cluster->workload.voter_count == 1;
+    /* A topic may have been undeleted with one copy. Without that one, staying offline is right. */
+    if (sim_mark_count(node->cluster->sim, "a broker dropped the logs of a deleted topic") > 0) return false;
     return !node->cluster->has_lost_disk && !is_only_voter && !node->may_end;
 }
 
