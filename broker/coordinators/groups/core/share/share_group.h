@@ -28,6 +28,7 @@ struct share_group {
     struct share_ledger ledger;
     /* In memory only. */
     bool has_new_ledger;    /* its targets were not yet compared with it */
+    int32_t ledger_epoch;   /* the targets of this group epoch have all that is ready */
     uint64_t order_token;   /* of the share group's last order */
     int64_t order_until_ms; /* no other one leaves before its report, or this time */
 };

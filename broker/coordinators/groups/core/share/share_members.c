@@ -139,16 +139,19 @@ static void look_at_ledger(struct group_shard *shard, struct group *group)
 {
     struct consumer_group *consumer = group->consumer;
     const struct group_cluster *cluster = shard->config->cluster;
-    if (!share_of(group)->has_new_ledger || consumer->assignment_epoch != consumer->epoch) return;
-    share_of(group)->has_new_ledger = false;
+    struct share_group *share = share_of(group);
+    share->has_new_ledger |= consumer->epoch < share->ledger_epoch; /* an append has failed, and the targets were rolled back */
+    if (!share->has_new_ledger || consumer->assignment_epoch != consumer->epoch) return;
+    share->has_new_ledger = false;
     MAP_FOR_EACH (&consumer->topics.keys, const struct counted_key, name) {
         struct known_topic topic;
         int32_t ready = cluster->topic_by_name(cluster, counted_key_text(name), &topic) ? share_ready_count(group, &topic) : 0;
         if (ready == 0 || is_in_any_target(consumer, topic.id, ready - 1)) continue;
         consumer_remember(shard, group, REBALANCE_TOPICS_CHANGED, NULL);
         consumer_raise_epoch(shard, group);
-        return;
+        break;
     }
+    share->ledger_epoch = consumer->epoch;
 }
 
 static void serve_share_member(struct group_shard *shard, struct consumer_member *member, struct group_request *request)
