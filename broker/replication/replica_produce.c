@@ -107,11 +107,23 @@ static bool follows_refused_batch(const struct produce_partition *part)
     return !producer_gaps_admit(&m->produces->gaps, &key, attempt_of(part));
 }
 
+/* A batch that was appended, but not committed, may be truncated. If it was the producer's first, the log then forgets the producer, and
+ * the next batch must not be taken for a beginning. */
+static void settle_uncommitted(struct produce_partition *part, enum kafka_error error)
+{
+    struct replica_manager *m = part->request->manager;
+    struct producer_gap_key key = {part->topic_id, part->partition, part->producer_id};
+    struct producer_attempt attempt = attempt_of(part);
+    attempt.led_epoch = -1; /* it may also be committed, and deleted */
+    if (part->producer_id >= 0 && attempt.sequence == 0) producer_gaps_note(&m->produces->gaps, &key, attempt, env_now_us(m->env));
+    settle_refused(part, error);
+}
+
 void replica_produce_complete(struct produce_waiter *waiter)
 {
     struct produce_partition *part = CONTAINER_OF(waiter, struct produce_partition, waiter);
     if (waiter->error != KAFKA_NONE)
-        settle_refused(part, waiter->error);
+        settle_uncommitted(part, waiter->error);
     else
         settle_produce(part);
 }
@@ -313,7 +325,7 @@ static void on_produce_timeout(struct env_timer *timer, int64_t now_us)
             return;
         }
         purgatory_cancel(&part->waiter);
-        settle_refused(part, KAFKA_REQUEST_TIMED_OUT);
+        settle_uncommitted(part, KAFKA_REQUEST_TIMED_OUT);
     }
 }
 
