@@ -38,7 +38,8 @@
  *     before it tells the controller.
  *
  * 11. But an operator may unregister a broker that runs. It keeps its lease, and step 8 does not count it, so only step 9 ends a handover
- *     from it. `others_applied` counts when x is applied: by then this broker knows whom the controller has left out.
+ *     from it. `others_applied` counts when x is applied: by then this broker knows whom the controller has left out. This
+ *     covers only the leader just before the last change. A start that replays such a handover waits for it again.
  *
  * Assumed: the clocks of the nodes run alike within a tenth, and an endpoint that refuses connections belongs to a process that has ended.
  * The controller fences on that evidence at once, without waiting for T. `skiff recover` fences all brokers, so they must be stopped.

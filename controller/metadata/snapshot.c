@@ -308,7 +308,7 @@ enum err snapshot_load(struct image *image, struct slice bytes, int64_t index, s
     diff_broker_configs(&fresh, image, delta);
     delta->cluster_changed = strcmp(fresh.cluster_id, image->cluster_id) != 0;
     delta->features_changed = true;
-    delta->deleted_changed = map_count(&image->deleted) + map_count(&fresh.deleted) > 0;
+    delta->deleted_changed = map_count(&image->deleted) + map_count(&fresh.deleted) + map_count(&fresh.markers) > 0;
     struct image old = *image;
     *image = fresh;
     image_deinit(&old);

@@ -94,7 +94,10 @@ static void on_spare_producer_id(struct producer_id_request *request, enum kafka
 
 static void on_txn_marked(struct office *office, struct txn_entry *entry, int64_t now_us)
 {
-    step_txn_office(office, (struct txn_event){.type = TXN_EVENT_MARKED, .marked = entry}, now_us);
+    struct txn_event event = {.type = TXN_EVENT_MARKED, .marked = entry};
+    MAP_FOR_EACH (&office->shell->image->markers, const struct image_marker, marker)
+        event.has_pending_marker |= marker->key.producer_id == entry->value.producer.id;
+    step_txn_office(office, event, now_us);
 }
 
 /* ---- the binding ---- */
@@ -193,9 +196,9 @@ struct txn_coordinator *txn_coordinator_create(struct env *env, const struct con
 
 void txn_coordinator_apply(struct txn_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
-    if (delta->deleted_changed || c->undelete_index == 0) c->undelete_index = c->shell.image->index;
-    if (delta->partition_count == 0 && delta->topics_removed.count == 0) return;
+    if (delta->deleted_changed || delta->brokers.count > 0) c->undelete_index = c->shell.image->index;
     shell_apply(&c->shell, delta, now_us);
+    if (delta->partition_count == 0 && delta->topics_removed.count == 0) return;
     txn_markers_reroute(&c->markers);
     coordinator_caller_reroute(&c->verifier.calls);
 }
@@ -288,7 +291,7 @@ void txn_coordinator_send(struct txn_coordinator *c, struct txn_call *call)
     struct office *office = request->error ? NULL : find_txn_office(c, request->transactional_id, &request->error);
     if (office && awaits_undeleted_leader(c, request)) {
         controller_channel_ask(c->shell.controller);
-        request->error = KAFKA_CONCURRENT_TRANSACTIONS;
+        request->error = shell_holds_lease(&c->shell) ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NOT_COORDINATOR;
         office = NULL;
     }
     if (!office) {

@@ -23,7 +23,7 @@ struct txn_coordinator {
     uint64_t ended_counts[TXN_BY_EARLIER_COORDINATOR + 1];
     struct pool pool;
     struct log_limit timeout_log, refusal_log;
-    int64_t undelete_index; /* no topic was undeleted after this index of the metadata */
+    int64_t undelete_index; /* no topic was undeleted, and no broker unfenced, after this index of the metadata */
 };
 
 /* NULL: there is no such partition. */

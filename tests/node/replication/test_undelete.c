@@ -291,7 +291,7 @@ START_TEST(d_undelete_a_leader_that_missed_the_deletion_merges_no_transactions)
     fixture_create_topic_on(f, TOPIC, &leader, 1);
     topic_id = fixture_topic(f, leader, TOPIC)->id;
     produce_in_txn(writer);
-    sim_env_hold_up(f->nodes[leader].controller_loop, 5 * SIM_SECOND);
+    sim_env_hold_up(f->nodes[leader].controller_loop, 5L * SIM_SECOND);
     (void)go_to_leader(f, TRANSACTIONS_TOPIC);
     delete_events();
     end_txn(f, 5, &writer, false);

@@ -157,6 +157,15 @@ static int64_t next_txn_deadline(const struct txn_shard *shard)
 
 /* ---- the step ---- */
 
+/* Their partitions were checked before the deletion, and must be checked again. */
+static void refuse_waiting_adds(struct txn_shard *shard, struct txn_entry *entry)
+{
+    LIST_FOR_EACH (&entry->requests, node) {
+        struct txn_request *request = CONTAINER_OF(node, struct txn_request, node);
+        if (request->type == TXN_ADD) txn_request_finish(shard, request, KAFKA_CONCURRENT_TRANSACTIONS);
+    }
+}
+
 static void take_txn_event(struct txn_shard *shard, const struct txn_event *event)
 {
     switch (event->type) {
@@ -175,6 +184,7 @@ static void take_txn_event(struct txn_shard *shard, const struct txn_event *even
     case TXN_EVENT_MARKED:
         ASSERT(txn_is_prepared(event->marked->value.state) && !event->marked->is_marked);
         event->marked->is_marked = true;
+        if (event->has_pending_marker) refuse_waiting_adds(shard, event->marked);
         txn_entry_advance(shard, event->marked);
         break;
     case TXN_EVENT_PRODUCER_ID: take_spare_producer_id(shard, event->producer_id); break;

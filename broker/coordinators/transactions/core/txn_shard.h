@@ -99,6 +99,7 @@ struct txn_event {
     const struct clock_trust *trust; /* has looked at these two */
     bool is_sure;                    /* no other coordinator can have taken over */
     bool is_flexible;                /* see txn_record_value() */
+    bool has_pending_marker;         /* TXN_EVENT_MARKED: that of a deleted partition is only in the metadata */
     union {
         struct {
             struct slice key, value;
