@@ -507,8 +507,10 @@ static bool is_fetcher_wanted(const struct fetch_call *call, const struct replic
 static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_start)
 {
     const struct partition *p = &replica->partition;
-    bool is_doubtful =
-        p->high_watermark < p->log_end || (replica_tier_state(replica)->is_on && plog_last_epoch(replica->log) < p->leader_epoch);
+    const struct image_tier *stored = replica_tier_state(replica);
+    int32_t epoch = plog_last_epoch(replica->log);
+    bool ends_as_store = p->log_end == stored->end && epoch == stored->last_epoch;
+    bool is_doubtful = p->high_watermark < p->log_end || (stored->is_on && epoch < p->leader_epoch && !ends_as_store);
     return p->log_end == leader_start && is_doubtful && plog_size(replica->log) > 0 && !partition_is_vouched_for(p) &&
            !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
 }
