@@ -17,6 +17,8 @@ static int64_t age_by_stamp_ms(const struct plog *log, const struct segment *seg
     int64_t stamp_ms = segment->max_timestamp_ms >= 0 ? segment->max_timestamp_ms : segment->file_ms;
     if (is_doubted) stamp_ms = max_i64(stamp_ms, segment->file_ms);
     if (MUTANT("age_by_wall_clock")) return clock->offset_ms + clock->looked_us / 1000 - stamp_ms;
+    /* A follower may have fetched nothing but empty batches. Without a timestamp or a file time they would count as those of 1970. */
+    if (stamp_ms < 0 && segment->newest_us != SEGMENT_NO_APPEND) return clock_age_ms(segment->appended_us, clock->looked_us);
     int64_t by_stamp_ms = clock_trust_age_ms(clock, stamp_ms, segment->appended_us);
     if (segment->newest_us == SEGMENT_NO_APPEND) return by_stamp_ms;
     return min_i64(by_stamp_ms, clock_age_ms(segment->newest_us, clock->looked_us));
