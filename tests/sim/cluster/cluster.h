@@ -100,6 +100,8 @@ struct cluster_node {
     bool is_clock_stopped;
     int64_t undo_pause_at, undo_full_at, undo_slow_disk_at;
     int64_t voted_term; /* the newest in which it was seen to vote */
+    bool has_stopped_in_order; /* its last process was asked to */
+    int64_t configured_shards;
 };
 /* The last flipped bit of a partition, known by the bytes around it. */
 struct rot {

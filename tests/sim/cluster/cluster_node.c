@@ -213,6 +213,7 @@ static void start_process(void *user, struct sim_node *sim_node)
     node->shard_count = 0;
     node->broker_env = create_shard_loop(node);
     node->controller_env = sim_env_create(sim_node);
+    node->has_stopped_in_order = node->is_stopping;
     node->is_stopping = false;
     node->started_us = sim_now_us(node->cluster->sim);
     node->start_index = cluster_leaders_index(node->cluster);

@@ -132,11 +132,25 @@ static void make_space(struct cluster_node *node)
     node->undo_full_at = 0;
 }
 
+/* A partition that is created while its other brokers are fenced has one replica that counts, as in Kafka. If that one is lost, waiting for
+ * an unclean election is right. */
+static bool was_alone_at_a_creation(const struct cluster_node *node)
+{
+    const struct image *image = cluster_newest_image(node->cluster);
+    const struct image_topic *topic = NULL;
+    for (uint32_t at = 0; image && (topic = image_next_topic(image, &at)) != NULL;)
+        for (const struct image_partition *p = topic->partitions; p < topic->partitions + topic->partition_count; p++)
+            if (p->partition_epoch == 0 && p->replica_count > 1 && image_isr(p).count == 1 && p->leader == (int32_t)node->index)
+                return true;
+    return false;
+}
+
 bool faults_may_lose_disk(const struct cluster_node *node)
 {
     bool is_only_voter = cluster_is_voter(node) && node->cluster->workload.voter_count == 1;
     /* A topic may have been undeleted with one copy. Without that one, staying offline is right. */
-    if (sim_mark_count(node->cluster->sim, "a broker dropped the logs of a deleted topic") > 0) return false;
+    if (sim_mark_count(node->cluster->sim, "a broker dropped the logs of a deleted topic") > 0 || was_alone_at_a_creation(node))
+        return false;
     return !node->cluster->has_lost_disk && !is_only_voter && !node->may_end;
 }
 

@@ -3,9 +3,17 @@
 
 static void draw_shards(struct cluster *cluster, struct prng *prng) { cluster->shard_draws = *prng; }
 
+/* After a change a node can vouch only for the partitions that it knew. While it counts as active, a new topic may get it as the only
+ * replica in sync, and then rightly waits for an unclean election (broker/server/DESIGN.md). */
 static void configure_shards(const struct cluster_node *node, struct config *config)
 {
-    config->values[CONFIG_NUM_SHARDS].number = prng_range(&node->cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
+    struct cluster *cluster = node->cluster;
+    const struct image *image = node->has_stopped_in_order ? cluster_newest_image(cluster) : NULL;
+    const int64_t drawn = prng_range(&cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
+    const struct image_broker *broker =
+        image && image->index >= cluster->checker.truth_index ? image_broker_get(image, (int32_t)node->index) : NULL;
+    if (!node->has_stopped_in_order || (broker && !image_broker_is_active(broker))) cluster->nodes[node->index].configured_shards = drawn;
+    config->values[CONFIG_NUM_SHARDS].number = node->configured_shards;
 }
 
 /* Mostly for as long as a scheduler would hold a thread up. */

@@ -47,6 +47,7 @@ struct batch {
     int32_t base_sequence;
     int64_t made_us;
     struct client_partition asked; /* the leader that it was sent to */
+    uint32_t timeouts;
     bool is_sent, is_acked;
 };
 struct model_producer {

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#define TIMEOUTS_TO_RECONNECT 14 /* longer than any failover, so that late requests still arrive */
 #define RECORDS_PER_BATCH_MAX 4
 #define PADDING_MAX           200
 #define LARGE_PADDING         300000 /* a broker checks such a batch in its thread pool, while later ones wait */
@@ -214,6 +215,10 @@ static void on_produced(struct client_call *call, enum err err, const void *mess
     if (err != ERR_OK) {
         log_line(env_logger(producer->client->env), LOG_DEBUG, "producer", "partition %u sequence %d: %s", producer->partition,
                  batch->base_sequence, err_text(err));
+        /* Real clients reconnect after a timeout. Otherwise retries pile up on a connection that a quota slows down. */
+        const struct workload *workload = producer->client->workload;
+        if (err == ERR_TIMEOUT && ++batch->timeouts % TIMEOUTS_TO_RECONNECT == 0)
+            sim_net_cut(workload->sim, workload->client_nodes[producer->client->index], NULL);
         try_again(batch);
         return;
     }
