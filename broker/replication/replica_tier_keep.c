@@ -156,7 +156,8 @@ static bool is_outdated_copy(const struct tier_keeper *keeper, const Skiff__Tier
     bool is_own = copy->leader_epoch == keeper->epoch && !MUTANT("tier_copies_gaps_for_ever");
     bool is_cleaned = (is_own ? plog_cleaned_end(log) : compacted_end(log)) > max_i64(copy->cleaned_end, from) ||
                       plog_purged_end(log) > max_i64(copy->purged_end, from);
-    if (!is_cleaned || from < plog_start(log) || !plog_closed_segment_at(log, from, &local)) return false;
+    if (!is_cleaned || from < plog_start(log)) return false;
+    if (!plog_closed_segment_at(log, from, &local)) return true; /* fetched with its gaps: close_due_segment() closes it */
     return local.base_offset != copy->from || local.end != copy->end || local.bytes != copy->bytes;
 }
 
@@ -197,11 +198,10 @@ static bool may_copy_from(const struct tier_keeper *keeper, const Skiff__TierMan
     return local.end <= replica_visible_end(replica, !MUTANT("tier_copies_open_transactions"));
 }
 
-/* Replicas roll at different offsets. So what the store has lost may be in this leader's open segment, which cannot be copied. */
-static bool is_open_segment_missed(const struct tier_keeper *keeper)
+/* Replicas roll at different offsets. So what the store needs again may be in this leader's open segment, which cannot be copied. */
+static bool is_open_segment_needed(const struct tier_keeper *keeper)
 {
-    const Skiff__TierManifest *manifest =
-        keeper->missing.count > 0 && keeper->tier->state.is_on ? tier_current_manifest(keeper->tier) : NULL;
+    const Skiff__TierManifest *manifest = keeper->tier->state.is_on ? tier_current_manifest(keeper->tier) : NULL;
     struct plog_closed_segment closed;
     if (!manifest) return false;
     int64_t from = first_offset_to_copy(keeper, manifest);
@@ -215,7 +215,7 @@ static void close_due_segment(const struct tier_keeper *keeper)
     struct plog *log = replica_used_log(replica);
     int64_t idle_ms = settings->local_retention_ms == -2 ? settings->retention_ms : settings->local_retention_ms;
     if (settings->log.is_compacted && !settings->is_deleted_by_age) idle_ms = -1;
-    if (log) plog_close_when_due(log, is_open_segment_missed(keeper) ? 0 : idle_ms);
+    if (log) plog_close_when_due(log, is_open_segment_needed(keeper) ? 0 : idle_ms);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "closing a segment", ERR_IO);
 }
 
