@@ -348,8 +348,12 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
         return;
     }
     /* Our log has nothing in common with what the leader still has. The cut cannot end at the leader's start: that may lie within a batch,
-     * which can only be the first one of a log. */
-    if (target <= leader_start) {
+     * which can only be the first one of a log. But a replica that may be elected shares what the object store has, which ends with a whole
+     * batch. It only truncates, because starting over would have to wait for the store. */
+    const struct image_tier *stored = replica_tier_state(replica);
+    bool shares_store = stored->is_on && target == leader_start && target == stored->end && stored->start < target &&
+                        target <= p->high_watermark && partition_is_vouched_for(p);
+    if (target <= leader_start && !shares_store) {
         start_over(replica, leader_start);
         return;
     }
