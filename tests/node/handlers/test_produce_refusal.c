@@ -65,11 +65,31 @@ START_TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for)
 }
 END_TEST
 
+START_TEST(i_gap_a_first_batch_that_was_appended_but_not_committed_is_waited_for)
+{
+    struct fixture *f = fixture_create_nodes("min.insync.replicas=1\nbroker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000", 5);
+    fixture_create_topic_on(f, "events", (int32_t[]){3, 4}, 2);
+    sim_net_block(f->sim, f->nodes[3].host.node, f->nodes[4].host.node);
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_REQUEST_TIMED_OUT);
+    for (int32_t node = 4; node >= 3; node--) {
+        ck_assert_int_eq(fixture_reassign(f, "events", &node, 1), KAFKA_NONE);
+        sim_run_for(f->sim, 5L * SIM_SECOND);
+        ck_assert_int_eq(fixture_topic(f, 3, "events")->partitions[0].leader, node);
+        sim_net_heal(f->sim);
+    }
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_NONE);
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST(a_full_disk_is_named_and_the_records_can_be_sent_again),
         TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for),
+        TEST(i_gap_a_first_batch_that_was_appended_but_not_committed_is_waited_for),
     };
     return check_main("produce refusal", tests, COUNT_OF(tests), NULL, NULL);
 }

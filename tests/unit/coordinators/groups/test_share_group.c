@@ -188,6 +188,17 @@ END_TEST
 
 /* ---- the ledger ---- */
 
+START_TEST(s_hang_ready_partitions_are_assigned_after_a_refused_append)
+{
+    ck_assert_int_eq(report(share_beat("a", 0, T0), 0), KAFKA_NONE);
+    f.is_auto = false;
+    (void)share_beat("a", epoch_of("a"), 0);
+    refuse_one(&f, KAFKA_NOT_ENOUGH_REPLICAS);
+    f.is_auto = true;
+    ck_assert_uint_eq(assigned_to("a", T0), 0x7);
+}
+END_TEST
+
 START_TEST(a_partition_is_assigned_when_it_has_a_state)
 {
     struct ask *joined = share_beat("a", 0, T0);
@@ -359,6 +370,7 @@ int main(void)
         TEST(a_member_that_is_silent_or_leaves_gives_up_its_partitions),
         TEST(a_member_that_missed_an_answer_is_told_again),
         TEST(refused_heartbeats_leave_nothing_behind),
+        TEST(s_hang_ready_partitions_are_assigned_after_a_refused_append),
         TEST(a_partition_is_assigned_when_it_has_a_state),
         TEST(an_order_leaves_only_when_the_ledger_has_it),
         TEST_LOOP(an_order_without_a_report_is_given_again, 0, 2),
