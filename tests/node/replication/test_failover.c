@@ -563,9 +563,36 @@ START_TEST(n_live_a_leader_whose_metadata_log_hangs_is_replaced)
 }
 END_TEST
 
+static int16_t ask_as_registry(struct fixture *f, int32_t node)
+{
+    struct list_offsets_request_partitions partition = {.current_leader_epoch = -1, .timestamp = -1};
+    struct list_offsets_request_topics topic = {SLICE_LITERAL(SCHEMAS_TOPIC), &partition, 1};
+    struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1, .needs_sure_leader = true};
+    fixture_connect_to(f, node);
+    return ((const struct list_offsets_response *)fixture_ask(f, API_LIST_OFFSETS, 10, &request))->topics->partitions->error_code;
+}
+
+START_TEST(reg_fresh_two_leaders_never_answer_registries_at_once)
+{
+    struct fixture *f = fixture_create_nodes("", 5);
+    fixture_create_topic_on(f, SCHEMAS_TOPIC, (int32_t[]){3, 4}, 2);
+    sim_env_hold_up(f->nodes[3].controller_loop, 3600L * SIM_SECOND);
+    fixture_connect_to(f, 4);
+    ck_assert_int_eq(fixture_reassign(f, SCHEMAS_TOPIC, (int32_t[]){4}, 1), KAFKA_NONE);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(ask_as_registry(f, 4), KAFKA_OFFSET_NOT_AVAILABLE);
+    ck_assert_int_eq(ask_as_registry(f, 3), KAFKA_NONE);
+    sim_run_for(f->sim, 9L * SIM_SECOND);
+    ck_assert_int_eq(ask_as_registry(f, 3), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(ask_as_registry(f, 4), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
+        TEST(reg_fresh_two_leaders_never_answer_registries_at_once),
         TEST(metadata_never_names_a_leader_whose_connection_just_broke),
         TEST(a_held_call_request_is_answered_in_time_when_nobody_can_decide),
         TEST(metadata_of_all_topics_or_of_a_client_that_leaves_is_not_kept),
