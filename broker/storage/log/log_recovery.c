@@ -62,8 +62,10 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
-    if (str_ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix))
-        recovery->has_expired |= offset >= recovery->claims->log_start;
+    if (str_ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix)) {
+        recovery->has_deleted = true;
+        recovery->last_deleted_base = max_i64(recovery->last_deleted_base, offset);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(leftovers); i++)
         if (str_ends_with(name, leftovers[i])) {
             add_junk(recovery, name);
@@ -148,7 +150,7 @@ static void look_for_missing_segments(const struct recovery *recovery)
     struct plog *log = recovery->log;
     int64_t start = recovery->claims->log_start;
     if (recovery->claims->is_from_kafka && log->epochs.count > 0) start = max_i64(start, log->epochs.entries[0].start);
-    if (log->segment_count > 0 && log->segments[0]->base_offset > start && !recovery->has_expired) log->missing_from = start;
+    if (log->segment_count > 0 && log->segments[0]->base_offset > start && !recovery_finds_expired(recovery)) log->missing_from = start;
 }
 
 /* ---- judge --------------------------------------------------------------------------------------------------------- */

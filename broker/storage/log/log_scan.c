@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
+#include "common/mem.h"
 
 /* If so many places after the damage look like the header of a batch, that cannot be chance: one of them counts as a good batch. */
 #define CANDIDATES_MAX 10000
@@ -352,4 +353,31 @@ enum err recovery_scan(struct recovery *recovery, struct damage *damage)
         expected = segment->next_offset;
     }
     return ERR_OK;
+}
+
+/* ---- deleted segments ---- */
+
+static bool file_reaches_offset(struct env *env, struct env_file *file, int64_t offset)
+{
+    uint8_t bytes[RECORD_BATCH_HEADER];
+    struct record_batch head;
+    size_t got = 0, size = 0;
+    for (int64_t at = 0; env_pread_wait(env, file, bytes, sizeof bytes, at, &got) == ERR_OK; at += (int64_t)size) {
+        if (record_batch_parse_header(slice_make(bytes, got), &head, &size) != ERR_OK) return false;
+        if (saturating_add_i64(head.base_offset, head.last_offset_delta) >= offset) return true;
+    }
+    return false;
+}
+
+/* The start may lie within a segment, so the name alone does not tell. In doubt segments count as missing, which loses nothing. */
+bool recovery_finds_expired(const struct recovery *recovery)
+{
+    struct env *env = recovery->log->shared->env;
+    struct env_file *file = NULL;
+    if (!recovery->has_deleted || recovery->last_deleted_base >= recovery->claims->log_start) return recovery->has_deleted;
+    char *path = segment_path(recovery->log->directory, recovery->last_deleted_base, ".log.deleted");
+    bool is_found = env_open(env, path, ENV_OPEN_READ, &file) == ERR_OK && file_reaches_offset(env, file, recovery->claims->log_start);
+    env_file_unref(file);
+    mem_free(path);
+    return is_found;
 }

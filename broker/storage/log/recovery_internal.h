@@ -15,7 +15,8 @@ struct recovery {
     bool are_epochs_known;
     bool is_older_than_journal;
     bool has_abort_list;
-    bool has_expired; /* retention has left the file of a segment at or above the start of the claims */
+    bool has_deleted; /* files of deleted segments are left */
+    int64_t last_deleted_base;
     bool has_swap;
     int64_t swap_base;      /* of the file BASE.log.swap */
     int64_t gaps_end;       /* the scan has accepted a gap up to here that the marks of the log do not allow */
@@ -47,6 +48,8 @@ bool recovery_trusts_point(const struct recovery *recovery);
 NODISCARD enum err recovery_count_saved(const struct recovery *recovery, struct segment *segment);
 /* Whether there is a good batch after the damage, in the same segment or in a later one with an index below `until`. */
 NODISCARD enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found);
+/* Whether retention has left the file of a segment with records at or above the start of the claims. */
+bool recovery_finds_expired(const struct recovery *recovery);
 /* Compares the CRC of the batch at `position`, which has `size` bytes. */
 NODISCARD enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good);
 NODISCARD enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc);

@@ -4,6 +4,8 @@
 
 #include "broker/replication/replica_manager.h"
 #include "broker/storage/log/checkpoint.h"
+#include "broker/storage/log/log_internal.h"
+#include "common/mem.h"
 #include "tests/support/suite.h"
 
 static void produce(struct fixture *f, const char *topic, int records) { fixture_fill(f, topic, -1, records, fixture_batch("value")); }
@@ -375,9 +377,33 @@ START_TEST(a_log_of_another_history_that_ends_at_the_leaders_start_is_not_kept)
 }
 END_TEST
 
+/* The deleted segment has offsets 0 to 9, and the log begins at 20. The checkpoint's start is `_i`. */
+START_TEST(q_missing_a_deleted_segment_around_the_checkpoints_start_has_expired)
+{
+    struct bench bench;
+    struct plog_recovery report;
+    bench_begin(&bench, 1);
+    bench_start_with_log(&bench);
+    char *first = segment_path(bench.log->directory, 0, ".log"), *next = segment_path(bench.log->directory, 20, ".log");
+    char *deleted = segment_path(bench.log->directory, 0, ".log.deleted");
+    ck_assert_int_eq(bench_append(&bench, &(struct batch_wish){.records = 10, .value_bytes = 5}), PLOG_APPENDED);
+    plog_destroy(bench.log);
+    bench.log = NULL;
+    ck_assert_int_eq(env_rename(bench.shared.env, first, deleted), ERR_OK);
+    sim_disk_write(bench.host.node, next, "", 0);
+    ck_assert_int_eq(bench_open(&bench, &(struct plog_claims){.log_start = _i}, &report), ERR_OK);
+    ck_assert_int_eq(plog_recorded_start(bench.log), _i < 10 ? 20 : _i);
+    mem_free(first);
+    mem_free(next);
+    mem_free(deleted);
+    bench_end(&bench);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
+        TEST_LOOP(q_missing_a_deleted_segment_around_the_checkpoints_start_has_expired, 9, 11),
         TEST_LOOP(an_emptied_log_keeps_its_last_epoch, 0, 8),
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
