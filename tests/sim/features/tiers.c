@@ -94,7 +94,8 @@ static void report_tiers(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "objects lost", cluster->tiers.loss_count, 20);
     seed_count(run, "manifests rebuilt", sim_mark_count(cluster->sim, "a leader rebuilt a manifest"), 40);
     seed_count(run, "calls that took effect after their end", sim_mark_count(cluster->sim, "store: a call took effect after its end"), 20);
-    if (cluster->fault_counts[FAULT_UNCLEAN] > 0)
+    /* Among all features and faults, hundreds of seeds can pass without this. */
+    if (cluster->fault_counts[FAULT_UNCLEAN] > 0 && (cluster->options->with & WITH(TIERS)))
         seed_count(run, "times a new leader lacked stored records",
                    sim_mark_count(cluster->sim, "a new leader lacked records of the object store"), 5);
 }
