@@ -61,6 +61,7 @@ struct broker_node {
     struct dispatch *dispatches[SHARDS_MAX];
     struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
     bool is_listening;
+    enum kafka_error refusal_error;
     char refusal[CONFIG_LINE_MAX];
     struct {
         void (*done)(void *user, bool is_clean);
