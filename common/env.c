@@ -185,6 +185,16 @@ void env_write_durable(struct env *env, struct env_op *op, struct env_file *file
     ASSERT(op->done != NULL && size % ENV_BLOCK == 0 && (size_t)position % ENV_BLOCK == 0);
     env->ops->write_durable(env, op, file, buf, size, position);
 }
+bool env_can_write_direct(struct env_file *file) { return file->ops->can_write_direct(file); }
+
+void env_write_at_commit(struct env *env, struct env_file *file, const struct env_piece *pieces, size_t count, int64_t position)
+{
+    ASSERT(count > 0 && position % (int64_t)ENV_BLOCK == 0);
+    env->ops->write_at_commit(env, file, pieces, count, position);
+}
+
+void env_cancel_write(struct env_file *file) { file->ops->cancel_write(file); }
+
 void env_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
 {
     ASSERT(op->done != NULL);
@@ -266,6 +276,12 @@ void env_parallel(struct env *env, size_t count, void (*fn)(void *arg, size_t nu
         env->ops->parallel(count, fn, arg);
     else
         for (size_t i = 0; i < count; i++) fn(arg, i);
+}
+
+void env_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    ASSERT(op->done != NULL);
+    env->ops->read_work(env, op, fn, arg);
 }
 
 void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)

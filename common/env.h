@@ -26,6 +26,7 @@
 
 struct env;
 struct env_file;
+struct env_piece;
 struct env_stream;
 struct env_listener;
 struct env_tls;
@@ -153,6 +154,14 @@ void env_commit(struct env *env, struct env_op *op, struct env_file *const *file
 NODISCARD enum err env_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
                                    size_t directory_count);
 
+/* Whether env_write_at_commit() suits the file: its file system has direct I/O, and never lacks space that env_allocate() has reserved. */
+bool env_can_write_direct(struct env_file *file);
+/* The next env_commit() of `file` first writes these buffers at `position`, past the page cache, and fills their last block with zeros.
+ * `position` is a multiple of ENV_BLOCK. The env takes its own references. Nothing else may change the file until that commit has ended. */
+void env_write_at_commit(struct env *env, struct env_file *file, const struct env_piece *pieces, size_t count, int64_t position);
+/* Afterwards that write is either over or will never begin, and the file may be changed. Waits for the disk if it is running. */
+void env_cancel_write(struct env_file *file);
+
 /* Writes `size` bytes from env_first_block(buf) to a file that was opened with ENV_OPEN_DIRECT. done(ERR_OK) means that they survive a
  * power cut. Does not wait behind commits. The env takes its own references; the bytes must not change until done(). */
 void env_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
@@ -269,6 +278,8 @@ void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *a
 /* The same for work that no request waits for, on threads of its own. fn may wait for the disk: it may pass `env` to env_pread_wait(),
  * env_pwritev() and env_truncate(). It should return within some milliseconds, because a stop waits for it. */
 void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+/* Like env_chore(), on the threads of env_pread(): for reads that a request waits for. fn may also call env_pread_now(). */
+void env_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg, 0) to fn(arg, count - 1) on a thread each (the simulator: one after the other), and waits for them: for start-up only. The
  * loop stands still, so fn may use the clocks, randomness, the logger, env_commit_wait() and the file calls that answer at once. */
 void env_parallel(struct env *env, size_t count, void (*fn)(void *arg, size_t number), void *arg);
@@ -329,6 +340,9 @@ struct env_ops {
                    size_t directory_count);
     enum err (*commit_wait)(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
                             size_t directory_count);
+    bool (*can_write_direct)(struct env_file *file);
+    void (*write_at_commit)(struct env *env, struct env_file *file, const struct env_piece *pieces, size_t count, int64_t position);
+    void (*cancel_write)(struct env_file *file);
     void (*write_durable)(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
     void (*rewrite)(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
     enum err (*listen)(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out);
@@ -347,6 +361,7 @@ struct env_ops {
     struct store *(*store_open)(struct env *env, const struct store_options *options, char *reason); /* common/store.h */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+    void (*read_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */
     void (*post)(struct env *target, struct env_message *message);
     void (*mark)(struct env *env, const char *name);

@@ -58,7 +58,11 @@ void replica_flush_when_due(const struct replica *replica)
     }
 }
 
-static void on_flush_end(void *owner) { replica_flush_when_due(owner); }
+static void on_flush_end(void *owner)
+{
+    replica_produce_resume(owner);
+    replica_flush_when_due(owner);
+}
 
 void replica_truncate(const struct replica *replica, int64_t offset)
 {
@@ -207,6 +211,7 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .priority_bytes = options->priority_bytes,
         .full_warning_ms = options->full_warning_ms,
         .journal_bytes = options->counts_unflushed ? 0 : options->journal_bytes,
+        .direct_bytes_min = options->counts_unflushed ? 0 : options->direct_bytes_min,
         .journal_append_max = options->journal_append_max,
         .open_files_max = options->open_files_max,
         .recovery_threads = options->recovery_threads,

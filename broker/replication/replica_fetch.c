@@ -196,6 +196,7 @@ static struct plog_read read_of(const struct replica_fetch *request, const struc
         .file_limit = replica->partition.high_watermark,
         .bytes_max = position->bytes_max > 0 ? position->bytes_max : 0, /* a client may send any value */
         .is_in_memory = request->is_in_memory,
+        .may_check_async = true,
         .refuses_zstd = request->refuses_zstd,
         .is_doubted = is_follower(request) && position->offset == fetch_part(replica)->repeated_offset,
     };

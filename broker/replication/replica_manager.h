@@ -55,7 +55,6 @@ struct replica_manager_options {
     size_t log_dir_count;
     uint64_t locked_dirs;      /* from shard_layout_settle() */
     struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
-    struct local_calls *local; /* towards this broker; see struct peer_network */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
     struct cleaner_settings cleaner;
@@ -77,6 +76,7 @@ struct replica_manager_options {
     int64_t full_warning_ms;                 /* log.dir.full.warning.ms */
     int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;              /* log.journal.append.max.bytes */
+    int64_t direct_bytes_min;                /* log.flush.direct.min.bytes */
     int64_t scrub_bytes_per_second;          /* log.scrub.bytes.per.second; 0: no scrubber */
     int64_t scrub_interval_ms;               /* log.scrub.interval.ms */
     int64_t throttled_rates[THROTTLE_SIDES]; /* leader., follower.replication.throttled.rate */

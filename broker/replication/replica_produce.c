@@ -482,7 +482,8 @@ static size_t collect_produce(const struct replica *replica, struct produce_part
                                                .at = (size_t)(part->records.p - part->buf->data),
                                                .size = part->records.n,
                                                .origin = origin_of_produced(part),
-                                               .condition = part->request->condition};
+                                               .condition = part->request->condition,
+                                               .skips_flush = part->request->acks != -1};
         dequeue(part);
     }
     return count;
@@ -509,6 +510,9 @@ static void on_appends_resumed(struct env_timer *timer, int64_t now_us)
     replica_manager_schedule(CONTAINER_OF(timer, struct produce_queue, resume)->manager);
 }
 
+/* replica_produce_resume() is called when this ends. */
+static bool must_hold_appends(const struct replica *replica) { return plog_is_frozen(replica->log) || plog_is_writing(replica->log); }
+
 void replica_produce_append(struct replica_manager *m, int64_t now_us)
 {
     struct produce_queue *queue = m->produces;
@@ -524,8 +528,8 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
         }
         const struct replica *replica = CONTAINER_OF(node, struct replica, parts.produce.to_append);
         list_remove(node);
-        if (!plog_is_frozen(replica->log)) append_some(replica, now_us);
-        if (next_checked(replica) && !plog_is_frozen(replica->log) && !list_is_linked(node)) list_push_front(&queue->to_append, node);
+        if (!must_hold_appends(replica)) append_some(replica, now_us);
+        if (next_checked(replica) && !must_hold_appends(replica) && !list_is_linked(node)) list_push_front(&queue->to_append, node);
     }
 }
 

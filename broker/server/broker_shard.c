@@ -304,7 +304,6 @@ static enum err open_replicas(struct broker_shard *shard, const struct log_dir_n
     options.tail_bytes_max /= count;
     options.scrub_bytes_per_second = max_i64(options.scrub_bytes_per_second / count, options.scrub_bytes_per_second > 0);
     options.dialer = node_security_to_brokers(shard->security);
-    options.local = &shard->local;
     options.on_failed = on_disks_failed;
     options.recovery_progress = &node->recovery;
     options.on_leader_lost = on_leader_lost;
@@ -352,8 +351,6 @@ enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t
     shard->config = node->options.config;
     shard->index = index;
     list_init(&shard->early);
-    shard->local = (struct local_calls){.env = env, .serve = on_broker_request, .user = shard};
-    list_init(&shard->local.serving);
     image_init(&shard->image, env_random64(env));
     image_delta_init(&shard->delta, &shard->image);
     env_timer_init(&shard->calm, on_calm);
@@ -384,7 +381,6 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);
     dispatch->descriptors.count = shard->node->options.count_descriptors;
-    dispatch->busy_percent = shard->node->options.busy_percent;
     dispatch->shard = shard->index;
     dispatch->shard_count = shard->node->layout.count;
     dispatch->shards = shard->node->dispatches;
@@ -411,8 +407,6 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
         &(struct catalog_sources){shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
-    /* The first shard is created before the default of num.shards is known. */
-    shard->server.limits.pending_bytes_max = (int64_t)config_budget(shard->config, BUDGET_PENDING_BYTES);
     shard->server.memory.limit /= node->layout.count;
     if (!is_first_shard(shard)) server_add_colleague(&node->shards[0]->server, &shard->server);
     return ERR_OK;
@@ -433,7 +427,6 @@ void broker_shard_stop_coordinators(struct broker_shard *shard)
 void broker_shard_close_connections(struct broker_shard *shard)
 {
     server_deinit(&shard->server);
-    local_calls_abandon(&shard->local);
     if (shard->controller) dispatch_dismiss_visitors(&shard->dispatch);
 }
 

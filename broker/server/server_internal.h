@@ -6,7 +6,6 @@
 #ifndef SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 #define SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 
-#include "broker/cluster/local_calls.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
@@ -42,7 +41,6 @@ struct broker_shard {
     struct node_security *security;
     struct dispatch dispatch;
     struct server server;
-    struct local_calls local;
     struct fence_check fence;
     struct list early;     /* struct early_request */
     struct env_timer calm; /* gives memory back after a change of many partitions */
@@ -61,7 +59,6 @@ struct broker_node {
     struct dispatch *dispatches[SHARDS_MAX];
     struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
     bool is_listening;
-    enum kafka_error refusal_error;
     char refusal[CONFIG_LINE_MAX];
     struct {
         void (*done)(void *user, bool is_clean);

@@ -143,6 +143,15 @@ enum err io_file_allocate(struct env *env, struct env_file *file, int64_t positi
     return errno == EOPNOTSUPP || errno == ENOSYS ? ERR_OK : err_of_errno(errno);
 }
 
+/* Btrfs and ZFS need new space to write a block again, and do not compress direct writes. ext2 and ext3 have the magic number of ext4, but
+ * cannot reserve space. */
+bool io_file_can_write_direct(struct env_file *file)
+{
+    int fd = io_fd(file);
+    if (!is_on_file_system(fd, EXT4_SUPER_MAGIC) && !is_on_file_system(fd, XFS_SUPER_MAGIC)) return false;
+    return fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0;
+}
+
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
 
 /* Linux 5.9 and 5.10 answer RWF_NOWAIT with 0 also for a page that is not in memory (BUGS of readv(2)). */
@@ -339,11 +348,16 @@ static enum err compare_with_sectors(int direct, struct slice bytes, int64_t pos
     return err;
 }
 
-bool io_medium_has(int fd, struct slice bytes, int64_t position)
+int io_reopen_direct(int fd, int mode)
 {
     char path[32];
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    return open(path, mode | O_DIRECT | O_CLOEXEC);
+}
+
+bool io_medium_has(int fd, struct slice bytes, int64_t position)
+{
+    int direct = io_reopen_direct(fd, O_RDONLY);
     if (direct < 0) return false;
     enum err err = ERR_INVALID;
     for (size_t sector = ENV_BLOCK; err == ERR_INVALID && sector <= SECTOR_MAX; sector *= 2)

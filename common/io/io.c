@@ -1,5 +1,6 @@
 /* The loop: turns, timers, messages, signals, life and death. */
 #include "common/array.h"
+#include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
 
 #include <pthread.h>
@@ -17,8 +18,6 @@
 /* libuv's timers run on CLOCK_MONOTONIC, which stands still while the machine is suspended. No timer of libuv runs for longer than this, so
  * after a suspension a deadline is noticed at most so much later. */
 #define LOOK_AT_CLOCK_US 1000000
-
-#define LOAD_INTERVAL_US 10000000
 
 #define COMMIT_THREADS    4
 #define HANDSHAKE_THREADS 2
@@ -42,23 +41,7 @@ void io_enter(struct io *io)
     if (io->is_now_fresh) return;
     io->is_now_fresh = true;
     io->env.now_us = clock_us();
-    if (io->load.poll_began_us) io->load.idle_us += io->env.now_us - io->load.poll_began_us;
-    io->load.poll_began_us = 0;
 }
-
-/* libuv can measure idle time, too, but needs a second system call for each poll. */
-static void begin_idle_time(struct io *io)
-{
-    if (io->load.poll_began_us) return; /* the last poll brought no work */
-    int64_t now_us = clock_us(), interval_us = now_us - io->load.began_us;
-    io->load.poll_began_us = now_us;
-    if (io->load.began_us && interval_us < LOAD_INTERVAL_US) return;
-    if (io->load.began_us) io->load.busy_percent = (int32_t)(100 * (interval_us - io->load.idle_us) / interval_us);
-    io->load.began_us = now_us;
-    io->load.idle_us = 0;
-}
-
-int32_t io_busy_percent(struct env *env) { return io_of(env)->load.busy_percent; }
 
 static void on_idle(uv_idle_t *idle) { (void)idle; }
 
@@ -129,7 +112,6 @@ static void on_prepare(uv_prepare_t *prepare)
     struct io *io = CONTAINER_OF(prepare, struct io, prepare);
     end_turn(io);
     arm_timer(io);
-    begin_idle_time(io);
     io->is_now_fresh = false;
 }
 
@@ -250,6 +232,9 @@ static const struct env_ops ops = {
     .commit = io_later_commit,
     .commit_wait = io_commit_wait,
     .write_durable = io_later_write_durable,
+    .can_write_direct = io_file_can_write_direct,
+    .write_at_commit = direct_write_prepare,
+    .cancel_write = direct_write_cancel,
     .rewrite = io_later_rewrite,
     .listen = io_listen,
     .listener_port = io_listener_port,
@@ -267,6 +252,7 @@ static const struct env_ops ops = {
     .store_open = io_store_open,
     .work = io_later_work,
     .chore = io_later_chore,
+    .read_work = io_later_read_work,
     .post = post,
     .parallel = io_parallel,
     .mark = mark,
@@ -390,6 +376,7 @@ void io_destroy(struct io *io)
 {
     io_drop_operations(io);
     each_lane(io, lane_deinit);
+    direct_buffers_destroy(io);
     LIST_FOR_EACH (&io->stores, node) list_remove(node); /* their owners may close them later */
     env_drop_messages(&io->messages);
     io_listeners_close_all(io);

@@ -52,11 +52,6 @@ struct io {
     uv_timer_t timer;
     int64_t deadline_us, armed_us;
     bool is_now_fresh;
-    struct {
-        int64_t began_us, idle_us; /* of the current interval */
-        int64_t poll_began_us;     /* 0: the loop does not wait for events now */
-        int32_t busy_percent;      /* of the last interval */
-    } load;
     _Atomic bool is_stopping;
     uv_thread_t thread;
     char thread_name[16];
@@ -66,6 +61,8 @@ struct io {
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane, handshake_lane, download_lane;
     struct list durable_writes; /* jobs that go to their lane when the turn ends */
+
+    struct direct_buffers *direct_buffers; /* NULL before the first direct write */
 
     struct list streams, listeners, unsent;
     struct list dead; /* streams to free when the turn is over */
@@ -99,6 +96,7 @@ struct io_file {
     struct env_file file;
     int fd;
     _Atomic enum cache_probe cache_probe;
+    struct direct_write *write; /* from env_write_at_commit() until that commit has ended */
 };
 static inline int io_fd(struct env_file *file) { return CONTAINER_OF(file, struct io_file, file)->fd; }
 
@@ -109,6 +107,7 @@ enum err io_file_changed_ms(struct env_file *file, int64_t *changed_ms);
 enum err io_file_pwritev(struct env *env, struct env_file *file, const struct slice *slices, size_t count, int64_t position);
 enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size);
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size);
+bool io_file_can_write_direct(struct env_file *file);
 enum err io_file_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 enum err io_file_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t position);
@@ -123,6 +122,8 @@ void io_file_release_locks(struct io *io);
 /* Waits for the disk. */
 enum err io_sync_file(int fd);
 enum err io_sync_directory(const char *path);
+/* A second descriptor of the file, with O_DIRECT; or -1. */
+int io_reopen_direct(int fd, int mode);
 /* Whether the medium, not the page cache, has these bytes. False also where the file system cannot be asked. */
 bool io_medium_has(int fd, struct slice bytes, int64_t position);
 
@@ -134,6 +135,7 @@ enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t f
 void io_later_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
 void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+void io_later_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 void io_parallel(size_t count, void (*fn)(void *arg, size_t number), void *arg);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 

@@ -1,5 +1,6 @@
 /* Calls whose answer comes later: they run on the lanes. */
 #include "common/checked.h"
+#include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
 
 /* ---- cold reads ---------------------------------------------------------------------------------------------------- */
@@ -72,6 +73,7 @@ struct commit_job {
     struct lane_job job;
     struct commit *commit;
     struct env_file *file; /* counted, or NULL: the directory */
+    struct direct_write *write; /* to run first, or NULL */
     enum err err;
     char directory[];
 };
@@ -79,7 +81,8 @@ struct commit_job {
 static void run_commit(struct lane_job *job)
 {
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
-    part->err = part->file ? io_sync_file(io_fd(part->file)) : io_sync_directory(part->directory);
+    if (part->write) part->err = direct_write_run(part->write);
+    if (!part->err) part->err = part->file ? io_sync_file(io_fd(part->file)) : io_sync_directory(part->directory);
 }
 
 static void finish_commit(struct lane_job *job, bool tells)
@@ -87,6 +90,7 @@ static void finish_commit(struct lane_job *job, bool tells)
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
     struct commit *commit = part->commit;
     if (part->err != ERR_OK) commit->err = part->err;
+    if (part->write) direct_write_destroy(part->write);
     env_file_unref(part->file);
     mem_free(part);
     if (--commit->unfinished > 0) return;
@@ -107,6 +111,7 @@ static void add_commit_job(struct commit *commit, struct env_file *file, const c
     part->job = (struct lane_job){.run = run_commit, .finish = finish_commit};
     part->commit = commit;
     if (file) part->file = env_file_ref(file);
+    if (file) part->write = direct_write_take(file);
     if (size) memcpy(part->directory, directory, size);
     commit->unfinished++;
     lane_submit(&commit->io->commit_lane, &part->job);
@@ -234,4 +239,9 @@ void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), vo
 void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
 {
     submit_work(&io_of(env)->chore_lane, op, fn, arg);
+}
+
+void io_later_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    submit_work(&io_of(env)->read_lane, op, fn, arg);
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Apache Kafka recovers a partition that a killed node of ours has left, with index files that end in the middle of the open segment.
+# Apache Kafka recovers a partition that a killed node of ours has left, with index files that end in the middle of the open segment,
+# and the padding of a direct write.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/system/released/saved.sh"
@@ -9,6 +10,7 @@ command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 start_cluster 1 --set replica.high.watermark.checkpoint.interval.ms=100
 save_and_kill
+truncate -s %4096 "$data"/saved-0/*.log
 mv "$data" "$work/ours"
 must "Kafka starts" run_as "$root/tests/compat/kafka-node.sh"
 must "it has a topic of that name" eval '"$tools/admin" "$bootstrap" create saved 1 1 && produce 1 1'

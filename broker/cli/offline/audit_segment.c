@@ -1,5 +1,6 @@
 /* Reads the batches of one segment, and checks their CRCs, offsets and epochs. Goes on after a fault, at the next good batch. */
 #include "broker/cli/offline/audit_internal.h"
+#include "broker/storage/log/log.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
@@ -129,13 +130,22 @@ static void audit_batch_epoch(struct audited_segment *segment, const struct reco
     partition->epoch = epoch;
 }
 
+static bool is_audited_padding(struct audited_segment *segment, int64_t position)
+{
+    int64_t left = segment->size - position;
+    if (segment->partition->next_offset < segment->partition->settled_end || left >= (int64_t)ENV_BLOCK) return false;
+    return plog_is_padding(position, audited_bytes(segment, position, left));
+}
+
 static void audit_batches(struct audited_segment *segment, struct audit_indexes *indexes)
 {
     struct audit_partition *partition = segment->partition;
     for (int64_t position = 0, end = 0; position < segment->size; position = end) {
         struct record_batch head = {0};
         const char *fault = read_audited_batch(segment, position, &head, &end);
-        if (fault) {
+        if (fault && is_audited_padding(segment, position)) {
+            end = segment->size;
+        } else if (fault) {
             end = skip_audited_fault(segment, position, fault);
         } else {
             audit_batch_offset(segment, &head, position);

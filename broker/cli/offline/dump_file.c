@@ -1,4 +1,5 @@
 #include "broker/cli/offline/dump_internal.h"
+#include "broker/storage/log/log.h"
 #include "common/mem.h"
 
 #include <errno.h>
@@ -43,6 +44,10 @@ enum err dump_file_batch(const struct dump *dump, struct dump_file *file, int64_
     struct slice bytes;
     size_t size = 0;
     int64_t left = file->size - position;
+    if (left > 0 && left < (int64_t)ENV_BLOCK && file->size % (int64_t)ENV_BLOCK == 0) {
+        if (!dump_file_read(dump, file, position, left, &bytes)) return ERR_IO;
+        if (plog_is_padding(position, bytes)) return ERR_AGAIN;
+    }
     if (left <= RECORD_BATCH_MAGIC_AT + 1) return ERR_AGAIN;
     if (!dump_file_read(dump, file, position, RECORD_BATCH_PREFIX, &bytes)) return ERR_IO;
     if (record_batch_peek_size(bytes, &size) == ERR_OK) {

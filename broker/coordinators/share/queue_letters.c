@@ -144,7 +144,6 @@ static void send_letters(struct queue *queue, struct slice batches)
     const struct produce_request request = {.acks = -1, .timeout_ms = LETTERS_TIMEOUT_MS / 2, .topic_data = &data, .topic_data_count = 1};
     letters->produce = (struct peer_call){
         .api_key = API_PRODUCE, .api_version = LETTERS_VERSION, .timeout_ms = LETTERS_TIMEOUT_MS, .done = on_letters_produced};
-    letters->produce.needs_principal = queue->queues->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0;
     if (!peer_send(queue->queues->peers, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
     buf_unref(batch);
 }
@@ -179,9 +178,8 @@ void queue_write_letters(struct queue *queue, int64_t now_us)
 {
     const struct queues_options *options = &queue->queues->options;
     struct queue_letters *letters = &queue->letters;
-    const struct share_span *span = letters->read || peer_call_is_pending(&letters->produce) || now_us < letters->pause_until_us
-                                        ? NULL
-                                        : share_window_dead_letters(&queue->window);
+    const struct share_span *span =
+        letters->read || letters->produce.link || now_us < letters->pause_until_us ? NULL : share_window_dead_letters(&queue->window);
     if (!span) return;
     const struct image_topic *topic = letter_topic(queue);
     const char *flaw = letter_topic_flaw(queue, topic);

@@ -297,6 +297,8 @@ static void notice_failed_logs(struct used_logs used)
 static void take_checkpoint(struct log_dir *dir)
 {
     struct used_logs used = find_used_logs(dir);
+    for (size_t i = 0; dir->is_online && i < used.count; i++)
+        if (plog_end_idle_direct(used.logs[i]->log)) disk_log_flush(used.logs[i]);
     notice_failed_logs(used);
     log_dir_want_sweep(dir);
     for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint_with(dir, which, used);

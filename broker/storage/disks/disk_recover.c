@@ -262,7 +262,7 @@ static enum err recover_disk_log(struct disks *disks, struct log_dir *dir, struc
         mem_free(aside);
     }
     if (err != ERR_OK || !log) return err;
-    if (recovery.found == PLOG_CUT)
+    if (recovery.found == PLOG_CUT && !recovery.is_padding)
         log_line(env_logger(disks->env), LOG_WARN, "log", "%s/%s: cut what a crash left of unflushed writes, the log ends at %lld: %s",
                  dir->path, name, (long long)recovery.end, recovery.reason);
     if (plog_recorded_start(log) < plog_start(log))

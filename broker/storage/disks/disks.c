@@ -278,6 +278,8 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     env_timer_init(&disks->kept.timer, disks_on_rename_timer);
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
+    disks->logs.direct.flush_bytes_min = options->direct_bytes_min;
+    disks->logs.direct.held_bytes_max = 2 * options->tail_bytes_max;
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;
     disks->logs.is_filling = disks_is_filling;
     disks->logs.filling_user = disks;
@@ -431,6 +433,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
     metrics_put(metrics, METRIC_SET_ASIDE, asides.others);
     metrics_put(metrics, METRIC_UNCONFIRMED_TAILS, asides.unconfirmed);
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
+    metrics_put(metrics, METRIC_DIRECT_BYTES, (double)disks->logs.direct.written_bytes);
     disks_measure_moves(disks, metrics);
     removal_measure(&disks->logs.removed, metrics);
     metrics_put(metrics, METRIC_OFFLINE_DIRS, (double)offline);

@@ -38,6 +38,10 @@ const uint8_t *batch_walk_bytes(struct batch_walk *walk, int64_t position, int64
 {
     if (walk->err || position + size > walk->size) return NULL;
     if (!is_in_walk_chunk(walk, position, size)) read_walk_chunk(walk, position, size);
+    if (walk->err == ERR_AGAIN && walk->waits_when_cold) {
+        walk->may_wait = true;
+        read_walk_chunk(walk, position, size);
+    }
     if (walk->err == ERR_IO && walk->may_wait && walk->chunk_bytes > 0) { /* the bad sector may lie behind these bytes */
         walk->chunk_bytes = 0;
         read_walk_chunk(walk, position, size);

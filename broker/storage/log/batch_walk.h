@@ -24,6 +24,7 @@ struct batch_walk {
     struct env *env;
     struct env_file *file; /* may have ENV_OPEN_DIRECT */
     bool may_wait;
+    bool waits_when_cold; /* in place of ERR_AGAIN, sets may_wait and goes on */
     size_t chunk_bytes;
     int64_t base_offset, next_offset, size; /* of the segment */
     int64_t gaps_end;

@@ -64,5 +64,15 @@ int64_t segment_trusted_end(const struct segment *segment, int64_t offset);
 /* Finds the batches for a read, and checks each. The range ends before a bad batch; ERR_CORRUPT: that is the first one. */
 NODISCARD enum err plog_find_checked_range(struct plog *log, struct segment *segment, struct plog_read *read, int64_t limit,
                                            struct batch_range *range);
+/* The same with the caller's walk, on any thread. The segment has no flaws. False: a batch is bad, or see walk->err. */
+NODISCARD bool segment_check_range(const struct segment *segment, struct batch_walk *walk, const struct plog_read *read, int64_t limit,
+                                   struct batch_range *range);
+void segment_remember_checked(struct segment *segment, const struct batch_range *range);
+
+/* ---- log_read_async.c ---------------------------------------------------------------------------------------------- */
+
+/* As plog_find_checked_range(), but leaves a large range to another thread. */
+NODISCARD enum err plog_check_range_async(struct plog *log, struct segment *segment, struct plog_read *read, int64_t limit,
+                                          struct batch_range *range);
 
 #endif

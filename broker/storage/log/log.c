@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_internal.h"
 
 #include "broker/storage/log/journal.h"
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -311,7 +312,7 @@ enum err plog_open_active(struct plog *log, struct env_file **file)
 {
     bool is_created = false, was_open = plog_active(log)->file != NULL;
     enum err err = plog_ensure_directory(log);
-    if (!err) err = segment_open(plog_active(log), true, &is_created, file);
+    if (!err) err = segment_open_to_append(plog_active(log), true, &is_created, file);
     if (!err && is_created) file_set_add_directory(&log->unsynced, log->directory);
     if (!err && !was_open) log->shared->reserve_opens += (*file)->is_from_reserve;
     return plog_check(log, err);
@@ -322,7 +323,8 @@ enum err plog_roll(struct plog *log)
     struct segment *active = plog_active(log);
     if (active->size == 0) return ERR_OK;
     int64_t end = plog_end(log);
-    enum err err = segment_close(active, &log->unsynced);
+    segment_end_direct(active);
+    enum err err = log->is_failed ? ERR_IO : segment_close(active, &log->unsynced);
     if (!err) err = plog_write_snapshot(log);
     if (err) return plog_check(log, err);
     (void)plog_push_segment(log, end);

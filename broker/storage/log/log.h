@@ -41,6 +41,12 @@ struct plog_shared {
     size_t fresh_bytes;        /* log_journal.c */
     uint32_t reserve_opens;    /* appends that opened a file when few descriptors were left; the owner sets it back */
     int64_t last_generation;
+    struct {                     /* log_direct.c */
+        int64_t flush_bytes_min; /* set by the owner, who must then flush after each append; 0: no append is direct */
+        size_t held_bytes_max;   /* set by the owner */
+        size_t held_bytes;
+        int64_t written_bytes;
+    } direct;
     /* Optional, set by the owner: a log needs an inspection or a patch (damage.h). Comes from inside reads, so it must only take a note. */
     void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition);
     void *suspect_user;
@@ -101,6 +107,7 @@ struct plog_recovery {
     int64_t redone_bytes; /* that the files lacked and the journal had */
     size_t unwritten_entries; /* so many of its last entries in the journal do not continue the log. The caller sets them aside */
     int64_t cut_bytes;
+    bool is_padding;  /* with PLOG_CUT: they were only the zeros after a direct write */
     char reason[160]; /* why the log was cut or is damaged, for the operator */
     struct removal_counts removed; /* by plog_open_apart(); the owner adds them to those of `shared` */
 };
@@ -120,6 +127,9 @@ bool plog_is_skiffs_note(const char *name);
 bool log_dir_is_skiffs_note(const char *name);
 /* Whether that file of a log shows a compaction or a repair that only its own program can end. */
 bool plog_is_unfinished_work(const char *name);
+
+/* Whether the bytes from `position` to the end of a segment file are the zeros with which a direct write fills its last block. */
+bool plog_is_padding(int64_t position, struct slice rest);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
  * is written. All logs share two commits. plog_may_close() must be true for each. */
@@ -190,6 +200,7 @@ struct plog_batch {
     size_t at, size;
     struct producer_origin origin;
     struct plog_condition condition;
+    bool skips_flush; /* its producer does not wait for a flush, so it must be in the page cache at once to outlive the process */
     /* Out. */
     enum plog_verdict verdict;
     int64_t base_offset;    /* with APPENDED and DUPLICATE; otherwise -1 */
@@ -223,6 +234,7 @@ struct plog_want {
     struct env_file *file; /* a reference, or NULL */
     int64_t position;
     size_t size;
+    struct list *waiters; /* not NULL: in place of a read, an operation of the log must end. Valid until the log is used again */
 };
 struct plog_read {
     /* In. */
@@ -234,6 +246,7 @@ struct plog_read {
     bool is_in_memory;   /* return buffers only, for example for TLS */
     bool refuses_zstd;   /* the client cannot read zstd: return only batches before the first one with zstd */
     bool is_doubted;     /* the client may have found these bytes wrong: check them, even if they were good before */
+    bool may_check_async; /* the CRCs of a large read may be checked on another thread, with ERR_AGAIN */
     /* Out: whole batches, the first one contains `offset`. The references are the caller's. */
     struct env_piece pieces[PLOG_READ_PIECES_MAX];
     size_t piece_count;
@@ -253,6 +266,7 @@ void plog_read_release(struct plog_read *read);
 struct plog_disk_read {
     void (*done)(struct plog_disk_read *disk_read, enum err err, int64_t now_us); /* the caller's */
     struct env_op op;
+    struct list_node node;
     struct env_file *file;
     size_t got;
 };
@@ -301,6 +315,11 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
 /* Returns whether the flushed end has moved. An error makes the log failed. Must be called for every flush that was begun, also after
  * plog_truncate_to(), plog_delete() and plog_destroy(). */
 bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err err);
+
+/* Whether a flush is writing batches past the page cache. An append would then wait for the disk, so it should come after the flush. */
+bool plog_is_writing(const struct plog *log);
+/* To be called every few seconds: removes the padding that such writes have left in an idle log. True: the log needs a flush. */
+bool plog_end_idle_direct(struct plog *log);
 
 /* Whether the recovery point has moved far enough in the open segment to be worth a save. */
 bool plog_wants_save(const struct plog *log);

@@ -4,6 +4,7 @@
  * the disk full, the log is cut back to its last good batch, and the state of the producers is restored. */
 #include "broker/storage/log/log_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -14,7 +15,7 @@
 struct group {
     struct slice slices[GROUP_BATCHES_MAX];
     struct record_batch heads[GROUP_BATCHES_MAX];
-    struct buf *bufs[GROUP_BATCHES_MAX];           /* for the tail; NULL on a follower */
+    struct buf *bufs[GROUP_BATCHES_MAX];
     struct plog_batch *batches[GROUP_BATCHES_MAX]; /* of the caller; NULL on a follower */
     struct producer_undo undos[GROUP_BATCHES_MAX];
     struct ended_txn ended[GROUP_BATCHES_MAX];
@@ -94,19 +95,26 @@ static void note_age(struct segment *active, const struct group *group, int64_t 
     active->appended_us = now_us;
 }
 
+static enum err write_buffered(struct plog *log, struct env_file *file, const struct group *group)
+{
+    struct segment *active = plog_active(log);
+    enum err err = log->is_failed ? ERR_IO : segment_reserve(active, group->bytes, log->config.segment_bytes);
+    if (!err) err = env_pwritev(log->shared->env, file, group->slices, group->count, active->size);
+    if (!err) plog_keep_fresh(log, group->slices, group->count, (size_t)group->bytes);
+    return err;
+}
+
 static enum err group_write(struct plog *log, struct group *group)
 {
     if (group->count == 0) return ERR_OK;
     struct env_file *file = NULL;
     enum err err = plog_open_active(log, &file);
     struct segment *active = plog_active(log);
-    if (!err) err = segment_reserve(active, group->bytes, log->config.segment_bytes);
-    if (!err) err = env_pwritev(log->shared->env, file, group->slices, group->count, active->size);
+    if (!err && !plog_append_direct(log, group->slices, group->bufs, group->count, group->bytes)) err = write_buffered(log, file, group);
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);
-    plog_keep_fresh(log, group->slices, group->count, (size_t)group->bytes);
     for (uint32_t i = 0; i < group->count; i++) {
-        count_in(log, active, &group->heads[i], group->bufs[i]);
+        count_in(log, active, &group->heads[i], group->batches[i] ? group->bufs[i] : NULL);
         if (group->batches[i]) group->batches[i]->verdict = PLOG_APPENDED;
     }
     for (uint32_t i = 0; i < group->ended_count; i++) plog_note_ended_txn(log, group->ended[i]);
@@ -221,11 +229,12 @@ enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t
     ASSERT(!plog_is_busy(log) && !log->is_deleted);
     ASSERT(leader_epoch >= epoch_cache_last(&log->epochs));
     struct group group NOT_ZEROED;
-    enum err err = log->is_failed ? ERR_IO : ERR_OK;
     for (size_t i = 0; i < count; i++) {
+        if (batches[i].skips_flush && !MUTANT("acks_one_stays_in_memory")) plog_use_page_cache(log);
         batches[i].verdict = PLOG_FAILED;
         batches[i].base_offset = batches[i].append_time_ms = -1;
     }
+    enum err err = log->is_failed ? ERR_IO : ERR_OK;
     group_begin_call(log, &group);
     for (size_t i = 0; !err && i < count; i++) err = lead_one(log, &group, &batches[i], leader_epoch);
     if (!err) err = group_write(log, &group);
@@ -286,14 +295,14 @@ static enum err rebase_for_first(struct plog *log, struct group *group, const st
     return err;
 }
 
-static enum err follow_one(struct plog *log, struct group *group, const struct record_batch *head, int32_t max_epoch)
+static enum err follow_one(struct plog *log, struct group *group, struct buf *buf, const struct record_batch *head, int32_t max_epoch)
 {
     enum err err = rebase_for_first(log, group, head);
     if (err) return err;
     if (!continues(log, group, head, max_epoch) || !record_batch_is_crc_valid(head)) return ERR_CORRUPT;
     err = make_room_in_segment(log, group, head, head->base_offset);
     if (err) return err;
-    group_add(log, group, head, NULL, NULL);
+    group_add(log, group, head, buf, NULL);
     return ERR_OK;
 }
 
@@ -316,7 +325,7 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
         struct record_batch head;
         err = record_batch_parse(left, &head);
         if (err) break;
-        err = follow_one(log, &group, &head, max_epoch);
+        err = follow_one(log, &group, buf, &head, max_epoch);
         bool is_compacted = err == ERR_CORRUPT && needed_gaps_end(&group, &head) > plog_allowed_gaps_end(log);
         if (is_compacted && record_batch_is_crc_valid(&head)) out->gap_end = needed_gaps_end(&group, &head);
         out->is_epoch_older = err == ERR_CORRUPT && head.partition_leader_epoch < epoch_cache_last(&log->epochs);

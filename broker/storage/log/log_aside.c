@@ -1,6 +1,7 @@
 /* See log_aside.h. */
 #include "broker/storage/log/log_aside.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "broker/storage/log/log_internal.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -190,6 +191,7 @@ struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end,
     ASSERT(from >= log->start && !plog_is_busy(log));
     struct plog_aside *aside = mem_alloc(sizeof *aside);
     *aside = (struct plog_aside){.env = log->shared->env, .done = done, .user = user, .op.dropped = on_aside_dropped};
+    segment_end_direct(plog_active(log));
     *bytes = list_aside_ranges(log, from, end, aside);
     if (*bytes > bytes_max) {
         free_aside(aside);

@@ -2,6 +2,7 @@
  * takes its name. A log that has not changed since the last clean stop writes nothing. */
 #include "broker/storage/log/log_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/mem.h"
 
@@ -40,6 +41,7 @@ static enum err write_last_epochs(struct plog *log, struct closing *closing)
 
 static enum err begin_closing(struct plog *log, struct closing *closing, struct file_set *set)
 {
+    segment_end_direct(plog_active(log));
     if (log->is_failed) return ERR_IO;
     if (!log->has_directory) return ERR_OK;
     bool has_batches = plog_active(log)->size > 0;

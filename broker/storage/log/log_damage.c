@@ -1,6 +1,7 @@
 /* Which segments are damaged, and what inspections and patches have in common. See damage.h. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -146,6 +147,7 @@ void segment_health_reset(struct segment_health *health)
 {
     if (health->job) health->job->segment = NULL;
     mem_free(health->flaws);
+    segment_health_drop_checks(health);
     *health = (struct segment_health){.is_suspect = segment_health_is_damaged(health)};
 }
 
@@ -200,6 +202,7 @@ static void on_care_pause(struct env_timer *timer, int64_t now_us)
 enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *segment, unsigned open_flags, struct plog_care *care)
 {
     ASSERT(care->done && !care->job);
+    segment_end_direct(segment);
     if (segment->health.job) segment->health.job->segment = NULL;
     segment->health.job = care->job = job;
     job->env = log->shared->env;
@@ -216,6 +219,7 @@ enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *
 enum err care_job_move(struct care_job *job, struct segment *segment)
 {
     job->segment->health.job = NULL;
+    segment_end_direct(segment);
     if (segment->health.job) segment->health.job->segment = NULL;
     segment->health.job = job;
     job->segment = segment;

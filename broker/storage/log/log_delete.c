@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_export.h"
 #include "broker/storage/log/log_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -316,6 +317,7 @@ void plog_delete(struct plog *log, struct plog_op *op)
     op->permit = plog_permit(log, op->cause, (struct removal_range){log->start, plog_end(log), plog_size(log)});
     plog_stop_cleaning(log);
     log->is_deleted = true;
+    segment_end_direct(plog_active(log));
     log->has_directory |= log->has_made_directory;
     if (log->epochs_write) log->epochs_write->replace.is_cancelled = true;
     tail_truncate(&log->tail, INT64_MIN);

@@ -1,6 +1,7 @@
 /* Flushes, and the recovery point. */
 #include "broker/storage/log/log_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -30,7 +31,7 @@ static enum err add_dirty_segments(struct plog *log, struct file_set *set)
         bool is_created = false;
         if (segment->is_closed && segment->index_state == SEGMENT_INDEX_WRITTEN) segment->index_state = SEGMENT_INDEX_FLUSHING;
         if (!segment->is_dirty) continue;
-        enum err err = segment_open(segment, false, &is_created, &file);
+        enum err err = segment_open_to_append(segment, false, &is_created, &file);
         if (err) return err;
         file_set_add_file(set, file);
         /* Bytes that are written from now on belong to the next flush. The set holds a reference, so the descriptor stays open until the
@@ -69,6 +70,7 @@ void plog_enter_flush(struct plog *log, struct plog_flush *flush)
     *flush = (struct plog_flush){.generation = log->generation, .end = plog_end(log)};
     log->is_flushing = true;
     plog_drop_fresh(log);
+    plog_count_flush_size(log);
     plog_ref(log);
 }
 
@@ -78,6 +80,7 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
     if (log->flushed_end == plog_end(log) && file_set_is_empty(&log->unsynced)) return false;
     swap_sets(&log->unsynced, &log->flushing);
     ASSERT(file_set_is_empty(&log->unsynced));
+    struct env_file *active_file = plog_active(log)->file; /* the file cache may close it next, but then `flushing` has it */
     enum err err = add_dirty_segments(log, &log->flushing);
     if (!err) err = add_metadata(log, &log->flushing);
     if (err) {
@@ -85,6 +88,7 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
         return false;
     }
     add_all(set, &log->flushing);
+    plog_begin_direct_write(log, active_file);
     plog_enter_flush(log, flush);
     return true;
 }
@@ -129,6 +133,7 @@ bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err 
 {
     ASSERT(log->is_flushing);
     bool moved = false;
+    plog_finish_direct_write(log, err);
     if (err)
         plog_fail(log, err);
     else if (flush->generation != log->generation)

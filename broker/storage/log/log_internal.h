@@ -66,6 +66,15 @@ struct deletion {
     struct env_op op;
 };
 
+/* What decides whether appends are direct (log_direct.c). */
+struct direct_history {
+    int64_t unflushed_bytes; /* appended since the last flush began */
+    int64_t end;             /* no batch from this offset on was written past the page cache */
+    int64_t paused_until_us;
+    uint8_t large_flushes; /* of the recent ones, less the small ones */
+    uint8_t pause_step;
+};
+
 /* A node has thousands of logs, most of them idle. So the state of an operation is allocated only when the operation begins. */
 struct plog {
     struct plog_shared *shared;
@@ -102,6 +111,7 @@ struct plog {
     struct epochs_write *epochs_write; /* under way, or NULL */
     struct log_journal *journal;       /* log_journal.c; NULL before the first small append */
     int64_t journal_generation;        /* 0: the log's directory has none yet */
+    struct direct_history direct;
 
     /* -- compaction -- */
     struct log_marks *marks;       /* log_marks.c; NULL: never compacted */
@@ -170,6 +180,12 @@ NODISCARD enum err plog_open_active(struct plog *log, struct env_file **file);
 NODISCARD enum err plog_roll(struct plog *log);
 /* Notes that leader-epoch-checkpoint is out of date from `offset` on. */
 void plog_epochs_changed(struct plog *log, int64_t offset);
+
+/* ---- log_read.c ---------------------------------------------------------------------------------------------------- */
+
+/* Ends the disk reads in a list of plog_want.waiters: the first in a later turn, the second at once. */
+void plog_resume_disk_reads(struct env *env, struct list *waiters);
+void plog_finish_disk_reads(struct list *waiters, int64_t now_us);
 
 /* ---- log_marks.c --------------------------------------------------------------------------------------------------- */
 

@@ -3,6 +3,7 @@
 #include "broker/storage/log/log_mirror.h"
 
 #include "broker/storage/log/damage_internal.h"
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mem.h"
@@ -144,12 +145,13 @@ static enum err visit_mirror_file(struct plog_mirror *mirror, struct mirror_file
     struct segment *segment = segment_named(mirror->log, file->name);
     bool has_batches = segment && strcmp(file->name + BASE_DIGITS, ".log") == 0;
     if (!has_batches && !(segment && segment->is_closed) && !mirror->log->is_frozen) return ERR_OK;
-    if (segment && segment->edition == 0) segment->edition = env_random64(mirror->piece.env) | 1;
+    uint64_t edition = segment ? segment_edition(segment) : 0;
     if (!is_of_edition(file, segment))
         file->copied = 0;
     else if (!has_batches || file->copied == segment->size)
         return ERR_OK;
-    file->edition = segment ? segment->edition : 0;
+    file->edition = edition;
+    if (has_batches) segment_end_direct(segment);
     enum err err = open_mirror_file(mirror, file);
     if (has_batches) mirror->until = segment->size;
     return err;
@@ -313,7 +315,12 @@ void plog_mirror_switch(struct plog_mirror *mirror)
     for (uint32_t i = 0; i < log->segment_count; i++) switch_segment(log->segments[i], log->directory);
 }
 
-void plog_freeze(struct plog *log, bool is_frozen) { log->is_frozen = is_frozen; }
+void plog_freeze(struct plog *log, bool is_frozen)
+{
+    segment_end_direct(plog_active(log));
+    log->is_frozen = is_frozen;
+}
+
 bool plog_is_frozen(const struct plog *log) { return log->is_frozen; }
 
 bool plog_is_at_rest(const struct plog *log)

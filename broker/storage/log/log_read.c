@@ -1,6 +1,7 @@
 /* Reading. The result is buffers of the tail, a range of a segment file, or a copy of such a range. Never waits for the disk. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -93,7 +94,11 @@ static void copy_run(struct plog_read *read, const struct tail *tail, const stru
 static bool read_tail(struct plog *log, struct plog_read *read, int64_t limit, bool in_memory)
 {
     const struct tail_entry *first = tail_find(&log->tail, read->offset);
-    if (!first) return false;
+    if (!first) {
+        plog_note_lagging_read(log);
+        return false;
+    }
+    in_memory |= plog_active(log)->direct || read->offset < log->direct.end;
     struct run run = find_run(&log->tail, first, read, limit, in_memory ? read->bytes_max : min_i64(read->bytes_max, SMALL_READ_MAX + 1));
     bool is_all = !run.end || run.end->end_offset > limit || run.is_before_zstd || read->bytes_max <= SMALL_READ_MAX;
     if (!in_memory && (run.bytes > SMALL_READ_MAX || !is_all)) return false;
@@ -214,7 +219,7 @@ static enum err find_good_range(struct plog *log, struct segment_cursor *cursor,
     enum err err = trusted_end > 0 ? find_range(cursor, read, limit, range) : ERR_CORRUPT;
     bool needs_check =
         err == ERR_CORRUPT || err == ERR_NOT_FOUND || (!err && range->to >= trusted_end && trusted_end < cursor->segment->size);
-    return needs_check ? plog_find_checked_range(log, cursor->segment, read, limit, range) : err;
+    return needs_check ? plog_check_range_async(log, cursor->segment, read, limit, range) : err;
 }
 
 /* An index that cannot be parsed is loaded as an empty one. */
@@ -231,7 +236,8 @@ static enum err read_log_segment(struct plog *log, struct segment *segment, stru
 {
     struct segment_cursor cursor;
     struct batch_range range;
-    enum err err = load_index_to_read(log, segment, read);
+    enum err err = plog_prepare_file_read(log, segment, &read->want);
+    if (!err) err = load_index_to_read(log, segment, read);
     if (err) return err;
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, false);
     cursor.want = &read->want;
@@ -241,6 +247,7 @@ static enum err read_log_segment(struct plog *log, struct segment *segment, stru
     if (!err && range.to > range.from) {
         err = in_memory ? copy_range(&cursor, &range, read) : hand_out_range(&cursor, &range, read);
         if (err == ERR_AGAIN) segment_health_distrust(&segment->health);
+        if (err == ERR_AGAIN) segment_health_drop_checks(&segment->health);
         if (err == ERR_CORRUPT) plog_suspect(log, segment->base_offset);
         if (!err) {
             read->bytes = range.to - range.from;
@@ -303,5 +310,23 @@ void plog_fetch_from_disk(struct env *env, struct plog_disk_read *disk_read, str
     disk_read->op.done = on_disk_read;
     disk_read->file = want->file;
     want->file = NULL;
-    env_pread(env, &disk_read->op, disk_read->file, NULL, want->size, want->position, &disk_read->got);
+    list_node_init(&disk_read->node);
+    if (want->waiters)
+        list_push_back(want->waiters, &disk_read->node);
+    else
+        env_pread(env, &disk_read->op, disk_read->file, NULL, want->size, want->position, &disk_read->got);
+}
+
+void plog_resume_disk_reads(struct env *env, struct list *waiters)
+{
+    for (struct list_node *node; (node = list_pop_front(waiters));) {
+        struct plog_disk_read *disk_read = CONTAINER_OF(node, struct plog_disk_read, node);
+        env_pread(env, &disk_read->op, disk_read->file, NULL, 0, 0, &disk_read->got);
+    }
+}
+
+void plog_finish_disk_reads(struct list *waiters, int64_t now_us)
+{
+    for (struct list_node *node; (node = list_pop_front(waiters));)
+        on_disk_read(&CONTAINER_OF(node, struct plog_disk_read, node)->op, ERR_OK, now_us);
 }

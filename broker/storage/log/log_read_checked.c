@@ -19,8 +19,9 @@ int64_t segment_trusted_end(const struct segment *segment, int64_t offset)
     return position >= health->checked_from && position < health->checked_to ? health->checked_to : 0;
 }
 
-static void remember_checked(struct segment_health *health, const struct batch_range *range)
+void segment_remember_checked(struct segment *segment, const struct batch_range *range)
 {
+    struct segment_health *health = &segment->health;
     bool touches = range->from <= health->checked_to && range->to >= health->checked_from;
     health->checked_from = (int32_t)(touches ? min_i64(range->from, health->checked_from) : range->from);
     health->checked_to = (int32_t)(touches ? max_i64(range->to, health->checked_to) : range->to);
@@ -60,6 +61,21 @@ static bool collect_checked(struct batch_walk *walk, int64_t end, const struct p
     return end < walk->size ? range->to > range->from : !batch_walk_ends_early(walk);
 }
 
+static const struct plog_flaw *begin_checked_range(struct batch_walk *walk, const struct segment *segment, const struct plog_read *read,
+                                                   struct batch_range *range)
+{
+    walk->chunk_bytes = (size_t)min_i64((int64_t)read->bytes_max + SEGMENT_CHUNK_LOOKUP, CHECK_CHUNK_BYTES);
+    const struct plog_flaw *flaw = place_walk(walk, segment, read->offset);
+    *range = (struct batch_range){.from = walk->position, .to = walk->position, .next_offset = read->offset};
+    return flaw;
+}
+
+bool segment_check_range(const struct segment *segment, struct batch_walk *walk, const struct plog_read *read, int64_t limit,
+                         struct batch_range *range)
+{
+    return !begin_checked_range(walk, segment, read, range) && collect_checked(walk, walk->size, read, limit, range) && !walk->err;
+}
+
 enum err plog_find_checked_range(struct plog *log, struct segment *segment, struct plog_read *read, int64_t limit,
                                  struct batch_range *range)
 {
@@ -70,9 +86,7 @@ enum err plog_find_checked_range(struct plog *log, struct segment *segment, stru
     if (err == ERR_NOT_FOUND) plog_suspect(log, segment->base_offset);
     if (err) return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
     struct batch_walk walk = plog_walk_of(log, segment, file);
-    walk.chunk_bytes = (size_t)min_i64((int64_t)read->bytes_max + SEGMENT_CHUNK_LOOKUP, CHECK_CHUNK_BYTES);
-    const struct plog_flaw *flaw = place_walk(&walk, segment, read->offset);
-    *range = (struct batch_range){.from = walk.position, .to = walk.position, .next_offset = read->offset};
+    const struct plog_flaw *flaw = begin_checked_range(&walk, segment, read, range);
     bool is_in_flaw = flaw && flaw->offset <= read->offset;
     bool is_good = !is_in_flaw && collect_checked(&walk, flaw ? flaw->position : walk.size, read, limit, range);
     batch_walk_deinit(&walk);
@@ -87,6 +101,6 @@ enum err plog_find_checked_range(struct plog *log, struct segment *segment, stru
     bool is_known = flaw && walk.position == flaw->position && walk.offset == flaw->offset;
     if (!is_good && !is_known) plog_suspect(log, segment->base_offset);
     if (range->to == range->from) return !is_good ? ERR_CORRUPT : range->from == segment->size ? ERR_NOT_FOUND : ERR_OK;
-    remember_checked(&segment->health, range);
+    segment_remember_checked(segment, range);
     return ERR_OK;
 }

@@ -186,6 +186,7 @@ static enum err judge_damage(struct recovery *recovery, const struct damage *dam
         return ERR_OK;
     }
     enum err err = recovery_is_torn(recovery, damage, &is_torn);
+    if (!err && is_torn) err = recovery_is_padding(recovery, damage, &report->is_padding);
     if (err) return err;
     if (is_torn) report->found = PLOG_CUT;
     explain_damage(recovery, damage, is_torn ? "a torn write that no flush had covered" : "a power failure cannot cause this");

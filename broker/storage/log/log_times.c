@@ -2,6 +2,7 @@
 #include "broker/storage/log/damage_internal.h"
 #include "broker/storage/log/log_export.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 
@@ -68,7 +69,8 @@ static enum err search_segment(struct plog *log, struct segment *segment, int64_
     segment_cursor_init(&cursor, segment, SEGMENT_CHUNK_LOOKUP, false);
     cursor.want = &out->want;
     cursor.want_size = WANT_BYTES;
-    enum err err = segment_load_index_at(segment, offset, 0, &out->want);
+    enum err err = plog_prepare_file_read(log, segment, &out->want);
+    if (!err) err = segment_load_index_at(segment, offset, 0, &out->want);
     if (!err) err = segment_cursor_seek(&cursor, offset, &position, &head, &size);
     while (!err && !is_found) {
         bool is_candidate = head.max_timestamp >= timestamp_ms;

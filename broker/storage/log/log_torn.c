@@ -50,6 +50,18 @@ static enum err is_zero(struct suspect *suspect, int64_t from, int64_t to, bool 
     return err;
 }
 
+/* Whether nothing but the padding of a direct write follows `position`. */
+static enum err is_last_position(struct suspect *suspect, int64_t position, bool *is_last)
+{
+    struct slice rest = SLICE_NULL;
+    size_t size = (size_t)(suspect->file_size - position);
+    *is_last = size == 0;
+    if (size == 0 || size >= ENV_BLOCK) return ERR_OK;
+    enum err err = segment_cursor_bytes(&suspect->cursor, position, size, &rest);
+    *is_last = !err && plog_is_padding(position, rest);
+    return err;
+}
+
 /* Whether no good batch can begin with `count` zeros, because its length or its base offset would then be wrong. */
 static bool cannot_begin_with_zeros(const struct suspect *suspect, int64_t count)
 {
@@ -107,9 +119,9 @@ static enum err can_end_at(struct suspect *suspect, int64_t end, bool *can)
     struct slice bytes = SLICE_NULL;
     struct record_batch head;
     size_t size = 0;
-    *can = end == suspect->file_size;
-    if (suspect->file_size - end < RECORD_BATCH_HEADER) return ERR_OK;
-    enum err err = segment_cursor_bytes(&suspect->cursor, end, RECORD_BATCH_HEADER, &bytes);
+    enum err err = is_last_position(suspect, end, can);
+    if (err || *can || suspect->file_size - end < RECORD_BATCH_HEADER) return err;
+    err = segment_cursor_bytes(&suspect->cursor, end, RECORD_BATCH_HEADER, &bytes);
     *can = !err && record_batch_parse_header(bytes, &head, &size) == ERR_OK && head.base_offset > suspect->expected;
     return err;
 }
@@ -153,7 +165,12 @@ static enum err judge_whole(struct suspect *suspect, bool *is_torn)
     /* If the checksum is right, only fields outside it can be wrong. Of these, only the offset can be lost with a sector. */
     if (suspect->is_crc_right) return find_hole(suspect, suspect->at + RECORD_BATCH_PREFIX, is_torn);
     enum err err = find_hole(suspect, suspect->end, is_torn);
-    if (err || !*is_torn || suspect->end != suspect->file_size || suspect->end % SECTOR != 1) return err;
+    bool is_last = false, is_rotten = false;
+    if (!err && *is_torn) err = is_last_position(suspect, suspect->end, &is_last);
+    /* A length that has grown may end in the padding, which looks like a hole. */
+    if (!err && is_last && suspect->file_size % (int64_t)ENV_BLOCK == 0) err = is_whole_but_for_length(suspect, &is_rotten);
+    *is_torn &= !is_rotten;
+    if (err || !*is_torn || !is_last || suspect->end % SECTOR != 1) return err;
     /* Most batches end with a zero, the number of headers. Alone in the file's last sector, it looks like a hole. */
     err = find_hole(suspect, suspect->end - 1, is_torn);
     return err || *is_torn ? err : lacks_only_last_byte(suspect, is_torn);
@@ -196,6 +213,18 @@ enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage
     segment_cursor_init(&suspect.cursor, segment, SEGMENT_CHUNK_SCAN, true);
     enum err err = look_at_header(&suspect);
     if (!err) err = suspect.fits ? judge_whole(&suspect, is_torn) : judge_short(recovery, &suspect, damage, is_torn);
+    segment_cursor_deinit(&suspect.cursor);
+    return err;
+}
+
+enum err recovery_is_padding(struct recovery *recovery, const struct damage *damage, bool *is_padding)
+{
+    *is_padding = false;
+    if (damage->is_gap || damage->segment + 1 < recovery->log->segment_count) return ERR_OK;
+    struct segment *segment = recovery->log->segments[damage->segment];
+    struct suspect suspect = {.file_size = damage->file_size};
+    segment_cursor_init(&suspect.cursor, segment, ENV_BLOCK, true);
+    enum err err = is_last_position(&suspect, segment->size, is_padding);
     segment_cursor_deinit(&suspect.cursor);
     return err;
 }

@@ -22,6 +22,7 @@
  * disk only to read an index and a few batch headers around the cut. */
 #include "broker/storage/log/damage_internal.h"
 
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
@@ -500,6 +501,7 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
         plog_truncate_fully(log, offset, op);
         return;
     }
+    segment_end_direct(plog_active(log));
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     if (!err && offset < plog_end(log)) {
         int64_t position = 0, end = 0;
@@ -542,6 +544,7 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
 {
     ASSERT(op->done != NULL && !plog_is_busy(log) && !log->is_deleted);
     ASSERT(offset >= 0);
+    segment_end_direct(plog_active(log));
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     /* An empty file that has the right name stays. Without it, a crash would leave nothing that says where the log ends. */
     bool keeps_file = log->segment_count == 1 && plog_active(log)->size == 0 && plog_active(log)->base_offset == offset;

@@ -55,6 +55,8 @@ NODISCARD enum err recovery_check_crc(struct segment_cursor *cursor, int64_t pos
 NODISCARD enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc);
 /* Whether a power cut can have caused the damage, if no flush had covered these bytes. The caller must know whether one had. */
 NODISCARD enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage, bool *is_torn);
+/* Whether the damage is only the zeros with which a direct write has filled the last block of the log. */
+NODISCARD enum err recovery_is_padding(struct recovery *recovery, const struct damage *damage, bool *is_padding);
 
 /* log_txn_recovery.c. For each file whose name begins with an offset. False: it is the index or the seal of a segment that is gone. */
 bool recovery_note_aborts(struct recovery *recovery, int64_t base_offset, const char *suffix);

@@ -2,6 +2,7 @@
 
 #include "broker/storage/log/abort_index.h"
 #include "broker/storage/log/checkpoint.h"
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -74,6 +75,7 @@ void segment_destroy(struct segment *segment)
     close_file(segment);
     segment_index_deinit(&segment->index);
     segment_free_aborts(segment);
+    segment_free_direct(segment);
     mem_free(segment);
 }
 
@@ -101,7 +103,7 @@ static enum err open_log_file(struct segment *segment, bool may_create, bool *is
     return err;
 }
 
-enum err segment_open(struct segment *segment, bool may_create, bool *is_created, struct env_file **file)
+enum err segment_open_to_append(struct segment *segment, bool may_create, bool *is_created, struct env_file **file)
 {
     *is_created = false;
     if (!segment->file) {
@@ -117,6 +119,12 @@ enum err segment_open(struct segment *segment, bool may_create, bool *is_created
     return ERR_OK;
 }
 
+enum err segment_open(struct segment *segment, bool may_create, bool *is_created, struct env_file **file)
+{
+    segment_end_direct(segment);
+    return segment_open_to_append(segment, may_create, is_created, file);
+}
+
 void segment_close_file(struct segment *segment)
 {
     close_file(segment);
@@ -129,6 +137,12 @@ void segment_hand_over(struct segment *segment, struct plog_shared *shared)
     close_file(segment);
     if (segment->is_closed) unload_index(segment);
     segment->shared = shared;
+}
+
+uint64_t segment_edition(struct segment *segment)
+{
+    if (segment->edition == 0) segment->edition = env_random64(segment->shared->env) | 1;
+    return segment->edition;
 }
 
 void segment_mark_dirty(struct segment *segment, bool is_dirty)
@@ -147,17 +161,23 @@ void segment_replace_file(struct segment *segment, struct env_file *file)
     segment_update_cache(segment);
 }
 
-enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes)
+enum err segment_reserve_to(struct segment *segment, int64_t end, int64_t segment_bytes)
 {
     ASSERT(segment->file != NULL);
-    int64_t end = segment->size + size;
-    if (end < ALLOCATE_FROM || end <= segment->allocated || segment->size >= segment_bytes) return ERR_OK;
+    if (end <= segment->allocated) return ERR_OK;
     /* On ext4 a failed reservation would keep all the space that was left. */
-    if (segment->shared->is_space_short) return ERR_OK;
+    if (segment->shared->is_space_short) return ERR_NO_SPACE;
     int64_t until = min_i64(end + min_i64(ALLOCATE_STEP_MAX, end / 2), max_i64(segment_bytes, end));
     enum err err = env_allocate(segment->shared->env, segment->file, segment->size, until - segment->size);
+    if (!err) segment->allocated = until;
+    return err;
+}
+
+enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes)
+{
+    if (segment->size + size < ALLOCATE_FROM || segment->size >= segment_bytes) return ERR_OK;
+    enum err err = segment_reserve_to(segment, segment->size + size, segment_bytes);
     /* There may still be enough space for the write itself. */
-    segment->allocated = err ? end : until;
     return err == ERR_NO_SPACE ? ERR_OK : err;
 }
 
@@ -333,8 +353,8 @@ enum err segment_give_back(struct segment *segment)
 {
     struct env_file *file = NULL;
     bool is_created = false;
-    /* Does not look at segment->allocated, because an earlier process may have reserved the space. */
-    if (segment->size < ALLOCATE_FROM) return ERR_OK;
+    /* Does not rely on segment->allocated, because an earlier process may have reserved the space. */
+    if (segment->size < ALLOCATE_FROM && segment->allocated == 0) return ERR_OK;
     segment->allocated = 0;
     enum err err = segment_open(segment, false, &is_created, &file);
     return err ? err : env_truncate(segment->shared->env, file, segment->size);

@@ -40,8 +40,9 @@ struct segment {
     struct env_file *file;      /* NULL while no descriptor is open */
     struct segment_index index; /* whole if is_index_loaded, which is always true for an open segment; otherwise a window */
     struct abort_index *aborts; /* NULL: no transaction was aborted in it */
+    struct direct_append *direct; /* log_direct_internal.h; NULL: appends go to the page cache */
     struct file_cache_entry cached;
-    uint64_t edition; /* of log_mirror.c; to be set to 0 when bytes below `size` change, or the index files of a closed segment */
+    uint64_t edition; /* random; to be set to 0 when bytes below `size` change, or the index files of a closed segment */
     struct segment_health health;
     uint32_t saved_count;     /* offset entries of the open segment that its last save covers (log_save.c) */
     bool is_index_written;    /* the index files of the open segment are as a clean stop writes them */
@@ -62,6 +63,8 @@ void segment_destroy(struct segment *segment);
 
 /* Opens the file if it is not open; *file is borrowed. With `may_create` a missing file is created, and *is_created is set. */
 NODISCARD enum err segment_open(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
+/* The same, but leaves direct appends as they are. */
+NODISCARD enum err segment_open_to_append(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
 /* Counts the batch of `size` bytes that is now at the end of the file, and adds index entries. */
 void segment_add(struct segment *segment, const struct record_batch *head, size_t size, int64_t index_interval_bytes);
 /* Returns false if the batch at `position` has zstd. Otherwise remembers that in plain_end. */
@@ -108,10 +111,14 @@ NODISCARD enum err segment_cut_wait(struct segment *segment, int64_t position, i
 void segment_replace_file(struct segment *segment, struct env_file *file);
 /* Closes the file, also of a dirty segment. Only for recovery, which writes nothing through this descriptor. */
 void segment_close_file(struct segment *segment);
+/* Draws `edition` if there is none. */
+uint64_t segment_edition(struct segment *segment);
 /* True after bytes were written; false when a commit covers all of them. */
 void segment_mark_dirty(struct segment *segment, bool is_dirty);
 /* Reserves space on the disk for `size` more bytes. This is done in large steps, up to `segment_bytes`. */
 NODISCARD enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes);
+/* The same up to position `end`, also for a small segment. ERR_NO_SPACE: it is not reserved. */
+NODISCARD enum err segment_reserve_to(struct segment *segment, int64_t end, int64_t segment_bytes);
 
 /* To be called when the segment has loaded an index, or uses one. */
 void segment_update_cache(struct segment *segment);

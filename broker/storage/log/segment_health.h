@@ -15,6 +15,7 @@ struct segment_health {
     bool is_patched;         /* suspect, too: an inspection must read the patch back, and look at the index */
     struct plog_flaw *flaws; /* by position */
     struct care_job *job;
+    struct read_check *checks; /* log_read_async.c; the newest first */
 };
 
 static inline bool segment_health_is_damaged(const struct segment_health *health)
@@ -26,6 +27,7 @@ static inline void segment_health_distrust(struct segment_health *health)
 {
     health->added_bytes = health->checked_from = health->checked_to = 0;
 }
+void segment_health_drop_checks(struct segment_health *health);
 /* To be called when the segment is cut or destroyed. Frees the flaws; a segment that had some becomes suspect. */
 void segment_health_reset(struct segment_health *health);
 /* Whether a flaw begins at `offset`. A truncation needs this position, because there may be no header to find it by. */

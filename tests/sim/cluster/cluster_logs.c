@@ -3,6 +3,7 @@
 
 #include "broker/server/broker_node.h"
 #include "broker/storage/log/checkpoint.h"
+#include "broker/storage/log/log.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "proto/records/record_batch.h"
@@ -18,6 +19,7 @@ struct log_bytes {
     struct cluster_node *node;
     char directory[CLUSTER_PATH_MAX];
     struct bytes bytes;
+    size_t last_segment_at;
 };
 
 static void add_segment(void *context, const char *name, bool is_directory)
@@ -29,9 +31,21 @@ static void add_segment(void *context, const char *name, bool is_directory)
     (void)snprintf(path, sizeof path, "%s/%.64s", log->directory, name);
     bool found = sim_disk_read(log->node->node, path, NULL, 0, &size);
     ASSERT(found);
+    log->last_segment_at = before;
     bytes_resize(&log->bytes, before + size);
     found = sim_disk_read(log->node->node, path, log->bytes.p + before, size, &size);
     ASSERT(found);
+}
+
+/* Only the last segment may end in the padding of a direct write. */
+static void drop_padding(struct log_bytes *log)
+{
+    struct record_batch batch;
+    for (size_t at = log->last_segment_at; at < log->bytes.size; at += record_batch_size(&batch)) {
+        struct slice rest = slice_make(log->bytes.p + at, log->bytes.size - at);
+        if (plog_is_padding((int64_t)(at - log->last_segment_at), rest)) log->bytes.size = at;
+        if (record_batch_parse(rest, &batch) != ERR_OK) return;
+    }
 }
 
 /* Segments go when all of their records were deleted: how far back the bytes reach differs. What counts begins with the batch at `start`.
@@ -63,6 +77,7 @@ static bool read_log(struct cluster_node *node, const struct workload_topic *top
         ASSERT(err == ERR_OK || err == ERR_NOT_FOUND);
         found += err == ERR_OK;
     }
+    drop_padding(log);
     if (start > 0) drop_deleted(&log->bytes, start);
     return found <= 1;
 }

@@ -10,6 +10,14 @@ const struct sim_feature with_disks = {"disks", 33, .draw = draw_disks};
 /* faults_draw() leaves out the faults that this policy does not survive. */
 const struct sim_feature with_os_flush = {"os-flush", .percent = 12};
 
+/* Flushes are small here. With a limit of a few batches, logs go back and forth between direct writes and the journal. */
+static void override_direct(const struct cluster_node *node, struct config *config)
+{
+    sim_disk_keep_reservations(node->node);
+    config->values[CONFIG_LOG_FLUSH_DIRECT_MIN_BYTES].number = node->cluster->session_timeout_ms % 3 == 0 ? 150 : 1;
+}
+const struct sim_feature with_direct = {"direct", 33, .override = override_direct};
+
 /* Some seeds move a replica there and back before its broker knows of it. */
 static void draw_moves(struct cluster *cluster, struct prng *prng)
 {

@@ -51,6 +51,7 @@ struct inode {
     int64_t changed_ms;                           /* wall clock; survives everything */
     struct entries live_entries, durable_entries; /* directories */
     struct list changes;
+    struct direct_write *direct; /* files.c; from env_write_at_commit() until that commit has ended */
     struct bytes pages; /* of the page cache: a set of page_flags for each; 0 for what is behind the end */
 };
 

@@ -16,6 +16,16 @@ struct sim_file {
     char name[40]; /* the end of its path */
 };
 
+struct direct_write {
+    struct bytes bytes; /* with their padding */
+    size_t position;
+    const struct commit_operation *commit; /* NULL: it has not begun */
+    bool is_written, is_cancelled;
+    enum err err;
+};
+
+static bool may_change(const struct inode *file) { return !file->direct || file->direct->is_cancelled; }
+
 /* A loop that reads or writes 1 GiB stands still for a second. The logs here are a thousand times shorter, so a byte costs more. */
 #define BYTE_NS 1000
 
@@ -89,8 +99,16 @@ void sim_file_close(struct env_file *handle)
     sim_free(file);
 }
 
+static void free_direct_write(struct inode *file)
+{
+    if (file->direct) bytes_free(&file->direct->bytes);
+    sim_free(file->direct);
+    file->direct = NULL;
+}
+
 void sim_files_free(struct sim_node *node)
 {
+    LIST_FOR_EACH (&node->disk.inodes, link) free_direct_write(CONTAINER_OF(link, struct inode, disk_link));
     LIST_FOR_EACH (&node->files, link) sim_file_close(&CONTAINER_OF(link, struct sim_file, node_link)->file);
 }
 
@@ -175,7 +193,7 @@ enum err sim_file_pwritev(struct env *env, struct env_file *handle, const struct
 {
     struct sim_node *node = node_of(env);
     struct sim_file *file = file_of(handle);
-    ASSERT(file->node == node && (file->flags & ENV_OPEN_WRITE));
+    ASSERT(file->node == node && (file->flags & ENV_OPEN_WRITE) && may_change(file->inode));
     size_t size = slices_size(slices, count);
     if (!begin_change(node, 'w', (uint64_t)position << 16 ^ size)) return ERR_IO;
     if (takes_fault(&node->disk.writes_to_fail)) return end_change(node, ERR_IO);
@@ -192,7 +210,7 @@ enum err sim_file_pwritev(struct env *env, struct env_file *handle, const struct
 enum err sim_file_truncate(struct env *env, struct env_file *handle, int64_t size)
 {
     struct sim_node *node = node_of(env);
-    ASSERT(file_of(handle)->flags & ENV_OPEN_WRITE);
+    ASSERT((file_of(handle)->flags & ENV_OPEN_WRITE) && may_change(file_of(handle)->inode));
     if (!begin_change(node, 't', (uint64_t)size)) return ERR_IO;
     file_truncate(file_of(handle)->inode, (size_t)size);
     file_of(handle)->inode->changed_ms = env_wall_ms(env);
@@ -207,6 +225,45 @@ enum err sim_file_allocate(struct env *env, struct env_file *handle, int64_t pos
     if (fits < (size_t)size) return ERR_NO_SPACE;
     if (file->node->disk.keeps_reservations) file_reserve(file->inode, (size_t)(position + size));
     return ERR_OK;
+}
+
+/* ---- direct writes ------------------------------------------------------------------------------------------------- */
+
+bool sim_file_can_write_direct(struct env_file *file) { return file_of(file)->node->disk.keeps_reservations; }
+
+/* A power cut before the commit has ended keeps any of its sectors, also of the first block, which had acknowledged bytes. */
+static void perform_direct_write(struct inode *file)
+{
+    struct direct_write *write = file->direct;
+    if (write->is_written || write->is_cancelled) return;
+    write->is_written = true;
+    bool fits = bytes_that_fit(file->disk, file, write->position, write->bytes.size) == write->bytes.size;
+    if (!fits || takes_fault(&file->disk->writes_to_fail))
+        write->err = ERR_IO;
+    else
+        file_write(file, write->bytes.p, write->bytes.size, write->position);
+}
+
+/* The bytes reach the file at once, or only at the end of the commit. */
+void sim_file_write_at_commit(struct env *env, struct env_file *handle, const struct env_piece *pieces, size_t count, int64_t position)
+{
+    struct sim_node *node = node_of(env);
+    struct inode *file = file_of(handle)->inode;
+    if (sim_node_is_dead(node)) return;
+    ASSERT(!file->direct);
+    file->direct = sim_alloc(sizeof *file->direct);
+    file->direct->position = (size_t)position;
+    file->changed_ms = env_wall_ms(env);
+    struct bytes *all = &file->direct->bytes;
+    for (size_t i = 0; i < count; i++) bytes_write(all, pieces[i].buf->data + pieces[i].position, (size_t)pieces[i].length, all->size);
+    bytes_resize(all, all->size + (0 - all->size) % ENV_BLOCK);
+    sim_hash_add(node->sim, crc32c(slice_make(all->p, all->size)));
+    if (prng_chance(&node->disk.prng, 2, 3)) perform_direct_write(file);
+}
+
+void sim_file_cancel_write(struct env_file *handle)
+{
+    if (file_of(handle)->inode->direct) file_of(handle)->inode->direct->is_cancelled = true;
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
@@ -395,6 +452,8 @@ static struct commit_operation *commit_collect(struct sim_node *node, struct env
     commit->up_to = node->disk.next_sequence;
     commit->fails = takes_fault(&node->disk.commits_to_fail);
     for (size_t i = 0; i < file_count; i++) commit->inodes[commit->count++] = inode_ref(file_of(files[i])->inode);
+    for (size_t i = 0; i < file_count; i++)
+        if (commit->inodes[i]->direct && !commit->inodes[i]->direct->commit) commit->inodes[i]->direct->commit = commit;
     for (size_t i = 0; i < directory_count; i++) {
         struct inode *directory = disk_find(&node->disk, directories[i]);
         if (directory && directory->is_directory) commit->inodes[commit->count++] = inode_ref(directory);
@@ -402,14 +461,22 @@ static struct commit_operation *commit_collect(struct sim_node *node, struct env
     return commit;
 }
 
+static bool has_direct_write(const struct commit_operation *commit, const struct inode *file)
+{
+    return file->direct && file->direct->commit == commit;
+}
+
 static void perform_commit(struct sim_operation *operation)
 {
     struct commit_operation *commit = CONTAINER_OF(operation, struct commit_operation, operation);
     for (size_t i = 0; i < commit->count; i++) {
-        if (commit->fails)
-            inode_lose_changes(commit->inodes[i], commit->up_to);
-        else
-            inode_commit(commit->inodes[i], commit->up_to);
+        struct inode *inode = commit->inodes[i];
+        const struct direct_write *write = has_direct_write(commit, inode) ? inode->direct : NULL;
+        bool writes = write && !write->is_cancelled;
+        if (writes) perform_direct_write(inode);
+        if (write && write->err) operation->err = write->err;
+        (commit->fails ? inode_lose_changes : inode_commit)(inode, writes ? inode->disk->next_sequence : commit->up_to);
+        if (writes) file_evict(inode, write->position, write->bytes.size);
     }
     if (commit->fails) operation->err = ERR_IO;
 }
@@ -417,7 +484,10 @@ static void perform_commit(struct sim_operation *operation)
 static void release_commit(struct sim_operation *operation)
 {
     struct commit_operation *commit = CONTAINER_OF(operation, struct commit_operation, operation);
-    for (size_t i = 0; i < commit->count; i++) inode_unref(commit->inodes[i]);
+    for (size_t i = 0; i < commit->count; i++) {
+        if (has_direct_write(commit, commit->inodes[i])) free_direct_write(commit->inodes[i]);
+        inode_unref(commit->inodes[i]);
+    }
     sim_free(commit);
 }
 

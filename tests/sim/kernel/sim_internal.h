@@ -193,6 +193,9 @@ enum err sim_file_pread_now(struct env *env, struct env_file *file, void *into, 
 enum err sim_file_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 enum err sim_file_drop_cache(struct env *env, struct env_file *file, int64_t position);
 void sim_file_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position);
+bool sim_file_can_write_direct(struct env_file *file);
+void sim_file_write_at_commit(struct env *env, struct env_file *file, const struct env_piece *pieces, size_t count, int64_t position);
+void sim_file_cancel_write(struct env_file *file);
 void sim_file_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 enum err sim_file_rename(struct env *env, const char *from, const char *to);
 enum err sim_file_unlink(struct env *env, const char *path);

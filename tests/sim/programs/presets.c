@@ -6,7 +6,7 @@
 #define BIT(name) FAULT_BIT(FAULT_##name)
 
 /* The features that any preset may draw. */
-#define BASIC_FEATURES (WITH(DISKS) | WITH(SHARDS) | WITH(OS_FLUSH) | WITH(MOVES) | WITH(COMPACTION) | WITH(RETENTION))
+#define BASIC_FEATURES (WITH(DISKS) | WITH(SHARDS) | WITH(OS_FLUSH) | WITH(DIRECT) | WITH(MOVES) | WITH(COMPACTION) | WITH(RETENTION))
 #define NODE_FAULTS                                                                                                                        \
     (BIT(KILL) | BIT(POWER) | BIT(POWER_ALL) | BIT(STOP) | BIT(PAUSE) | BIT(ISOLATE) | BIT(SPLIT) | BIT(CUT) | BIT(SLOW) | BIT(STALL) |    \
      BIT(CLOCK) | BIT(CALENDAR) | BIT(DRIFT) | BIT(DEPOSE) | BIT(USURP))

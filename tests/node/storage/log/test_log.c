@@ -873,6 +873,7 @@ static void op_reopen(struct fuzz *fuzz)
     struct bench *bench = &fuzz->bench;
     struct plog_recovery report;
     bool is_clean = prng_chance(&fuzz->prng, 1, 2);
+    if (bench->is_direct && !is_clean) op_flush(fuzz); /* until then the batches are only in this process */
     sim_run_for(bench->sim, SIM_SECOND); /* no operation is under way */
     if (is_clean) ck_assert_int_eq(plog_close_clean(bench->log), ERR_OK);
     struct plog_claims claims = {.recovery_point = plog_recovery_point(bench->log),
@@ -889,7 +890,7 @@ static void op_reopen(struct fuzz *fuzz)
         return;
     }
     ck_assert_msg(err == ERR_OK, "%s", report.reason);
-    ck_assert_int_eq(report.found, PLOG_WHOLE);
+    ck_assert(report.found == PLOG_WHOLE || (bench->is_direct && report.is_padding));
     if (is_clean && !fuzz->was_full) ck_assert_int_eq(report.scanned_bytes, 0);
 }
 
@@ -906,9 +907,11 @@ static void one_seed(uint64_t seed)
     fuzz.bench.tail_bytes_max = (size_t)below(&fuzz, 20000);
     fuzz.bench.config.segment_bytes = 1500 + below(&fuzz, 4000);
     fuzz.bench.config.index_interval_bytes = below(&fuzz, 500);
+    fuzz.bench.is_direct = seed % 2 == 0;
     bench_start(&fuzz.bench);
     bench_create(&fuzz.bench);
     for (int i = 0; i < 200; i++) {
+        bench_favor_direct(&fuzz.bench);
         ops[below(&fuzz, sizeof ops / sizeof ops[0])](&fuzz);
         if (i % 20 == 0) bench_check_all(&fuzz.bench);
     }

@@ -43,6 +43,7 @@ static void append(struct script *script, int count, int32_t records, size_t val
         }
         batches[i] = wish_batch(&wish);
     }
+    bench_favor_direct(bench);
     enum err err = plog_append_leader(bench->log, batches, (size_t)count, script->epoch);
     CHECK(err == ERR_OK || err == ERR_IO);
     for (int i = 0; i < count; i++) {
@@ -226,11 +227,14 @@ static void step(struct script *script, int number)
 }
 #define STEPS (34 + SAVE_ROUNDS * 5 + 1)
 
+static bool is_script_direct;
+
 static void script_begin(struct script *script, uint64_t seed)
 {
     *script = (struct script){.epoch = 1};
     bench_begin(&script->bench, seed);
     script->bench.config.segment_bytes = 2500;
+    script->bench.is_direct = is_script_direct;
     sim_disk_set_cold_rate(script->bench.host.node, 0);
     bench_start(&script->bench);
     bench_make_log_dir(&script->bench);
@@ -396,6 +400,7 @@ static void count_operations(uint64_t *first, uint64_t *last)
     script_begin(&script, 1);
     script_run(&script);
     bench_check_all(&script.bench);
+    ck_assert(!is_script_direct || script.bench.shared.direct.written_bytes > 10000);
     *first = script.first_operation;
     *last = sim_disk_operations(script.bench.host.node);
     script_end(&script);
@@ -429,6 +434,19 @@ START_TEST(a_crash_at_every_file_operation_loses_nothing_that_was_flushed)
     ck_assert_uint_gt(tally.whole, tally.runs / 4);
     ck_assert_uint_gt(tally.resumed, tally.runs / 8);
     ck_assert(tally.cut > 0 || _i == SIM_DISK_KEEP_ALL);
+}
+END_TEST
+
+/* Most of these flushes write a block again that has flushed batches. */
+START_TEST(l_direct_a_crash_at_every_file_operation_loses_nothing_that_was_flushed)
+{
+    struct tally tally = {0};
+    uint64_t first = 0, last = 0;
+    is_script_direct = true;
+    count_operations(&first, &last);
+    for (uint64_t at = first; at <= last; at++) crash_and_recover(at, 0, (enum sim_disk_outcome)_i, &tally);
+    ck_assert_uint_gt(tally.cut, tally.runs / 8);
+    is_script_direct = false;
 }
 END_TEST
 
@@ -551,6 +569,7 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
+        TEST_LOOP(l_direct_a_crash_at_every_file_operation_loses_nothing_that_was_flushed, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_crash_at_every_file_operation_loses_nothing_that_was_flushed, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(d_resurrect_a_crash_never_mixes_two_topics, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(a_log_of_which_all_was_deleted_keeps_its_end, 0, SIM_DISK_OUTCOME_COUNT),

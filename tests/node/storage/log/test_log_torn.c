@@ -192,6 +192,32 @@ START_TEST(a_flipped_bit_in_what_was_flushed_is_never_cut)
 }
 END_TEST
 
+START_TEST(l_direct_padding_hides_no_flipped_bit)
+{
+    struct stage stage;
+    struct plog_recovery report;
+    stage_begin(&stage, (uint64_t)_i);
+    append(&stage);
+    size_t last = log_bytes(&stage);
+    append(&stage);
+    stage_flush(&stage);
+    look(&stage);
+    stage_close(&stage);
+    size_t padded = stage.size + (0 - stage.size) % ENV_BLOCK;
+    memset(stage.bytes + stage.size, 0, padded - stage.size);
+    for (size_t bit = 8 * last; bit < 8 * (last + RECORD_BATCH_HEADER); bit++) {
+        stage.bytes[bit / 8] ^= (uint8_t)(1U << bit % 8);
+        if (!is_in_leader_epoch(&stage, bit / 8))
+            ck_assert_msg(open_with(&stage, stage.bytes, padded, &(struct plog_claims){0}, &report) == ERR_CORRUPT, "bit %zu",
+                          bit - 8 * last);
+        stage.bytes[bit / 8] ^= (uint8_t)(1U << bit % 8);
+    }
+    ck_assert_int_eq(open_with(&stage, stage.bytes, padded, &(struct plog_claims){0}, &report), ERR_OK);
+    ck_assert(report.is_padding && plog_end(stage.bench.log) == stage.flushed_end);
+    bench_end(&stage.bench);
+}
+END_TEST
+
 static void append_zeros(struct stage *stage, size_t count)
 {
     static const uint8_t zeros[2 * SECTOR];
@@ -326,6 +352,7 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(any_subset_of_unflushed_sectors_may_be_lost, 0, 40),
         TEST_LOOP(what_recovery_has_cut_does_not_come_back_after_another_power_cut, 0, 40),
+        TEST_LOOP(l_direct_padding_hides_no_flipped_bit, 0, 8),
         TEST_LOOP(a_flipped_bit_in_what_was_flushed_is_never_cut, 0, 8),
         TEST(a_flipped_bit_beside_a_sector_of_zeros_is_never_cut_below_the_checkpoints),
         TEST(a_last_byte_alone_in_its_sector_is_no_hole),

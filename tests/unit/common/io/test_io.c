@@ -693,6 +693,38 @@ START_TEST(file_durable_write_arrives_or_is_dropped)
 }
 END_TEST
 
+/* The pieces are longer than one aligned buffer. On a disk, in memory, and cancelled. */
+START_TEST(file_write_at_commit_is_padded_or_cancelled)
+{
+    enum { SIZE = 3000001, PADDED = 3002368, CUT = 77 };
+    struct place place;
+    struct loop loop;
+    struct awaited_op awaited = {.op.done = on_awaited_done, .loop = &loop, .err = ERR_AGAIN};
+    struct env_file *file = NULL;
+    struct buf *written = buf_create(PADDED), *found = buf_create(PADDED + 1);
+    const struct env_piece pieces[] = {
+        {.buf = written}, {.buf = written, .length = CUT}, {.buf = written, .position = CUT, .length = SIZE - CUT}};
+    bool is_in_memory = _i == 1 && access("/dev/shm", W_OK) == 0;
+    place_init_in(&place, is_in_memory ? "/dev/shm" : "/tmp");
+    loop_init(&loop);
+    for (size_t i = 0; i < PADDED; i++) written->data[i] = i < SIZE ? pattern(i) : 0;
+    ck_assert_int_eq(env_open(loop.env, place.file, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file), ERR_OK);
+    ck_assert(!is_in_memory || !env_can_write_direct(file));
+    env_write_at_commit(loop.env, file, pieces, 3, ENV_BLOCK);
+    if (_i == 2) env_cancel_write(file);
+    env_commit(loop.env, &awaited.op, (struct env_file *[]){file, file}, 2, NULL, 0);
+    loop_run(&loop);
+    ck_assert_int_eq(awaited.err, ERR_OK);
+    ck_assert_int_eq(env_pread_wait(loop.env, file, found->data, PADDED + 1, ENV_BLOCK, &found->size), ERR_OK);
+    ck_assert(found->size == (_i == 2 ? 0 : PADDED) && memcmp(found->data, written->data, found->size) == 0);
+    buf_unref(written);
+    buf_unref(found);
+    env_file_unref(file);
+    io_destroy(loop.io);
+    place_deinit(&place);
+}
+END_TEST
+
 START_TEST(file_drop_cache_lets_the_medium_speak)
 {
     struct statfs status;
@@ -803,6 +835,7 @@ int main(void)
         TEST(file_calls_that_answer_at_once),
         TEST(file_reads_come_to_an_end_on_tmpfs),
         TEST_LOOP(file_durable_write_arrives_or_is_dropped, 0, 2),
+        TEST_LOOP(file_write_at_commit_is_padded_or_cancelled, 0, 3),
         TEST(file_drop_cache_lets_the_medium_speak),
         TEST(timers_fire_no_earlier_and_turn_ends_run),
         TEST(messages_cross_between_two_loops),
