@@ -1,7 +1,7 @@
 # The benchmark beside Apache Kafka: no part of `make check`.
-bench_program = $(call program, $1, $(2:%=tests/bench/%.c), $(WIRE) $3)
+bench_program = $(call program, $1, $(2:%=tests/bench/%.c), $(WIRE) $3, $4)
 $(call bench_program, load, load* open_loop members process raw receipts sharers transactor)
-$(call bench_program, floor, floor open_loop raw ring)
+$(call bench_program, floor, floor floor_tls open_loop raw ring, , -lssl -lcrypto)
 $(call bench_program, floor-small, floor_small raw ring)
 $(call bench_program, acl-check, acl_check, $(call archives,controller/metadata))
 $(call bench_program, record-checks, record_checks raw process, $(call archives,proto/records))
@@ -9,7 +9,7 @@ CHECK_NEEDS += $(B)/load
 
 bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
-bench-security: all $(B)/acl-check
+bench-security: all $(B)/load $(B)/acl-check
 	tests/bench/bench.sh --security
 bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	tests/bench/bench.sh $(BENCH)

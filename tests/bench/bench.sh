@@ -11,11 +11,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 usual_parts="bytes small kills groups storage transactions share-groups tiered security"
-if (($(nproc) > 2)); then usual_parts+=" shards"; fi
 client_program=$tools/failover-client
 rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
+. "$root/tests/bench/readers.sh"
 . "$root/tests/bench/storage.sh"
 . "$root/tests/bench/transactions.sh"
 . "$root/tests/bench/share_groups.sh"
@@ -135,6 +135,11 @@ measure_produce() { # METRIC REPLICAS
 measure_consume() {
   local before read speed
   load consume "$address" warm >/dev/null
+  before=$(cpu_ticks)
+  read -r read speed < <(load consume "$address" bulk)
+  record consume-first-cpu-s-per-gb "$(per_gb $(($(cpu_ticks) - before)) "$read")"
+  record consume-first-mb-per-s "$speed"
+  load consume "$address" bulk >/dev/null # what came from the disk is checked once more
   before=$(cpu_ticks)
   read -r read speed < <(load consume "$address" bulk)
   record consume-cpu-s-per-gb "$(per_gb $(($(cpu_ticks) - before)) "$read")"
@@ -313,6 +318,8 @@ measure_one_node() {
   measure_start 1
   measure_produce produce-rf1 1
   measure_consume
+  measure_cold_readers
+  if ((round == 1)); then measure_consumer_behind; fi
   record create-1000-partitions-ms "$(load create "$address" many 1000 1)"
   cluster stop
 }

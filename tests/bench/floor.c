@@ -5,9 +5,10 @@
  *     receive     from a loopback connection into one buffer that stays in the cache
  *     write       from such a buffer to the end of a new file in DIRECTORY
  *     produce     both: receive, write
- *     flushed     `produce`, with fdatasync after each piece of 256 KiB
+ *     flushed     `produce`, with a CRC and fdatasync for each piece of 256 KiB
  *     send        from memory to a loopback connection
  *     consume     the same from a file (sendfile)
+ *     tls-NAME    `receive` and `send` with OpenSSL
  *
  * and for other ways to do the same, which steps[] lists. Each way to produce has a second line, replicate-NAME: three times that and
  * twice `send`, for a leader and two followers. A way that the kernel or the file system lacks is left out.
@@ -20,7 +21,9 @@
  * A virtual machine pays for memory that its host has yet to give it; `write` says how much of that is in a run. The same
  * socket options as common/io sets. CPU time is this process's; its peer is another one. */
 #include "common/assert.h"
+#include "common/crc32c.h"
 #include "common/str.h"
+#include "tests/bench/floor_tls.h"
 #include "tests/bench/open_loop.h"
 #include "tests/bench/raw.h"
 #include "tests/bench/ring.h"
@@ -116,10 +119,16 @@ static void whole_pieces_step(const struct floor *f)
     }
 }
 
+static void receive_checked_piece(const struct floor *f)
+{
+    receive_piece(f, f->piece);
+    require(crc32c(slice_make(f->piece, (size_t)f->size)) != 0, "the CRC");
+}
+
 static void flushed_step(const struct floor *f)
 {
     for (int64_t done = 0; done < f->bytes; done += f->size) {
-        receive_piece(f, f->piece);
+        receive_checked_piece(f);
         write_all(f, f->size, done);
         require(fdatasync(f->file) == 0, "fdatasync");
     }
@@ -129,7 +138,7 @@ static void dsync_step(const struct floor *f)
 {
     const struct iovec piece = {f->piece, (size_t)f->size};
     for (int64_t done = 0; done < f->bytes; done += f->size) {
-        receive_piece(f, f->piece);
+        receive_checked_piece(f);
         require(pwritev2(f->file, &piece, 1, done, RWF_DSYNC) == f->size, "pwritev2");
     }
 }
@@ -187,6 +196,9 @@ static void sendfile_step(const struct floor *f)
 {
     for (off_t done = 0; done < f->bytes;) require(sendfile(f->peer, f->file, &done, (size_t)f->size) > 0, "sendfile");
 }
+
+static void tls_receive_step(const struct floor *f) { floor_tls_receive(f->peer, f->piece, PIECE, f->bytes); }
+static void tls_send_step(const struct floor *f) { floor_tls_send(f->peer, f->piece, PIECE, f->bytes); }
 
 /* ---- what they work on ---- */
 
@@ -246,6 +258,8 @@ struct step {
 static const struct step steps[] = {
     {.name = "receive", .run = receive_step, .peer = send_step},
     {.name = "send", .run = send_step, .peer = receive_step},
+    {.name = "tls-receive", .run = tls_receive_step, .peer = tls_send_step},
+    {.name = "tls-send", .run = tls_send_step, .peer = tls_receive_step},
     {.name = "write", .run = write_step, .has_file = true},
     {.name = "produce", .run = produce_step, PRODUCING},
     {.name = "produce-large", .run = whole_pieces_step, PRODUCING, .is_large = true},

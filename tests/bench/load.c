@@ -5,6 +5,8 @@
  *   load produce ADDRESS TOPIC ACKS MEGABYTES        128 KiB batches of 1 KiB records, 5 requests in flight: MB/s
  *   load consume ADDRESS TOPIC [FETCH-VERSION]       partition 0 from offset 0 to its end: MB and MB/s; version 11, or 4, whose
  *                                                    clients may not be given zstd
+ *   load behind ADDRESS TOPIC SECONDS [PID...]       26 MB/s into an empty topic, and a consumer so far behind: p50 of a Fetch of 1 MiB in
+ *                                                    microseconds, and CPU s/GB. A line for its first SECONDS, and one for the next
  *   load latency ADDRESS TOPIC RATE SECONDS          acks=all, one record each, open loop over 16 connections:
  *                                                    p50, p99, p99.9 and longest, in microseconds, from the intended time
  *   load closed ADDRESS TOPIC PRODUCERS RECORDS BYTES SECONDS
@@ -66,7 +68,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { IN_FLIGHT = 5, RECORDS_A_BATCH = 128, RECORD_SIZE = 1010, FETCH_BYTES = 8 << 20, API_FETCH = 1, FETCH_VERSION = 11 };
+enum { IN_FLIGHT = 5, RECORDS_A_BATCH = 128, RECORD_SIZE = 1010, FETCH_BYTES = 8 << 20, API_FETCH = 1 };
 enum { TOPIC_EXISTS = 36 };
 
 int64_t load_number(const char *text)
@@ -163,14 +165,17 @@ static int produce(char **arguments, int count)
 
 /* ---- consume ---- */
 
-static struct buf *fetch(struct wire *w, int16_t version, const char *topic, int64_t offset, struct reader *answer)
+bool load_fetch(struct wire *w, int16_t version, const char *topic, int32_t bytes_max, int64_t *offset, int64_t *end, size_t *bytes)
 {
     struct writer body;
+    struct reader answer;
     writer_init(&body, 128);
-    raw_put_fetch(&body, version, topic, 0, offset, FETCH_BYTES);
-    struct buf *frame = wire_call(w, API_FETCH, version, false, writer_slice(&body), answer);
+    raw_put_fetch(&body, version, topic, 0, *offset, bytes_max);
+    struct buf *frame = wire_call(w, API_FETCH, version, false, writer_slice(&body), &answer);
+    bool ok = frame && load_read_fetched(&answer, version, offset, end, bytes);
     writer_deinit(&body);
-    return frame;
+    buf_unref(frame);
+    return ok;
 }
 
 int64_t load_next_offset(struct slice records, int64_t offset)
@@ -213,17 +218,12 @@ bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64
 static int consume(char **arguments, int count)
 {
     const char *topic = arguments[1];
-    int16_t version = count > 2 ? (int16_t)load_number(arguments[2]) : FETCH_VERSION;
+    int16_t version = count > 2 ? (int16_t)load_number(arguments[2]) : LOAD_FETCH_VERSION;
     struct wire w;
-    struct reader r;
     int64_t offset = 0, end = 1, began_us = raw_now_us();
     size_t bytes = 0;
     bool ok = raw_open_leader(arguments[0], topic, 0, &w);
-    while (ok && offset < end) {
-        struct buf *frame = fetch(&w, version, topic, offset, &r);
-        ok = frame && load_read_fetched(&r, version, &offset, &end, &bytes);
-        buf_unref(frame);
-    }
+    while (ok && offset < end) ok = load_fetch(&w, version, topic, FETCH_BYTES, &offset, &end, &bytes);
     wire_close(&w);
     if (!ok) return load_fail("cannot fetch");
     double megabytes = (double)bytes / 1e6;
@@ -294,6 +294,7 @@ static const struct command {
     {"first-ack", 4, 4, first_ack},
     {"produce", 4, 4, produce},
     {"consume", 2, 3, consume},
+    {"behind", 3, 99, load_behind},
     {"latency", 4, 4, latency},
     {"closed", 6, 6, load_closed},
     {"fanout", 4, 4, load_fanout},

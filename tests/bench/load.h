@@ -16,9 +16,13 @@ bool load_take_ack(struct wire *w);
 int64_t load_next_offset(struct slice records, int64_t offset);
 /* Reads the answer to a Fetch. Returns false on an error. *end is the high watermark. */
 bool load_read_fetched(struct reader *r, int16_t version, int64_t *offset, int64_t *end, size_t *bytes);
+enum { LOAD_FETCH_VERSION = 11 };
+/* Sends such a Fetch for partition 0, and reads its response. */
+bool load_fetch(struct wire *w, int16_t version, const char *topic, int32_t bytes_max, int64_t *offset, int64_t *end, size_t *bytes);
 bool load_all_serve(const char *address, const char *topic, int32_t partitions);
 
 /* ---- load_closed.c ---- */
+int load_behind(char **arguments, int count);
 int load_closed(char **arguments, int count);
 int load_fanout(char **arguments, int count);
 

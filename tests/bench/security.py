@@ -12,7 +12,9 @@ from caller import Caller, tls_context
 from rig import SERVER, TOOL, Node, certificate, properties, read, tool
 
 ROUNDS, MEGABYTES = map(int, sys.argv[4:6])
-SYSTEMS = {"skiff-os": (SERVER, {"log.flush.policy": "os"}), **{"kafka": (program, {}) for program in sys.argv[6:]}}
+SYSTEMS = {f"skiff-{policy}": (SERVER, {"log.flush.policy": policy}) for policy in ("fsync", "os")}
+SYSTEMS.update({"kafka": (program, {}) for program in sys.argv[7:]})
+SYSTEMS = {name: system for name, system in SYSTEMS.items() if name in sys.argv[6].split(",")}
 HANDSHAKES = 2000
 BATCHES = {"small": 131072, "large": 900000}  # the size of the other benchmarks, and nearly the largest that Kafka takes
 certificate("ca", "/CN=authority")
@@ -39,6 +41,8 @@ def move_records(node, protocol, topic, batch_bytes):
     with used_memory(f"{node.name}.data/{topic}-0"):
         produce = cost(node, "producer-perf-test", *at, "--num-records", MEGABYTES * 100, "--record-size", 10000,
                        "--command-property", f"batch.size={batch_bytes}", "--command-property", "linger.ms=50")
+    for _ in range(2):  # brings direct writes into the page cache
+        subprocess.check_output([os.path.join(os.path.dirname(TOOL), "load"), "consume", node.address("PLAINTEXT"), topic])
     consume = cost(node, "consumer-perf-test", *at, "--num-records", MEGABYTES * 100, "--timeout", 60000)
     tool("topics", *at, "--delete")
     return produce, consume
@@ -80,7 +84,7 @@ def used_memory(directory):
 
 
 def measure(name, node, round_number):
-    """Round 0 warms the page cache and the JVM."""
+    """Round 0 warms the JVM."""
     figures = {}
     for size, batch_bytes in BATCHES.items():
         for protocol in "PLAINTEXT", "SSL":
@@ -91,9 +95,10 @@ def measure(name, node, round_number):
         print(name, figure, round(value, 3))
 
 
-nodes = {name: Node(name, {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"}, {**KEYSTORE, "log.segment.delete.delay.ms": 0, **settings}, server=program).start()
+nodes = {name: Node(name, {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"}, {**KEYSTORE, "log.segment.delete.delay.ms": 0, "group.initial.rebalance.delay.ms": 0, **settings}, server=program).start()
          for name, (program, settings) in SYSTEMS.items()}
 for number in range(ROUNDS + 1):
     for system, its_node in nodes.items():
-        measure(system, its_node, number)
+        if number or system == "kafka":
+            measure(system, its_node, number)
 print("skiff-os acl-check-ns", int(subprocess.check_output([os.path.join(os.path.dirname(TOOL), "acl-check")])))
