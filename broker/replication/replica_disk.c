@@ -60,7 +60,7 @@ void replica_flush_when_due(const struct replica *replica)
 
 static void on_flush_end(void *owner)
 {
-    replica_produce_resume(owner);
+    replica_produce_on_flush(owner);
     replica_flush_when_due(owner);
 }
 

@@ -283,6 +283,7 @@ void replica_produce_init(const struct replica *replica);
 void replica_produce_append(struct replica_manager *manager, int64_t now_us);
 /* Batches wait in their queue while the log is frozen. */
 void replica_produce_resume(const struct replica *replica);
+void replica_produce_on_flush(const struct replica *replica);
 void replica_refuse_queued(const struct replica *replica, enum kafka_error error);
 /* Forgets refused batches that no longer count (producer_gaps.h). */
 void replica_produce_expire_gaps(const struct replica_manager *manager);

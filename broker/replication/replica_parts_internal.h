@@ -14,6 +14,11 @@ struct manager_part {
 struct produce_part {
     struct list produced; /* struct produce_partition: to be appended at the end of this turn */
     struct list_node to_append;
+    uint32_t produced_count;
+};
+
+struct group_commit_part {
+    struct append_delay *delay; /* NULL: its log has had no direct write from producers */
 };
 
 struct fetch_part {
@@ -92,6 +97,7 @@ struct missing_part {
 struct replica_parts {
     struct manager_part manager;
     struct produce_part produce;
+    struct group_commit_part group_commit;
     struct fetch_part fetch;
     struct fetcher_part fetcher;
     struct admin_part admin;

@@ -4,6 +4,7 @@
 #include "broker/replication/batch_check_internal.h"
 #include "broker/replication/core/producer_gaps.h"
 #include "broker/replication/replica_deleted.h"
+#include "broker/replication/replica_group_commit_internal.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "common/arena.h"
@@ -183,10 +184,17 @@ void replica_produce_resume(const struct replica *replica)
     if (!list_is_empty(&produce_part(replica)->produced)) want_append(replica);
 }
 
+void replica_produce_on_flush(const struct replica *replica)
+{
+    replica_group_commit_on_flush(replica, produce_part(replica)->produced_count);
+    replica_produce_resume(replica);
+}
+
 static void enqueue(const struct replica *replica, struct produce_partition *part)
 {
     part->buf = buf_ref(part->request->buf);
     list_push_back(&produce_part(replica)->produced, &part->node);
+    produce_part(replica)->produced_count++;
     part->replica = replica;
     part->request->queued++;
 }
@@ -199,6 +207,7 @@ static void count_dequeued(struct replica_produce *request)
 static void dequeue(struct produce_partition *part)
 {
     list_remove(&part->node);
+    produce_part(part->replica)->produced_count--;
     buf_unref(part->buf);
     part->buf = NULL;
     if (part->check) part->check->part = NULL;
@@ -496,6 +505,7 @@ static void append_some(const struct replica *replica, int64_t now_us)
     size_t count = collect_produce(replica, parts, batches);
     if (count == 0) return;
     enum err err = plog_append_leader(replica_use_log(replica), batches, count, replica->partition.leader_epoch);
+    replica_group_commit_on_append(replica, (uint32_t)count);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     for (size_t i = 0; i < count; i++) {
         buf_unref(batches[i].buf);
@@ -511,7 +521,11 @@ static void on_appends_resumed(struct env_timer *timer, int64_t now_us)
 }
 
 /* replica_produce_resume() is called when this ends. */
-static bool must_hold_appends(const struct replica *replica) { return plog_is_frozen(replica->log) || plog_is_writing(replica->log); }
+static bool must_hold_appends(const struct replica *replica)
+{
+    return plog_is_frozen(replica->log) || plog_is_writing(replica->log) ||
+           replica_group_commit_waits(replica, produce_part(replica)->produced_count);
+}
 
 void replica_produce_append(struct replica_manager *m, int64_t now_us)
 {
@@ -541,6 +555,7 @@ void replica_refuse_queued(const struct replica *replica, enum kafka_error error
         settle_postponed(part, error);
     }
     if (list_is_linked(&produce_part(replica)->to_append)) list_remove(&produce_part(replica)->to_append);
+    replica_group_commit_forget(replica);
 }
 
 /* ---- all of them ---- */

@@ -316,7 +316,9 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
  * plog_truncate_to(), plog_delete() and plog_destroy(). */
 bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err err);
 
-/* Whether a flush is writing batches past the page cache. An append would then wait for the disk, so it should come after the flush. */
+/* Whether its flushes write past the page cache. */
+bool plog_is_direct(const struct plog *log);
+/* Whether such a flush is under way. An append would then wait for the disk, so it should come after the flush. */
 bool plog_is_writing(const struct plog *log);
 /* To be called every few seconds: removes the padding that such writes have left in an idle log. True: the log needs a flush. */
 bool plog_end_idle_direct(struct plog *log);

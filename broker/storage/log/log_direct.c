@@ -112,6 +112,7 @@ bool plog_append_direct(struct plog *log, const struct slice *batches, struct bu
 
 /* ---- flushing ---- */
 
+bool plog_is_direct(const struct plog *log) { return plog_active(log)->direct != NULL; }
 bool plog_is_writing(const struct plog *log) { return plog_active(log)->direct && plog_active(log)->direct->writing; }
 
 void plog_count_flush_size(struct plog *log)
