@@ -43,7 +43,7 @@ parts=${parts:-$usual_parts}
 if [[ $parts =~ bytes|small|kills ]]; then rounds=${rounds:-3}; else rounds=${rounds:-1}; fi
 
 # In a run of many parts, the slow ones take part only in the first round.
-measures() { [[ " $parts " == *" $1 "* && ($round == 1 || $1 =~ bytes|small|kills || ! $parts =~ bytes|small|kills) ]]; } # PART
+measures() { [[ " $parts " == *" $1 "* && ($round == 1 || $1 =~ bytes|small|kills|security || ! $parts =~ bytes|small|kills) ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 record() { echo "$system $1 $2" >>"$work/results"; printf '  %-12s %-38s %s\n' "$system" "$1" "$2"; }
 leave() {
@@ -266,6 +266,14 @@ measure_small_requests() {
   cluster stop
 }
 
+count_instructions() {
+  local name count
+  system=skiff-fsync
+  while read -r name count; do
+    record "instructions-$name" "${count//,/}"
+  done < <("$root/tests/bench/instructions.sh" | sed -nE 's/.* ([a-z]+), a request: ([0-9,]+) of .*/\1 \2/p')
+}
+
 partition_led_by() { ask describe | awk -v leader="$1" '!led && $0 ~ "Leader: " leader " " { sub(".*Partition: ", ""); print $1; led = 1 }'; }
 gap_of() { sed -n "s/.*partition $2 \([0-9]*\) ms.*/\1/p" <<<"$1"; }
 raft_leader() { cluster status | awk '$3 == "leader" { id = $2 } END { print id }'; }
@@ -368,7 +376,8 @@ for ((round = 1; round <= rounds; round++)); do
     [[ $name != kafka* || -z $kafka_absent ]] || continue
     run_system "$name"
   done
-  if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
+  if measures small && ((round == 1)); then count_instructions; fi
+  if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
 "$root/tests/bench/report.py" all "$work/results"
 "$root/tests/bench/report.py" chart "$work/results" >"$work/chart.svg"

@@ -13,6 +13,8 @@ from collections import defaultdict
 from pathlib import Path
 from statistics import median
 
+from targets import measured_targets
+
 SYSTEMS = {
     "skiff-fsync": "Skiff `fsync`",
     "skiff-os": "Skiff `os`",
@@ -78,12 +80,21 @@ def print_table(heading, rows, facts, values):
         print(f"| {title} |", " | ".join(cells[system] for system in columns), "|")
 
 
+def print_targets(values):
+    rows = list(measured_targets(values))
+    if rows:
+        print("\n### Targets\n\n| | measured | target | |\n|---|--:|--:|---|")
+    for title, target, rounds in rows:
+        print(f"| {title} | {format_cell(rounds)} | {format_number(target)} | {'met' if median(rounds) <= target else 'missed'} |")
+
+
 def print_tables(facts, values, has_all):
     tables = read_tables()
     if has_all:
         listed = {metric for rows in tables.values() for _, metric, _ in rows}
         tables["Other results"] = [(metric, metric, metric) for metric in sorted({metric for _, metric in values} - listed)]
     print(f"- Machine: {facts['machine']}\n- Versions: {facts['versions']}\n- Command: `{facts['command']}`")
+    print_targets(values)
     for heading, rows in tables.items():
         print_table(heading, rows, facts, values)
 
