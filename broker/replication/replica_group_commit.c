@@ -7,6 +7,7 @@ struct append_delay {
     struct group_commit commit;
     struct env_timer deadline;
     const struct replica *replica;
+    void (*resume)(const struct replica *replica);
 };
 
 static struct group_commit_part *group_commit_part(const struct replica *replica) { return REPLICA_PART(replica, group_commit); }
@@ -14,7 +15,8 @@ static struct group_commit_part *group_commit_part(const struct replica *replica
 static void on_append_deadline(struct env_timer *timer, int64_t now_us)
 {
     (void)now_us;
-    replica_produce_resume(CONTAINER_OF(timer, struct append_delay, deadline)->replica);
+    const struct append_delay *delay = CONTAINER_OF(timer, struct append_delay, deadline);
+    delay->resume(delay->replica);
 }
 
 void replica_group_commit_on_append(const struct replica *replica, uint32_t batches)
@@ -35,11 +37,12 @@ void replica_group_commit_on_flush(const struct replica *replica, uint32_t queue
     if (delay) group_commit_on_flush(&delay->commit, queued, env_now_us(replica->manager->env));
 }
 
-bool replica_group_commit_waits(const struct replica *replica, uint32_t queued)
+bool replica_group_commit_waits(const struct replica *replica, uint32_t queued, void (*resume)(const struct replica *replica))
 {
     struct append_delay *delay = group_commit_part(replica)->delay;
     struct env *env = replica->manager->env;
     if (!delay) return false;
+    delay->resume = resume;
     bool waits = group_commit_waits(&delay->commit, queued, env_now_us(env));
     if (waits)
         env_timer_set(env, &delay->deadline, delay->commit.deadline_us);

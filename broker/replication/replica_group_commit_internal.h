@@ -6,8 +6,8 @@
 
 void replica_group_commit_on_append(const struct replica *replica, uint32_t batches);
 void replica_group_commit_on_flush(const struct replica *replica, uint32_t queued);
-/* If so, replica_produce_resume() is called when the time is over. */
-bool replica_group_commit_waits(const struct replica *replica, uint32_t queued);
+/* If so, `resume` is called when the time is over. */
+bool replica_group_commit_waits(const struct replica *replica, uint32_t queued, void (*resume)(const struct replica *replica));
 void replica_group_commit_forget(const struct replica *replica);
 
 #endif

@@ -524,7 +524,7 @@ static void on_appends_resumed(struct env_timer *timer, int64_t now_us)
 static bool must_hold_appends(const struct replica *replica)
 {
     return plog_is_frozen(replica->log) || plog_is_writing(replica->log) ||
-           replica_group_commit_waits(replica, produce_part(replica)->produced_count);
+           replica_group_commit_waits(replica, produce_part(replica)->produced_count, replica_produce_resume);
 }
 
 void replica_produce_append(struct replica_manager *m, int64_t now_us)

@@ -3,7 +3,9 @@
 #include "common/checked.h"
 #include "common/io/direct_write_internal.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -137,20 +139,35 @@ static size_t fill_direct_buffer(struct direct_write *write, size_t *next, uint8
     return size + padding;
 }
 
-/* O_DIRECT needs a descriptor of its own, because readers use the file's. If there is none, the page cache takes the bytes. */
+int io_reopen_direct(int fd, int mode)
+{
+    char path[32];
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    return open(path, mode | O_DIRECT | O_CLOEXEC);
+}
+
+/* The page cache takes the bytes if there is no direct descriptor, or the disk has larger sectors. Their space is reserved, so a short
+ * write is an error. */
+static enum err write_blocks(int direct, int buffered, struct slice bytes, int64_t position)
+{
+    ssize_t written = direct >= 0 ? TEMP_FAILURE_RETRY(pwrite(direct, bytes.p, bytes.n, position)) : -1;
+    if (direct < 0 || (written < 0 && errno == EINVAL)) written = TEMP_FAILURE_RETRY(pwrite(buffered, bytes.p, bytes.n, position));
+    return written == (ssize_t)bytes.n ? ERR_OK : ERR_IO;
+}
+
+/* O_DIRECT needs a descriptor of its own, because readers use the file's. */
 static enum err write_direct_pieces(struct direct_write *write)
 {
-    struct io_file direct = {.fd = io_reopen_direct(write->file->fd, O_WRONLY)};
-    struct io_file *file = direct.fd >= 0 ? &direct : write->file;
+    int direct = io_reopen_direct(write->file->fd, O_WRONLY);
     uint8_t *mapping = take_direct_buffer(write->buffers), *buffer = mapping + (0 - (uintptr_t)mapping) % HUGE_PAGE_BYTES;
     enum err err = ERR_OK;
     for (size_t next = 0; !err && next < write->count;) {
         struct slice bytes = slice_make(buffer, fill_direct_buffer(write, &next, buffer));
-        err = io_file_pwritev(NULL, &file->file, &bytes, 1, write->position);
+        err = write_blocks(direct, write->file->fd, bytes, write->position);
         write->position += (int64_t)bytes.n;
     }
     return_direct_buffer(write->buffers, mapping);
-    if (direct.fd >= 0) close(direct.fd);
+    if (direct >= 0) close(direct);
     return err;
 }
 
@@ -159,5 +176,5 @@ enum err direct_write_run(struct direct_write *write)
     uv_mutex_lock(&write->running);
     enum err err = write->is_cancelled ? ERR_OK : write_direct_pieces(write);
     uv_mutex_unlock(&write->running);
-    return err ? ERR_IO : ERR_OK;
+    return err;
 }

@@ -1,4 +1,4 @@
-/* env_write_at_commit(). Only direct_write_run() is called outside the loop's thread. */
+/* env_write_at_commit(). The thread of the commit calls direct_write_run(). */
 #ifndef SKIFF_COMMON_IO_DIRECT_WRITE_INTERNAL_H
 #define SKIFF_COMMON_IO_DIRECT_WRITE_INTERNAL_H
 
@@ -12,5 +12,8 @@ NODISCARD enum err direct_write_run(struct direct_write *write);
 void direct_write_destroy(struct direct_write *write);
 /* No write may be running. */
 void direct_buffers_destroy(struct io *io);
+
+/* A second descriptor of the file, with O_DIRECT; or -1. Any thread. */
+int io_reopen_direct(int fd, int mode);
 
 #endif

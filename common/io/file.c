@@ -1,4 +1,5 @@
 /* File calls that are answered at once. */
+#include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
 #include "common/io/page_cache_internal.h"
 
@@ -346,13 +347,6 @@ static enum err compare_with_sectors(int direct, struct slice bytes, int64_t pos
     if (!err && (got < (ssize_t)(before + bytes.n) || memcmp(first + before, bytes.p, bytes.n) != 0)) err = ERR_CORRUPT;
     buf_unref(buf);
     return err;
-}
-
-int io_reopen_direct(int fd, int mode)
-{
-    char path[32];
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return open(path, mode | O_DIRECT | O_CLOEXEC);
 }
 
 bool io_medium_has(int fd, struct slice bytes, int64_t position)

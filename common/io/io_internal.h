@@ -122,8 +122,6 @@ void io_file_release_locks(struct io *io);
 /* Waits for the disk. */
 enum err io_sync_file(int fd);
 enum err io_sync_directory(const char *path);
-/* A second descriptor of the file, with O_DIRECT; or -1. */
-int io_reopen_direct(int fd, int mode);
 /* Whether the medium, not the page cache, has these bytes. False also where the file system cannot be asked. */
 bool io_medium_has(int fd, struct slice bytes, int64_t position);
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Prints the results of one run of bench.sh.
 
     report.py tables RESULTS    the rows of rows.txt, in Markdown

@@ -71,6 +71,17 @@ void segment_remember_checked(struct segment *segment, const struct batch_range 
 
 /* ---- log_read_async.c ---------------------------------------------------------------------------------------------- */
 
+struct read_check {
+    struct read_check *next;
+    int64_t offset;
+    int32_t bytes_max;
+    uint64_t edition;
+    struct check_job *job; /* NULL: it has ended */
+    int64_t ended_us;
+    struct batch_range range; /* empty: no result */
+    bool is_used;
+    bool is_dropped; /* by its segment, so the job frees it */
+};
 /* As plog_find_checked_range(), but leaves a large range to another thread. */
 NODISCARD enum err plog_check_range_async(struct plog *log, struct segment *segment, struct plog_read *read, int64_t limit,
                                           struct batch_range *range);

@@ -391,3 +391,10 @@ void plog_hold_cleaning(struct plog *log, bool is_held)
     log->clean_holds = is_held ? log->clean_holds + 1 : log->clean_holds - 1;
     if (is_held) plog_stop_cleaning(log);
 }
+
+/* I-DUP. Afterwards only a snapshot knows the producers of the batches that are cut off. */
+bool plog_may_cut_front(const struct plog *log)
+{
+    if (!may_rewrite_front(log) || log->settled_count == 0) return false;
+    return producer_state_count(&log->producers) == 0 || plog_has_snapshot(log, log->segments[1]->base_offset);
+}

@@ -143,6 +143,15 @@ enum err plog_find_cut_in_damage(const struct plog *log, struct segment *segment
     return !walk.err && *position > 0 && *end == segment->base_offset ? ERR_CORRUPT : walk.err;
 }
 
+void segment_health_drop_checks(struct segment_health *health)
+{
+    for (struct read_check *check; (check = health->checks);) {
+        health->checks = check->next;
+        check->is_dropped = true;
+        if (!check->job) mem_free(check);
+    }
+}
+
 void segment_health_reset(struct segment_health *health)
 {
     if (health->job) health->job->segment = NULL;

@@ -181,7 +181,7 @@ NODISCARD enum err plog_roll(struct plog *log);
 /* Notes that leader-epoch-checkpoint is out of date from `offset` on. */
 void plog_epochs_changed(struct plog *log, int64_t offset);
 
-/* ---- log_read.c ---------------------------------------------------------------------------------------------------- */
+/* ---- log_read_wait.c ----------------------------------------------------------------------------------------------- */
 
 /* Ends the disk reads in a list of plog_want.waiters: the first in a later turn, the second at once. */
 void plog_resume_disk_reads(struct env *env, struct list *waiters);

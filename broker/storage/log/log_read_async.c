@@ -14,8 +14,8 @@
 /* What the thread works on. */
 struct check_job {
     struct env_op op;
-    struct read_check *check; /* NULL: it was dropped */
-    struct segment *segment;  /* valid with `check`, for the loop only */
+    struct read_check *check;
+    struct segment *segment; /* for the loop, unless the check was dropped */
     struct list waiters;
     struct segment window; /* has only the base offset, and the index entries around the read */
     struct epoch_cache epochs;
@@ -25,28 +25,11 @@ struct check_job {
     bool is_good;
 };
 
-struct read_check {
-    struct read_check *next;
-    int64_t offset;
-    int32_t bytes_max;
-    uint64_t edition;
-    struct check_job *job; /* NULL: it has ended */
-    int64_t ended_us;
-    struct batch_range range; /* empty: no result */
-    bool is_used;
-};
-
 static void unlink_read_check(struct read_check **link)
 {
     struct read_check *check = *link;
     *link = check->next;
-    if (check->job) check->job->check = NULL;
     mem_free(check);
-}
-
-void segment_health_drop_checks(struct segment_health *health)
-{
-    while (health->checks) unlink_read_check(&health->checks);
 }
 
 /* ---- the job ---- */
@@ -61,7 +44,8 @@ static void run_check_job(void *arg)
 static void free_check_job(struct env_op *op)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
-    if (job->check) job->check->job = NULL;
+    job->check->job = NULL;
+    if (job->check->is_dropped) mem_free(job->check);
     env_file_unref(job->walk.file);
     segment_index_deinit(&job->window.index);
     epoch_cache_deinit(&job->epochs);
@@ -71,8 +55,8 @@ static void free_check_job(struct env_op *op)
 static void on_check_job_done(struct env_op *op, enum err err, int64_t now_us)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
-    if (job->check && job->walk.may_wait) segment_health_distrust(&job->segment->health);
-    if (job->check && !err && job->is_good) {
+    if (!job->check->is_dropped && job->walk.may_wait) segment_health_distrust(&job->segment->health);
+    if (!err && job->is_good) {
         job->check->range = job->range;
         job->check->ended_us = now_us;
     }

@@ -38,7 +38,7 @@ static struct outcome run_model(int return_ticks, bool may_wait)
 START_TEST(near_producers_share_one_flush)
 {
     struct outcome with = run_model(5, true);
-    ck_assert_uint_ge(with.batches, 5 * (with.flushes - 1));
+    ck_assert_uint_ge(with.batches, 5UL * (with.flushes - 1));
     ck_assert_uint_gt(with.batches, run_model(5, false).batches * 3 / 2);
 }
 END_TEST
