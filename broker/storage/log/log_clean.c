@@ -355,7 +355,7 @@ static struct cleaning_job *create_cleaning_job(struct plog *log, struct plog_cl
 
 void plog_cut_front(struct plog *log, struct plog_cleaning *cleaning)
 {
-    ASSERT(plog_may_cut_front(log));
+    ASSERT(!log->cleaning && !plog_is_busy(log) && log->settled_count > 0);
     begin_pass(create_cleaning_job(log, cleaning, log->segments[0]->base_offset), log->segments[1]->base_offset);
 }
 
@@ -390,11 +390,4 @@ void plog_hold_cleaning(struct plog *log, bool is_held)
     ASSERT(is_held || log->clean_holds > 0);
     log->clean_holds = is_held ? log->clean_holds + 1 : log->clean_holds - 1;
     if (is_held) plog_stop_cleaning(log);
-}
-
-/* I-DUP. Afterwards only a snapshot knows the producers of the batches that are cut off. */
-bool plog_may_cut_front(const struct plog *log)
-{
-    if (!may_rewrite_front(log) || log->settled_count == 0) return false;
-    return producer_state_count(&log->producers) == 0 || plog_has_snapshot(log, log->segments[1]->base_offset);
 }

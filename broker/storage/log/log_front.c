@@ -44,3 +44,10 @@ enum err plog_prepare_front_cut(struct plog *log, int64_t retention_bytes, int64
     if (!err) (void)plog_advance_start(log, start);
     return err;
 }
+
+/* I-DUP. Afterwards only a snapshot knows the producers of the batches that are cut off. */
+bool plog_may_cut_front(const struct plog *log)
+{
+    if (!may_rewrite_front(log) || log->settled_count == 0) return false;
+    return producer_state_count(&log->producers) == 0 || plog_has_snapshot(log, log->segments[1]->base_offset);
+}
