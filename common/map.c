@@ -6,7 +6,7 @@
 #define SLOT_EMPTY   0u
 #define SLOT_REMOVED UINT32_MAX
 #define SLOTS_MIN    8u
-#define SCANNED_MAX  4u /* comparing so many keys is cheaper than hashing one */
+#define SCANNED_MAX  4u /* comparing so many keys is cheaper than hashing one, so a map has no slots until it has had more */
 
 static inline uint64_t rotate_left(uint64_t x, unsigned bits) { return (x << bits) | (x >> (64 - bits)); }
 
@@ -61,7 +61,6 @@ void map_deinit(struct map *map)
 /* The slot that holds `key`, or SLOT_REMOVED (no slot has that number). */
 static uint32_t find_slot(const struct map *map, struct slice key, uint64_t hash)
 {
-    if (map->slot_count == 0) return SLOT_REMOVED;
     uint32_t mask = map->slot_count - 1;
     for (uint32_t at = (uint32_t)hash & mask;; at = (at + 1) & mask) {
         uint32_t slot = map->slots[at];
@@ -90,6 +89,12 @@ static void rebuild(struct map *map)
     ASSERT(kept == map->live);
     ASSERT(kept < UINT32_MAX / 8);
     map->entry_count = kept;
+    if (!map->slots && kept < SCANNED_MAX) {
+        if (!map->entries) map->entries = mem_realloc(NULL, SCANNED_MAX, sizeof *map->entries);
+        map->entry_capacity = SCANNED_MAX;
+        return;
+    }
+    for (uint32_t i = 0; !map->slots && i < kept; i++) map->entries[i].hash = map_hash(map->seed, map->entries[i].key);
     uint32_t slots = SLOTS_MIN;
     while (slots < (kept + 1) * 2) slots *= 2;
     map->entry_capacity = slots / 4 * 3;
@@ -100,12 +105,18 @@ static void rebuild(struct map *map)
     for (uint32_t i = 0; i < kept; i++) place_map(map, i);
 }
 
+static inline struct map_entry *scan_entries(const struct map *map, struct slice key)
+{
+    for (uint32_t i = 0; i < map->entry_count; i++)
+        if (map->entries[i].value && slice_equal(map->entries[i].key, key)) return &map->entries[i];
+    return NULL;
+}
+
 void *map_get(const struct map *map, struct slice key)
 {
     if (map->entry_count <= SCANNED_MAX) {
-        for (uint32_t i = 0; i < map->entry_count; i++)
-            if (map->entries[i].value && slice_equal(map->entries[i].key, key)) return map->entries[i].value;
-        return NULL;
+        const struct map_entry *entry = scan_entries(map, key);
+        return entry ? entry->value : NULL;
     }
     uint32_t at = find_slot(map, key, map_hash(map->seed, key));
     return at == SLOT_REMOVED ? NULL : map->entries[map->slots[at] - 1].value;
@@ -114,23 +125,32 @@ void *map_get(const struct map *map, struct slice key)
 void map_put(struct map *map, struct slice key, void *value)
 {
     ASSERT(value != NULL);
-    uint64_t hash = map_hash(map->seed, key);
-    ASSERT(find_slot(map, key, hash) == SLOT_REMOVED);
     if (map->entry_count == map->entry_capacity) rebuild(map);
+    uint64_t hash = map->slots ? map_hash(map->seed, key) : 0;
+    ASSERT(map->slots ? find_slot(map, key, hash) == SLOT_REMOVED : !scan_entries(map, key));
     map->entries[map->entry_count] = (struct map_entry){.key = key, .value = value, .hash = hash};
-    place_map(map, map->entry_count++);
+    if (map->slots) place_map(map, map->entry_count);
+    map->entry_count++;
     map->live++;
 }
 
-void *map_remove(struct map *map, struct slice key)
+/* Returns the entry that the slot of `key` led to, or NULL. */
+static struct map_entry *remove_slot(struct map *map, struct slice key)
 {
     uint32_t at = find_slot(map, key, map_hash(map->seed, key));
     if (at == SLOT_REMOVED) return NULL;
     struct map_entry *entry = &map->entries[map->slots[at] - 1];
+    map->slots[at] = SLOT_REMOVED;
+    return entry;
+}
+
+void *map_remove(struct map *map, struct slice key)
+{
+    struct map_entry *entry = map->slots ? remove_slot(map, key) : scan_entries(map, key);
+    if (!entry) return NULL;
     void *value = entry->value;
     ASSERT(value != NULL);
     *entry = (struct map_entry){.key = SLICE_NULL};
-    map->slots[at] = SLOT_REMOVED;
     map->live--;
     return value;
 }

@@ -19,7 +19,7 @@ struct map {
     uint32_t *slots;           /* entry index + 1; 0 empty; UINT32_MAX removed */
     uint32_t entry_count;      /* used places of entries[], removed ones included */
     uint32_t entry_capacity;
-    uint32_t slot_count; /* a power of two, or 0 before the first insertion */
+    uint32_t slot_count; /* a power of two, or 0 while the map is small */
     uint32_t live;
     uint64_t seed;
 };
