@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mem_cache.h"
 
 #include <malloc.h>
 #include <stdio.h>
@@ -23,38 +24,69 @@ void mem_keep_freed(void)
     (void)mallopt(M_TRIM_THRESHOLD, FREE_AT_END_MAX);
 }
 
-void mem_give_back(void) { (void)malloc_trim(0); }
+_Thread_local struct mem_cache mem_cache;
 
-/* glibc's calloc() does not use the thread's cache of small blocks, and so runs several times as many instructions as malloc(). */
-static void *alloc_small(size_t size)
+void mem_cache_switch(bool is_on)
 {
-    void *pointer = malloc(size ? size : 1), *opaque = pointer;
-    __asm__("" : "+r"(opaque)); /* otherwise the compiler makes a calloc() of the two calls */
-    if (pointer) memset(opaque, 0, size);
+    for (size_t size_class = 0; size_class < MEM_CLASS_COUNT; size_class++)
+        while (mem_cache.first[size_class]) free(mem_cache_take(size_class));
+    mem_cache.room = MEM_CACHE_BYTES;
+    mem_cache.is_on = is_on;
+}
+
+void mem_cache_flush(void) { mem_cache_switch(mem_cache.is_on); }
+
+void mem_cache_assert_absent(const struct mem_cached_block *block, size_t size_class)
+{
+    for (const struct mem_cached_block *freed = mem_cache.first[size_class]; freed; freed = mem_cache_next(freed)) ASSERT(freed != block);
+}
+
+void mem_give_back(void)
+{
+    mem_cache_flush();
+    (void)malloc_trim(0);
+}
+
+static void *allocated(void *pointer, size_t size)
+{
+    if (!pointer) out_of_memory(size);
     return pointer;
 }
 
-void *mem_calloc(size_t count, size_t size)
+static size_t array_bytes(size_t count, size_t size)
 {
     size_t total = 0;
     if (!checked_mul_size(count, size, &total)) out_of_memory(SIZE_MAX);
-    void *pointer = total <= MEM_SMALL_MAX ? alloc_small(total) : calloc(1, total);
-    if (!pointer) out_of_memory(total);
-    return pointer;
+    return total;
 }
 
-void *mem_alloc(size_t size) { return mem_calloc(1, size); }
+/* Not inlined, or the compiler would make a calloc() of it and the memset(). glibc's calloc() does not use its cache of small blocks. */
+static NOINLINE void *alloc_uncached(size_t size, size_t size_class)
+{
+    return allocated(malloc(mem_cache.is_on ? MEM_CLASS_BYTES(size_class) : max_size(size, 1)), size);
+}
+
+static inline void *alloc_small(size_t size)
+{
+    size_t size_class = max_size(MEM_CLASS_OF(size), 1);
+    void *pointer = mem_cache_take(size_class);
+    return pointer ? pointer : alloc_uncached(size, size_class);
+}
+
+void *mem_alloc(size_t size) { return size <= MEM_SMALL_MAX ? memset(alloc_small(size), 0, size) : allocated(calloc(1, size), size); }
+
+void *mem_calloc(size_t count, size_t size) { return mem_alloc(array_bytes(count, size)); }
 
 void *mem_realloc(void *pointer, size_t count, size_t size)
 {
-    size_t total = 0;
-    if (!checked_mul_size(count, size, &total)) out_of_memory(SIZE_MAX);
-    void *grown = pointer ? realloc(pointer, max_size(total, 1)) : malloc(max_size(total, 1));
-    if (!grown) out_of_memory(total);
-    return grown;
+    size_t total = array_bytes(count, size);
+    return !pointer && total <= MEM_SMALL_MAX ? alloc_small(total) : allocated(realloc(pointer, max_size(total, 1)), total);
 }
 
-void mem_free(void *pointer) { free(pointer); }
+void mem_free(void *pointer)
+{
+    if (pointer && !(mem_cache.is_on && mem_cache_put(pointer, malloc_usable_size(pointer)))) free(pointer);
+}
 
 char *mem_strndup(const char *text, size_t size)
 {

@@ -2,6 +2,7 @@
 #include "common/array.h"
 #include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
+#include "common/mem_cache.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -18,6 +19,8 @@
 /* libuv's timers run on CLOCK_MONOTONIC, which stands still while the machine is suspended. No timer of libuv runs for longer than this, so
  * after a suspension a deadline is noticed at most so much later. */
 #define LOOK_AT_CLOCK_US 1000000
+
+#define MEM_FLUSH_US 1000000 /* cached blocks of a past load would keep their pages, and the room in the cache */
 
 #define COMMIT_THREADS    4
 #define HANDSHAKE_THREADS 2
@@ -88,16 +91,17 @@ static void on_io_timer(uv_timer_t *timer)
     io_enter(io);
     io->armed_us = INT64_MAX;
     env_run_timers(&io->env);
+    if (io->env.now_us < io->mem_flush_us) return;
+    io->mem_flush_us = io->env.now_us + MEM_FLUSH_US;
+    mem_cache_flush();
 }
 
+/* Most deadlines are those of requests, and are cleared long before they are due. So the timer is left to fire too early, which is cheaper
+ * than to move it for each request. */
 static void arm_timer(struct io *io)
 {
-    if (io->deadline_us == io->armed_us) return;
+    if (io->deadline_us >= io->armed_us) return;
     io->armed_us = io->deadline_us;
-    if (io->deadline_us == INT64_MAX) {
-        uv_timer_stop(&io->timer);
-        return;
-    }
     int64_t left_us = io->deadline_us - clock_us();
     if (left_us > LOOK_AT_CLOCK_US) left_us = LOOK_AT_CLOCK_US;
     uint64_t at_ms = left_us > 0 ? (uv_hrtime() / 1000 + (uint64_t)left_us + 999) / 1000 : 0;
@@ -182,22 +186,23 @@ static int64_t wall_ms(struct env *env)
 
 static int64_t clock_ns(struct env *env)
 {
+    struct timespec now;
     (void)env;
-    return (int64_t)uv_hrtime();
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
 static uint64_t random64(struct env *env)
 {
-    struct io *io = io_of(env);
-    uv_mutex_lock(&io->mailbox);
-    if (io->random_left == 0) {
-        ssize_t got = getrandom(io->random, sizeof io->random, 0);
-        ASSERT(got == (ssize_t)sizeof io->random); /* up to 256 bytes are never interrupted */
-        io->random_left = ARRAY_COUNT(io->random);
+    static _Thread_local uint64_t words[32];
+    static _Thread_local size_t left;
+    (void)env;
+    if (left == 0) {
+        ssize_t got = getrandom(words, sizeof words, 0);
+        ASSERT(got == (ssize_t)sizeof words); /* up to 256 bytes are never interrupted */
+        left = ARRAY_COUNT(words);
     }
-    uint64_t bits = io->random[--io->random_left];
-    uv_mutex_unlock(&io->mailbox);
-    return bits;
+    return words[--left];
 }
 
 /* Does nothing: only the simulator counts rare states. */
@@ -322,7 +327,9 @@ struct env *io_env(struct io *io) { return &io->env; }
 
 void io_run(struct io *io)
 {
+    mem_cache_switch(MEM_CACHE_IS_USED);
     uv_run(&io->loop, UV_RUN_DEFAULT);
+    mem_cache_switch(false);
     atomic_store(&io->is_stopping, false);
 }
 

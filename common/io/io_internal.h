@@ -51,12 +51,13 @@ struct io {
     uv_idle_t idle;
     uv_timer_t timer;
     int64_t deadline_us, armed_us;
+    int64_t mem_flush_us;
     bool is_now_fresh;
     _Atomic bool is_stopping;
     uv_thread_t thread;
     char thread_name[16];
 
-    uv_mutex_t mailbox; /* guards the two lists, and `random` for the threads of env_parallel() */
+    uv_mutex_t mailbox; /* guards the two lists */
     struct list messages, finished_jobs;
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane, handshake_lane, download_lane;
@@ -69,8 +70,6 @@ struct io {
     _Atomic uint64_t cache_hidden_until_ns; /* page_cache.c; any thread */
     int spare_fd;     /* when descriptors run out this one is closed, so that one more connection can be accepted and closed */
     struct list locks, stores;
-    uint64_t random[32];
-    unsigned random_left;
     struct io_signal {
         uv_signal_t handle;
         void (*fn)(void *user, int signal_number);

@@ -154,7 +154,7 @@ static bool read_once(struct io_stream *stream)
     bool is_small = room >= sizeof io->read_buffer - CONNECTION_SPILL_BYTES || (room == 0 && !stream->is_flowing);
     size_t spill = is_small ? CONNECTION_SPILL_BYTES : sizeof io->read_buffer - room;
     struct iovec parts[] = {{stream->stream.room, room}, {io->read_buffer, spill}};
-    ssize_t got = readv(stream->fd, parts, 2);
+    ssize_t got = room ? readv(stream->fd, parts, 2) : recv(stream->fd, io->read_buffer, spill, 0); /* a shorter way in the kernel */
     if (got < 0) {
         if (errno == EINTR) return true;
         if (errno != EAGAIN) io_stream_fail(stream, err_of_errno(errno) == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_RESET);
@@ -333,7 +333,8 @@ static ssize_t send_bufs(struct io_stream *stream)
     }
     struct msghdr message = {.msg_iov = parts, .msg_iovlen = count};
     /* More follows at once: let the kernel fill the packet. */
-    return sendmsg(stream->fd, &message, MSG_NOSIGNAL | (count < stream->count ? MSG_MORE : 0));
+    int flags = MSG_NOSIGNAL | (count < stream->count ? MSG_MORE : 0);
+    return count == 1 ? send(stream->fd, parts[0].iov_base, parts[0].iov_len, flags) : sendmsg(stream->fd, &message, flags);
 }
 
 static ssize_t send_file(struct io_stream *stream)
