@@ -78,7 +78,14 @@ void call_is_of_follower(struct call *call)
 static void begin_answer(const struct call *call, struct writer *w, size_t capacity)
 {
     writer_init(w, capacity);
+    (void)writer_reserve(w, request_header_room(call->request));
     if (api_response_header_version(call->api_key, call->api_version) > 0) writer_u8(w, 0);
+}
+
+static void send_written(const struct call *call, struct writer *w)
+{
+    struct env_piece piece = env_piece_buf(writer_take(w));
+    request_respond_with_room(call->request, &piece, 1);
 }
 
 static void encoding_failed(struct call *call, enum err err)
@@ -97,7 +104,7 @@ void call_respond(struct call *call, const void *response)
         writer_deinit(&w);
         encoding_failed(call, err);
     } else {
-        request_respond_buf(call->request, writer_take(&w));
+        send_written(call, &w);
     }
     call_end(call);
 }
@@ -111,7 +118,7 @@ enum request_progress call_refuse_too_much(struct call *call)
     bool may_answer = call->request->frame && !call->request->stand_in;
     if (request_refuse_cost(&call->cost, may_answer ? call->body : SLICE_NULL, env_budgets(call->dispatch->env), origin.principal,
                             origin.peer, &w)) {
-        request_respond_buf(call->request, writer_take(&w));
+        send_written(call, &w);
         call_end(call);
     } else {
         writer_deinit(&w);
@@ -133,16 +140,15 @@ void call_respond_encoded(struct call *call, struct buf *frame, struct slice bod
     struct env_piece pieces[2];
     size_t count = 0;
     int32_t throttle_ms = call_throttle(call);
-    begin_answer(call, &w, 8);
+    begin_answer(call, &w, 16);
     if (call_heed_throttle(call, body, throttle_ms)) {
         writer_i32(&w, throttle_ms);
         body = slice_make(body.p + 4, body.n - 4);
     }
-    if (writer_size(&w) > 0) pieces[count++] = env_piece_buf(writer_take(&w));
+    pieces[count++] = env_piece_buf(writer_take(&w));
     if (body.n > 0)
         pieces[count++] = (struct env_piece){.buf = buf_ref(frame), .position = body.p - frame->data, .length = (int64_t)body.n};
-    writer_deinit(&w);
-    request_respond(call->request, pieces, count);
+    request_respond_with_room(call->request, pieces, count);
     call_end(call);
 }
 
@@ -211,7 +217,7 @@ void call_send_pieces(struct call *call, const void *response, call_records_fn *
         encoding_failed(call, err);
     } else {
         add_text(&pieces, text, at, text->size);
-        request_respond(call->request, pieces.items, pieces.count);
+        request_respond_with_room(call->request, pieces.items, pieces.count);
     }
     buf_unref(text);
 }

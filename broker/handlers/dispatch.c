@@ -128,21 +128,36 @@ static enum request_progress dispatch_peer_request(struct dispatch *dispatch, st
     return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
 }
 
+/* The connection has parsed the header but for its tagged fields, and clients send none. Returns false if the header is malformed. */
+static bool find_request_body(const struct request *request, struct slice *body)
+{
+    struct reader rest = reader_make(request->body);
+    bool is_flexible = request->api_version >= api_flexible_min(request->api_key);
+    if (request->api_version >= 0 && (!is_flexible || reader_u8(&rest) == 0) && reader_ok(&rest)) {
+        *body = slice_make(rest.p, rest.left);
+        return true;
+    }
+    struct frame_request frame;
+    if (frame_parse_request(buf_slice(request->frame), &frame)) return false;
+    *body = frame.body;
+    return true;
+}
+
 enum request_progress dispatch_request(void *user, struct request *request)
 {
     struct dispatch *dispatch = user;
     const struct handler *handler = handler_find(request->api_key);
-    struct frame_request frame;
+    struct slice body = SLICE_NULL;
     if (request->api_key == PRIVATE_API_REPLICA) return dispatch_peer_request(dispatch, request);
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;
     bool has_version = request->api_version >= handler->version_min && request->api_version <= handler_version_max(dispatch, handler);
     if (!has_version && !is_api_versions) return refuse_unserved(dispatch, request, "a version that is not served");
-    if (frame_parse_request(buf_slice(request->frame), &frame)) return refuse_request(dispatch, request, "a malformed header");
-    struct call *call = call_create(dispatch, request, handler, frame.body);
+    if (!find_request_body(request, &body)) return refuse_request(dispatch, request, "a malformed header");
+    struct call *call = call_create(dispatch, request, handler, body);
     void *message = has_version ? NULL : arena_alloc(&call->arena, sizeof(struct api_versions_request));
-    enum err err = has_version ? request_decode(&call->cost, frame.body, &call->arena, &message) : ERR_OK;
+    enum err err = has_version ? request_decode(&call->cost, body, &call->arena, &message) : ERR_OK;
     if (err == ERR_LIMIT) return call_refuse_too_much(call);
     if (err) {
         call_close(call, "a malformed request: %s (key %d) version %d", api_name(request->api_key), request->api_key, request->api_version);

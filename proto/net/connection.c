@@ -120,11 +120,19 @@ static void write_answer(struct connection *connection, const struct request *re
         if (pieces[i].buf) in_memory += pieces[i].length;
     }
     ASSERT(size <= INT32_MAX);
-    struct buf *header = buf_create(FRAME_HEADER_BYTES);
-    header->size = FRAME_HEADER_BYTES;
-    big_endian_store(header->data, (uint32_t)size, 4);
-    big_endian_store(header->data + 4, (uint32_t)request->correlation_id, 4);
-    struct env_piece first = env_piece_buf(header);
+    struct env_piece first = {.length = FRAME_HEADER_BYTES};
+    if (request->has_header_room) {
+        ASSERT(count > 0 && pieces->position == FRAME_HEADER_BYTES);
+        first.buf = pieces->buf;
+        first.length += pieces->length;
+        pieces++;
+        count--;
+    } else {
+        first.buf = buf_create(FRAME_HEADER_BYTES);
+        first.buf->size = FRAME_HEADER_BYTES;
+    }
+    big_endian_store(first.buf->data, (uint32_t)size, 4);
+    big_endian_store(first.buf->data + 4, (uint32_t)request->correlation_id, 4);
     env_write(connection->server->env, connection->stream, &first, 1);
     if (count) env_write(connection->server->env, connection->stream, pieces, count);
     if (counts_as_pending(request)) relief_add_pending(connection, 0, in_memory);
@@ -213,6 +221,18 @@ void request_respond(struct request *request, const struct env_piece *pieces, si
     bool goes_on = connection && !connection->is_ending; /* an ending one may be freed below */
     finish_connection(request, pieces, count);
     if (goes_on) after_finish(connection);
+}
+
+size_t request_header_room(const struct request *request) { return request->stand_in ? 0 : FRAME_HEADER_BYTES; }
+
+void request_respond_with_room(struct request *request, struct env_piece *pieces, size_t count)
+{
+    int64_t room = (int64_t)request_header_room(request);
+    ASSERT(count > 0 && pieces->buf && pieces->position == 0 && pieces->length >= room);
+    pieces->position = room;
+    pieces->length -= room;
+    request->has_header_room = room > 0;
+    request_respond(request, pieces, count);
 }
 
 void request_respond_buf(struct request *request, struct buf *body)

@@ -64,7 +64,7 @@ struct request {
     struct request_memory *memory; /* to which `charged` bytes go back */
     int64_t charged;
     int64_t pending_bytes; /* its share of connection->pending_bytes */
-    bool is_finished, is_silent, ends_connection;
+    bool is_finished, is_silent, ends_connection, has_header_room;
 };
 
 /* Answers with `pieces`, and takes over their references. They follow the correlation id, so with a flexible response header the tagged
@@ -72,6 +72,10 @@ struct request {
 void request_respond(struct request *request, const struct env_piece *pieces, size_t count);
 /* The same for one buffer. */
 void request_respond_buf(struct request *request, struct buf *body);
+/* Like request_respond(), but the first piece begins its buffer with request_header_room() unused bytes. The frame's length and the
+ * correlation id go there, and need no buffer of their own. */
+void request_respond_with_room(struct request *request, struct env_piece *pieces, size_t count);
+size_t request_header_room(const struct request *request);
 /* Ends the request without an answer (Produce with acks=0). */
 void request_finish(struct request *request);
 /* Logs the reason, and closes the connection after the answers to earlier requests have left. */
