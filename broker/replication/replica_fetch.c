@@ -188,11 +188,16 @@ static const struct replica *begin_result(struct replica_fetch *request, const s
     return is_diverging || result->preferred_replica >= 0 ? NULL : replica;
 }
 
+static int64_t fetch_limit(const struct replica_fetch *request, const struct replica *replica)
+{
+    return is_follower(request) ? replica->partition.log_end : replica_visible_end(replica, request->is_read_committed);
+}
+
 static struct plog_read read_of(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
 {
     return (struct plog_read){
         .offset = position->offset,
-        .limit = is_follower(request) ? replica->partition.log_end : replica_visible_end(replica, request->is_read_committed),
+        .limit = fetch_limit(request, replica),
         .file_limit = replica->partition.high_watermark,
         .bytes_max = position->bytes_max > 0 ? position->bytes_max : 0, /* a client may send any value */
         .is_in_memory = request->is_in_memory,
@@ -211,10 +216,10 @@ static bool is_news(const struct fetch_entry *entry, const struct fetch_result *
 
 static int64_t measure_fetch(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
 {
-    struct plog_read read = read_of(request, replica, position);
-    if (read.limit <= read.offset || is_without_space(request, position)) return 0;
-    if (is_in_store(replica, position)) return replica_tier_must_wait(replica, read.offset) ? 0 : max_i64(position->bytes_max, 1);
+    if (fetch_limit(request, replica) <= position->offset || is_without_space(request, position)) return 0;
+    if (is_in_store(replica, position)) return replica_tier_must_wait(replica, position->offset) ? 0 : max_i64(position->bytes_max, 1);
     if (request->min_bytes <= 1) return 1;
+    struct plog_read read = read_of(request, replica, position);
     read.is_first_whole = true;
     enum err err = plog_read(replica_use_log(replica), &read);
     /* Waiting helps only if the read got to the end. It stops earlier at an error, a cold range, a batch with zstd that this client cannot
@@ -483,7 +488,7 @@ static void count_throttled(const struct replica_fetch *request, const struct fe
 static void answer_replica_fetch(struct replica_fetch *request, struct draft *drafts, size_t count)
 {
     bool is_full = request->session->cache == NULL;
-    request->results = mem_calloc(count + 1, sizeof *request->results);
+    request->results = mem_calloc(count, sizeof *request->results);
     for (size_t i = 0; i < count; i++)
         if (commit_draft(&drafts[i], is_full)) request->results[request->result_count++] = drafts[i].result;
     for (size_t i = 0; i < request->result_count; i++) count_throttled(request, &request->results[i]);
@@ -503,7 +508,7 @@ static bool try_answer(struct replica_fetch *request, int64_t now_us)
 {
     struct replica_manager *m = request->manager;
     size_t count = count_dirty(request->session);
-    struct draft *drafts = mem_calloc(count + 1, sizeof *drafts);
+    struct draft *drafts = mem_calloc(count, sizeof *drafts);
     bool is_worth = draft_all(request, drafts, count);
     bool waits = !is_worth && request->cold && now_us < request->disk_deadline_us;
     if (waits)

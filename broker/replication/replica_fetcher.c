@@ -242,7 +242,8 @@ static void name_ready(struct replica_fetcher *f, uint64_t serial, struct fetch_
 
 static void name_forgotten(struct replica_fetcher *f, struct fetch_request *request)
 {
-    request->forgotten_topics_data = mem_calloc(f->forgotten_count + 1, sizeof *request->forgotten_topics_data);
+    if (f->forgotten_count == 0) return;
+    request->forgotten_topics_data = mem_calloc(f->forgotten_count, sizeof *request->forgotten_topics_data);
     for (size_t i = 0; i < f->forgotten_count; i++)
         request->forgotten_topics_data[i] = (struct fetch_request_forgotten_topics_data){
             .topic_id = f->forgotten[i].topic_id, .partitions = &f->forgotten[i].partition, .partitions_count = 1};
@@ -252,15 +253,17 @@ static void name_forgotten(struct replica_fetcher *f, struct fetch_request *requ
 static struct buf *encode_fetcher(struct replica_fetcher *f, const struct fetch_call *call)
 {
     const struct replica_manager *m = f->manager;
-    struct fetch_request request;
-    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
-    request.replica_state = (struct fetch_request_replica_state){.replica_id = m->options.node_id, .replica_epoch = m->broker_epoch};
-    /* The first fetch of a session does not wait for records, because nothing can be added to the session before its id is known. */
-    request.max_wait_ms = call->is_full ? 0 : (int32_t)m->options.fetch_wait_max_ms;
-    request.min_bytes = 1;
-    request.max_bytes = m->options.fetch_response_bytes;
-    request.session_id = f->session_id;
-    request.session_epoch = f->session_epoch;
+    struct fetch_request request = {
+        .replica_id = -1,
+        .replica_state = {.replica_id = m->options.node_id, .replica_epoch = m->broker_epoch},
+        /* The first fetch of a session does not wait for records, because nothing can be added to the session before its id is known. */
+        .max_wait_ms = call->is_full ? 0 : (int32_t)m->options.fetch_wait_max_ms,
+        .min_bytes = 1,
+        .max_bytes = m->options.fetch_response_bytes,
+        .session_id = f->session_id,
+        .session_epoch = f->session_epoch,
+        .rack_id = SLICE_LITERAL(""),
+    };
     name_forgotten(f, &request);
     name_ready(f, call->serial, &request);
     struct writer w;

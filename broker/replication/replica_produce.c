@@ -278,7 +278,6 @@ static void check_elsewhere(struct produce_partition *part, const struct batch_c
 static enum kafka_error check_place(const struct replica *replica, struct produce_partition *part)
 {
     enum kafka_error error = partition_check_produce(&replica->partition, part->request->acks);
-    char reason[REPLICA_REASON_MAX];
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
     /* Another leader may have appended a marker since the guard was taken. */
     if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
@@ -288,7 +287,9 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
         explain_produce(part, log_dir_produce_refusal(replica->dir));
         return KAFKA_NOT_ENOUGH_REPLICAS;
     }
-    if (error == KAFKA_NOT_ENOUGH_REPLICAS && replica_explain_full_followers(replica, reason)) explain_produce(part, reason);
+    if (error == KAFKA_NONE) return error;
+    char reason[REPLICA_REASON_MAX];
+    if (replica_explain_full_followers(replica, reason)) explain_produce(part, reason);
     return error;
 }
 

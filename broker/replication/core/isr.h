@@ -17,7 +17,13 @@ _Static_assert(REPLICAS_MAX <= 64, "a replica set is one 64-bit word");
 
 static inline isr_set isr_of(size_t replica) { return (isr_set)1 << replica; }
 static inline bool isr_has(isr_set set, size_t replica) { return (set >> replica & 1) != 0; }
-static inline int32_t isr_count(isr_set set) { return __builtin_popcountll(set); }
+/* A loop, because sets are small, and __builtin_popcountll() is a library call on plain x86-64. */
+static inline int32_t isr_count(isr_set set)
+{
+    int32_t count = 0;
+    for (; set; set &= set - 1) count++;
+    return count;
+}
 static inline bool isr_contains(isr_set outer, isr_set inner) { return (inner & ~outer) == 0; }
 /* The first `count` replicas. */
 isr_set isr_all(size_t count);

@@ -169,7 +169,7 @@ static void collect_ends(const struct partition *p, int64_t ends[static REPLICAS
 static void advance_watermark(struct partition *p, struct partition_actions *actions)
 {
     ASSERT(p->role == PARTITION_LEADER);
-    int64_t ends[REPLICAS_MAX];
+    int64_t ends[REPLICAS_MAX] NOT_ZEROED;
     collect_ends(p, ends);
     struct isr_watermark_input input = {
         .ends = ends,

@@ -45,14 +45,14 @@ static void fill_commit(struct group_request *request, enum kafka_error error)
 {
     const struct offset_commit_request *in = request->in.commit;
     struct offset_commit_response *out = &request->out.commit;
-    out->topics = CODEC_NEW(&request->arena, offset_commit_response_topics, (size_t)in->topics_count);
+    out->topics = arena_calloc(&request->arena, (size_t)in->topics_count, sizeof *out->topics);
     out->topics_count = in->topics_count;
     for (int32_t i = 0; i < in->topics_count; i++) {
         const struct offset_commit_request_topics *from = &in->topics[i];
         struct offset_commit_response_topics *to = &out->topics[i];
         to->name = from->name;
         to->topic_id = from->topic_id;
-        to->partitions = CODEC_NEW(&request->arena, offset_commit_response_partitions, (size_t)from->partitions_count);
+        to->partitions = arena_calloc(&request->arena, (size_t)from->partitions_count, sizeof *to->partitions);
         to->partitions_count = from->partitions_count;
         for (int32_t k = 0; k < from->partitions_count; k++) {
             to->partitions[k].partition_index = from->partitions[k].partition_index;
