@@ -29,6 +29,7 @@ enum private_api {
     PRIVATE_API_WATCH = 20105,
     /* Between brokers (proto/replica_rpc.proto). */
     PRIVATE_API_REPLICA = 20200,
+    PRIVATE_API_PING = 20201,
 };
 #define PRIVATE_API_VERSION 0
 /* A client that has this software name in ApiVersions is told the version of the node. */

@@ -4,6 +4,7 @@
 #include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/features.h"
 
@@ -326,6 +327,11 @@ static void forget_told_offline(struct controller_channel *cc)
     cc->offline_told = 0;
 }
 
+static bool is_lease_confirmed(const struct controller_channel *cc)
+{
+    return controller_channel_holds_lease(cc) && cc->lease.until.now_us >= cc->silence_us + LEASE_SHARE(cc->lease.session_timeout_us);
+}
+
 static void take_promise(struct controller_channel *cc, const Skiff__BrokerHeartbeatResponse *response, int64_t now_us)
 {
     const struct lease_promise promise = {.session_timeout_us = response->session_timeout_us,
@@ -336,7 +342,7 @@ static void take_promise(struct controller_channel *cc, const Skiff__BrokerHeart
     if (cc->phase != PHASE_STARTED || cc->is_leaving || response->is_fenced) return;
     lease_on_promise(&cc->lease, &promise, cc->heartbeat_sent, cc->image->index);
     controller_tell_followers(cc, (struct lease_change){.promise = promise, .sent = cc->heartbeat_sent});
-    int64_t renew_us = controller_channel_is_in_touch(cc) ? LEASE_SHARE(cc->lease.session_timeout_us) / 2 : LEASE_AGAIN_US;
+    int64_t renew_us = is_lease_confirmed(cc) ? LEASE_SHARE(cc->lease.session_timeout_us) / 2 : LEASE_AGAIN_US;
     cc->next_heartbeat_us = min_i64(cc->next_heartbeat_us, now_us + renew_us);
 }
 
@@ -366,6 +372,19 @@ static void on_heartbeat_answer(struct controller_rpc *rpc, const void *message,
     controller_schedule(cc);
 }
 
+static Skiff__HealthReport **list_unhealthy(struct arena *arena, const struct health_reports *reports)
+{
+    Skiff__HealthReport **pointers = arena_calloc(arena, reports->count, sizeof *pointers);
+    for (uint32_t i = 0; i < reports->count; i++) {
+        pointers[i] = arena_alloc(arena, sizeof **pointers);
+        skiff__health_report__init(pointers[i]);
+        pointers[i]->broker_id = reports->items[i].broker_id;
+        pointers[i]->broker_epoch = reports->items[i].broker_epoch;
+        pointers[i]->health = reports->items[i].health;
+    }
+    return pointers;
+}
+
 static void send_controller_heartbeat(struct controller_channel *cc, int64_t now_us)
 {
     struct arena arena;
@@ -382,6 +401,8 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     request.want_shutdown = cc->is_leaving;
     request.offline = controller_partition_lists(&arena, cc->offline, cc->offline_count, &request.n_offline);
     request.full = controller_partition_lists(&arena, cc->full, cc->full_count, &request.n_full);
+    request.unhealthy = list_unhealthy(&arena, &cc->unhealthy);
+    request.n_unhealthy = cc->unhealthy.count;
     controller_speak_for_followers(cc, &arena, &request);
     cc->offline_told = cc->offline_count;
     cc->is_heartbeat_due = false;
@@ -571,9 +592,23 @@ void controller_channel_on_silence(struct controller_channel *cc)
     controller_channel_renew_lease(cc);
 }
 
-bool controller_channel_is_in_touch(const struct controller_channel *cc)
+static bool has_trust_lapsed(const struct controller_channel *cc)
 {
-    return controller_channel_holds_lease(cc) && cc->lease.until.now_us >= cc->silence_us + LEASE_SHARE(cc->lease.session_timeout_us);
+    return env_now_us(cc->env) >= cc->trusted_until_us && !MUTANT("stalled_leader_trusts_itself");
+}
+
+bool controller_channel_is_in_touch(const struct controller_channel *cc) { return is_lease_confirmed(cc) && !has_trust_lapsed(cc); }
+
+void controller_channel_set_trusted(struct controller_channel *cc, int64_t until_us)
+{
+    if (has_trust_lapsed(cc) && until_us > env_now_us(cc->env)) controller_channel_on_silence(cc);
+    cc->trusted_until_us = until_us;
+}
+
+void controller_channel_report_health(struct controller_channel *cc, const struct health_reports *reports)
+{
+    if (reports->count > 0 || cc->unhealthy.count > 0) controller_channel_ask(cc);
+    cc->unhealthy = *reports;
 }
 
 void controller_channel_renew_lease(struct controller_channel *cc)
@@ -623,6 +658,7 @@ struct controller_channel *controller_channel_create(struct env *env, const stru
     cc->broker_epoch = -1;
     lease_init(&cc->lease);
     cc->silence_us = INT64_MIN;
+    cc->trusted_until_us = INT64_MAX;
     (void)snprintf(cc->cluster_id, sizeof cc->cluster_id, "%s", disks->claims(disks->user).cluster_id);
     struct controller_rpc *all[] = ALL_RPCS(cc);
     for (size_t i = 0; i < ARRAY_COUNT(all); i++) all[i]->owner = cc;

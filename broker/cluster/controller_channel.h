@@ -85,6 +85,11 @@ bool controller_channel_holds_lease(const struct controller_channel *channel);
 void controller_channel_on_silence(struct controller_channel *channel);
 /* Whether the lease holds, and was confirmed after the last silence. Partitions, unlike coordinators, move before a lease is over. */
 bool controller_channel_is_in_touch(const struct controller_channel *channel);
+/* This broker cannot be demoted for a stall before `until_us` (neighbours.h). Reaching that time counts as a silence. */
+void controller_channel_set_trusted(struct controller_channel *channel, int64_t until_us);
+/* Replaces what heartbeats report of this broker's neighbours, and sends one if there is or was anything to report. */
+struct health_reports;
+void controller_channel_report_health(struct controller_channel *channel, const struct health_reports *reports);
 /* To be called when a client was refused because there is no lease: the next heartbeat leaves soon, not after its interval. */
 void controller_channel_renew_lease(struct controller_channel *channel);
 /* Sends a heartbeat at once, because something waits for its answer. */

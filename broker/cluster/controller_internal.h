@@ -4,6 +4,7 @@
 #define SKIFF_BROKER_CLUSTER_CONTROLLER_INTERNAL_H
 
 #include "broker/cluster/controller_channel.h"
+#include "controller/metadata/demotion.h"
 #include "gen/controller_rpc.pb-c.h"
 #include "proto/pb.h"
 #include "proto/private_api.h"
@@ -70,6 +71,8 @@ struct controller_channel {
     struct lease_time heartbeat_sent; /* the same on both clocks; INT64_MIN if its answer must not bring a lease any more */
     struct lease lease;
     int64_t silence_us; /* when this node last missed the controllers; INT64_MIN: never */
+    int64_t trusted_until_us;
+    struct health_reports unhealthy;
 
     struct topic_id_partition *offline; /* not yet told to the controller */
     size_t offline_count, offline_told;

@@ -26,8 +26,8 @@
  *  7. The lease ends by the monotonic or by the wall clock, whichever comes first: one of them may stand still while the machine sleeps or
  *     a virtual machine is stopped. If the wall clock is put forward the lease ends too early, and the next heartbeat renews it.
  *
- * Leadership also moves away from brokers that are not fenced: to preferred replicas, by reassignments, or from a machine that is cut off
- * (controller/control/reach.h). Then the new coordinator waits:
+ * Leadership also moves away from brokers that are not fenced: to preferred replicas, by reassignments, from a machine that is cut off
+ * (controller/control/reach.h), or from a demoted broker. Then the new coordinator waits:
  *
  *  8. It begins when all other active brokers have applied the change, so that the old leader knows (`others_applied`).
  *

@@ -253,3 +253,8 @@ struct controller_channel_disks replica_manager_disks(struct replica_manager *m)
 {
     return (struct controller_channel_disks){.claims = claims_of, .write_epoch = write_epoch_of, .start = start_of, .user = m};
 }
+
+int64_t replica_manager_flush_wait_us(const struct replica_manager *m)
+{
+    return m->options.counts_unflushed ? 0 : disks_flush_wait_us(m->disks);
+}

@@ -106,6 +106,8 @@ NODISCARD enum err replica_manager_create(struct env *env, const struct replica_
 /* Sets the channel for ISR proposals. To be called before the first metadata. */
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
 const struct peer_network *replica_manager_network(const struct replica_manager *manager);
+/* How long acknowledgements have been waiting for a disk. Always 0 with log.flush.policy=os, where long flushes are normal. */
+int64_t replica_manager_flush_wait_us(const struct replica_manager *manager);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
 /* For other users of that store: a failed call shows in the metrics and in the node's health. */

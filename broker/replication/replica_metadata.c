@@ -6,6 +6,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "controller/metadata/cordon.h"
+#include "controller/metadata/demotion.h"
 #include "controller/metadata/offline_notes.h"
 
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
@@ -22,6 +23,8 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
         members[i] = (struct partition_member){.id = replicas.ids[i],
                                                .is_eligible = image_broker_is_active(broker),
                                                .is_electable = node_ids_contain(elr, replicas.ids[i]),
+                                               .is_stalled = now->leader == m->options.node_id && !node_ids_contain(isr, replicas.ids[i]) &&
+                                                             demotion_is_stalled(m->image, replicas.ids[i]),
                                                .broker_epoch = broker ? broker->epoch : -1};
     }
     struct partition_event event = {
@@ -190,7 +193,7 @@ static void apply_broker_configs(struct replica_manager *m)
     }
 }
 
-/* To be called when brokers have changed: other replicas may now join an ISR, and leaders may have other addresses. */
+/* To be called when brokers or their notes have changed: other replicas may now join an ISR, and leaders may have other addresses. */
 static void apply_brokers(struct replica_manager *m, const struct broker_list *brokers)
 {
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
@@ -225,7 +228,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
         apply_metadata_partition(m, delta->partitions[i].topic, delta->partitions[i].partition);
     for (uint32_t i = 0; m->options.share.count > 1 && i < delta->topics_configured.count; i++)
         create_returned_replicas(m, delta->topics_configured.items[i]);
-    if (delta->brokers.count) apply_brokers(m, &delta->brokers);
+    if (delta->brokers.count || delta->broker_configs.count) apply_brokers(m, &delta->brokers);
     replica_discard_refilled(m);
 }
 

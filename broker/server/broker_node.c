@@ -135,6 +135,7 @@ void broker_node_on_active(struct broker_node *node, int64_t now_us)
     int32_t id = config_node_id(node->options.config);
     check_min_insync(node);
     log_scram_users(node);
+    node->health = health_check_create(node);
     open_listeners(node);
     /* Scripts that drive Kafka wait for these words. Both spellings of "started" share a line, because some count the lines. */
     log_line(broker_logger_of(node), LOG_INFO, "server", "[BrokerLifecycleManager id=%d] Transitioning from RECOVERY to RUNNING", id);
@@ -317,6 +318,7 @@ void broker_node_destroy(struct broker_node *node)
 {
     if (!node) return;
     env_timer_clear(first_shard(node)->env, &node->stop.last_turn);
+    health_check_destroy(node->health);
     for (size_t i = SHARDS_MAX; i-- > 0;)
         if (node->shards[i]) broker_shard_close_connections(node->shards[i]);
     for (size_t i = SHARDS_MAX; i-- > 0;)

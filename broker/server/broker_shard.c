@@ -13,6 +13,8 @@
 #include "controller/metadata/replay.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/security/node_security.h"
+#include "proto/api.h"
+#include "proto/private_api.h"
 
 #include <stdio.h>
 
@@ -98,7 +100,9 @@ static void serve_early(struct broker_shard *shard)
 static enum request_progress on_broker_request(void *user, struct request *request)
 {
     struct broker_shard *shard = user;
-    if (shard->state == BROKER_STOPPED || fence_check_is_outdated(&shard->fence)) {
+    bool is_ping = request->api_key == PRIVATE_API_PING;
+    bool is_unanswerable = is_ping ? shard->state == BROKER_STARTING : shard->has_stale_metadata && request->api_key == API_METADATA;
+    if (shard->state == BROKER_STOPPED || is_unanswerable || fence_check_is_outdated(&shard->fence)) {
         if (request->stand_in) {
             request_close(request, "the broker stops, or is fenced");
         } else {
@@ -107,6 +111,7 @@ static enum request_progress on_broker_request(void *user, struct request *reque
         }
         return REQUEST_DONE;
     }
+    if (is_ping) return health_check_on_ping(shard, request);
     return shard->state == BROKER_STARTING ? keep_early(shard, request) : dispatch_request(&shard->dispatch, request);
 }
 
@@ -184,6 +189,7 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     txn_coordinator_apply(shard->transactions, &shard->delta, now_us);
     queues_apply(shard->queues, &shard->delta, now_us);
     note_late_brokers(shard, now_us);
+    if (is_first_shard(shard)) health_check_on_metadata(shard->node->health);
     image_delta_clear(&shard->delta, &shard->image);
     controller_channel_on_applied(shard->controller, announce);
     leader_hold_on_image(&shard->dispatch.hold, now_us);

@@ -10,6 +10,7 @@
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
 #include "broker/server/fence_check.h"
+#include "broker/server/health_check.h"
 #include "broker/storage/disks/recovery_progress.h"
 #include "broker/storage/disks/shard_layout.h"
 #include "common/errand.h"
@@ -42,6 +43,7 @@ struct broker_shard {
     struct dispatch dispatch;
     struct server server;
     struct fence_check fence;
+    bool has_stale_metadata; /* health_check.h */
     struct list early;     /* struct early_request */
     struct env_timer calm; /* gives memory back after a change of many partitions */
 };
@@ -58,6 +60,7 @@ struct broker_node {
     struct broker_shard *shards[SHARDS_MAX];
     struct dispatch *dispatches[SHARDS_MAX];
     struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
+    struct health_check *health; /* NULL until the broker is active */
     bool is_listening;
     char refusal[CONFIG_LINE_MAX];
     struct {

@@ -327,5 +327,6 @@ void move_on_broker_removed(struct control *control, const struct image_broker *
     if (cordon_is_drained(control->image, broker->id)) note_put_broker(control, broker->id, NOTE_REMOVED, directory);
     note_put_broker(control, broker->id, NOTE_SHARE_DUE, NULL);
     note_put_broker(control, broker->id, NOTE_CORDONED, NULL);
+    note_put_broker(control, broker->id, NOTE_DEMOTION, NULL);
     drop_drain_order(control, broker->id);
 }

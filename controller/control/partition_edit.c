@@ -5,6 +5,7 @@
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/demotion.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/topic_rules.h"
@@ -111,13 +112,23 @@ static void derive_elr(struct partition_edit *edit)
     }
 }
 
-/* The first replica that may lead and is among `candidates`. */
+static bool is_less_demoted(const struct partition_edit *edit, int32_t broker_id, int32_t other_id)
+{
+    return demotion_of(edit->image, broker_id).level < demotion_of(edit->image, other_id).level;
+}
+
+/* The first of the least demoted replicas that may lead and are among `candidates`. */
 static int32_t first_of(const struct partition_edit *edit, struct node_ids candidates)
 {
     struct node_ids replicas = state_replicas(&edit->after);
-    for (uint32_t i = 0; i < replicas.count; i++)
-        if (may_lead(edit, replicas.ids[i]) && node_ids_contain(candidates, replicas.ids[i])) return replicas.ids[i];
-    return NO_LEADER;
+    int32_t best = NO_LEADER;
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.ids[i];
+        if (!node_ids_contain(candidates, id) || !may_lead(edit, id)) continue;
+        if (demotion_of(edit->image, id).level == DEMOTION_NONE) return id;
+        if (best == NO_LEADER || is_less_demoted(edit, id, best)) best = id;
+    }
+    return best;
 }
 
 static void become_whole_isr(struct partition_edit *edit, int32_t leader, bool is_unclean)
@@ -195,10 +206,11 @@ static void elect(struct partition_edit *edit)
     struct partition_state *after = &edit->after;
     int32_t preferred = after->replicas[0];
     bool can_keep = may_lead(edit, after->leader) && node_ids_contain(state_isr(after), after->leader);
-    if (edit->wants_preferred && may_lead(edit, preferred) && node_ids_contain(state_isr(after), preferred)) {
+    if (edit->wants_preferred && first_of(edit, state_isr(after)) == preferred) {
         after->leader = preferred;
         return;
     }
+    if (can_keep && edit->replaces_demoted) can_keep = !is_less_demoted(edit, first_of(edit, state_isr(after)), after->leader);
     if (can_keep) return;
     after->leader = first_of(edit, state_isr(after));
     if (after->leader != NO_LEADER) return;
@@ -260,6 +272,8 @@ static const char *why_not_elected(const struct partition_edit *edit, int32_t br
     const struct image_broker *broker = image_broker_get(edit->image, broker_id);
     if (!broker) return "is not registered";
     if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
+    if (may_lead(edit, broker_id) && edit->after.leader != NO_LEADER && is_less_demoted(edit, edit->after.leader, broker_id))
+        return "is demoted";
     if (may_lead(edit, broker_id))
         return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
     if (broker->fenced) return "is fenced";

@@ -10,7 +10,7 @@
  *  E2  A replica that may have lost data leaves both ISR and ELR.
  *
  *  E3  The leader is active (unfenced, not shutting down) and in the ISR. If there is no such replica, an active one of the ELR leads, and
- *      becomes the whole ISR.
+ *      becomes the whole ISR. Within each of the two, demoted brokers come last (controller/metadata/demotion.h).
  *
  *  E4  If there is none either, and unclean election is allowed, an active replica leads: of those that have reported their logs
  *      (log_reports.h), the one with the longest log of the newest epoch. It becomes the whole ISR, and the partition is marked as
@@ -55,6 +55,7 @@ struct partition_edit {
     bool is_dropped_empty;   /* that broker has lost the whole replica, and no longer counts as the last leader (E4) */
     bool is_unclean_allowed; /* unclean.leader.election.enable: the topic's, else that of all brokers, else this controller's file */
     bool wants_preferred;    /* prefer the first replica to the current leader */
+    bool replaces_demoted;   /* prefer a replica that is less demoted to the current leader */
     bool is_isr_dropped;     /* the members of the ISR before lack committed records (E8) */
     bool is_unclean;         /* out: the election is unclean */
     bool moves_on;           /* the partition epoch grows even if nothing else changes */

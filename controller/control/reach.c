@@ -220,6 +220,12 @@ bool reach_is_watching(const struct reach *reach, int32_t node_id, int64_t now_u
     return node && node->is_watching && now_us - node->heard_us < WATCHING_US;
 }
 
+int64_t reach_heard_us(const struct reach *reach, int32_t node_id)
+{
+    const struct reach_node *node = find_reach_node(reach, node_id);
+    return node ? node->heard_us : NEVER;
+}
+
 int64_t reach_deadline_us(const struct reach *reach)
 {
     int64_t deadline = INT64_MAX;

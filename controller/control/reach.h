@@ -38,7 +38,7 @@
  *     of its replicas counts again, so that replicas without traffic join the ISR again, too. The broker answers nothing from memory for
  *     what it has lost, since it knows by then that it does not lead it.
  *
- * Why brokers that are only slow are spared:
+ * Why brokers that are only slow are left to demotion_control.h:
  *
  *  7. A kernel accepts connections for a process that is stopped, starved or waiting for a disk, so the first probe ends the suspicion.
  *
@@ -88,6 +88,8 @@ bool reach_has_cut_off(const struct reach *reach);
 bool reach_knows(const struct reach *reach, int32_t node_id);
 /* Whether the node's watch was here within the last second. */
 bool reach_is_watching(const struct reach *reach, int32_t node_id, int64_t now_us);
+/* When the node last sent a request; INT64_MIN: not to this controller. */
+int64_t reach_heard_us(const struct reach *reach, int32_t node_id);
 /* The time at which the caller must look again at the latest. */
 int64_t reach_deadline_us(const struct reach *reach);
 

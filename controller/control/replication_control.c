@@ -5,7 +5,9 @@
 #include "controller/control/partition_edit.h"
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/demotion.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/offline_notes.h"
 #include "proto/pb.h"
 
 /* ---- brokers come and go --------------------------------------------------------------------------------------------- */
@@ -111,6 +113,12 @@ static bool can_take_records(const struct control *control, int32_t broker_id, c
     return !told_replicas_has(control->full, broker_id, topic->id, partition) && !reach_is_cut_off(control->reach, broker_id);
 }
 
+bool replication_can_take_over(const struct control *control, int32_t broker_id, const struct image_topic *topic, int32_t partition)
+{
+    return can_take_records(control, broker_id, topic, partition) && !offline_note_is_away(topic, partition, broker_id) &&
+           !told_replicas_has(control->offline, broker_id, topic->id, partition);
+}
+
 /* The in-sync replicas that can take records; returns how many. */
 static uint32_t able_isr(const struct control *control, const struct image_topic *topic, int32_t partition,
                          int32_t out[static REPLICAS_MAX])
@@ -177,7 +185,7 @@ static bool wants_another_leader(const struct control *control, const struct ima
     int32_t preferred = image_replicas(partition).ids[0];
     if (partition->leader == preferred) return false;
     if (partition->leader == NO_LEADER) return true;
-    if (!can_take_records(control, preferred, topic, index)) return false;
+    if (!can_take_records(control, preferred, topic, index) || demotion_of(control->image, preferred).level != DEMOTION_NONE) return false;
     return preferred_too && image_is_active(control->image, preferred) && node_ids_contain(image_isr(partition), preferred);
 }
 

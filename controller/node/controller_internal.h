@@ -12,6 +12,7 @@
  *   controller_voters.c     requests that change the voters
  *   controller_sessions.c   dialing, fencing, preferred leaders
  *   controller_watch.c      which brokers are cut off
+ *   controller_demotion.c   brokers that their neighbours report as unhealthy
  *   controller_mover.c      drains, the balancer, cordons
  *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
  *   controller_news.c       log lines about changes, for people
@@ -63,7 +64,7 @@ struct operation {
     struct request *request; /* NULL: the controller's own */
     struct access *access;   /* of the client that has asked; NULL: a node has */
     struct change_text change; /* what a client's request changes, in words (change_text.h); in the arena */
-    void *message;           /* the decoded request; in the arena */
+    void *message;             /* the decoded request, or what decide() leaves for committed(); in the arena */
     struct arena arena;
     struct records records;
     struct lock_set locks;
@@ -110,6 +111,7 @@ struct controller_node {
     int64_t set_aside_index; /* of the last records that took leaderships from live brokers */
     struct watch *watch;
     struct news *news;
+    struct demoter *demoter;             /* NULL outside the office */
     struct mover *mover;                 /* NULL outside the office */
     struct deletion_clock *deletions;    /* NULL outside the office */
     struct voter_request *voter_request; /* the one under way, or NULL */
@@ -127,10 +129,11 @@ struct controller_node {
     uint64_t elections, unclean_elections; /* of partition leaders, while in office */
 };
 
+static inline bool controller_is_active(const struct controller_node *node) { return node->leader.is_self && !node->has_failed; }
+
 /* controller_node.c */
 void controller_fail(struct controller_node *node, const char *reason);
 void controller_publish_silence(struct controller_node *node);
-bool controller_is_active(const struct controller_node *node);
 /* Lets the authorizer decide once the image has all that was committed before this node started (U-DENY). */
 void controller_check_caught_up(struct controller_node *node);
 
@@ -145,6 +148,8 @@ void operation_decide_now(struct operation *operation);
 void operation_answer(struct operation *operation);
 /* Ends the operation without an answer. The request belongs to the caller again. */
 void operation_forget(struct operation *operation);
+/* Whether such an operation waits or is proposed. NO_BROKER: about any broker. */
+bool operation_is_under_way(const struct controller_node *node, const struct operation_kind *kind, int32_t broker_id);
 /* What a control function needs, for decide(). */
 struct control operation_control(struct operation *operation);
 /* A batch was committed and replayed. */
@@ -254,6 +259,13 @@ void watch_on_word(struct controller_node *node, int32_t node_id, bool is_watchi
 void watch_on_request(struct operation *operation);
 /* Whether all unfenced brokers have a version that keeps a watch. */
 bool watch_is_kept_by_all(const struct controller_node *node);
+
+/* controller_demotion.c */
+void demoter_begin_office(struct controller_node *node, int64_t now_us);
+void demoter_end_office(struct controller_node *node);
+/* The delta has the changes of a committed batch. */
+void demoter_on_committed(struct controller_node *node);
+void demoter_on_heartbeat(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat, int64_t now_us);
 
 /* controller_mover.c */
 void mover_begin_office(struct controller_node *node, int64_t now_us);

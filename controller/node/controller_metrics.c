@@ -2,6 +2,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "controller/control/demotion_control.h"
 #include "controller/node/controller_internal.h"
 #include "controller/quorum/raft_node.h"
 
@@ -51,6 +52,7 @@ static void put_office(const struct controller_node *node, struct metrics *metri
     metrics_put(metrics, METRIC_ACTIVE_CONTROLLER, is_active);
     metrics_put(metrics, METRIC_ACTIVE_BROKERS, (double)totals.active_brokers);
     metrics_put(metrics, METRIC_FENCED_BROKERS, (double)totals.fenced_brokers);
+    metrics_put(metrics, METRIC_DEMOTED_BROKERS, is_active ? demotion_count_brokers(&node->image) : 0);
     metrics_put(metrics, METRIC_CLUSTER_TOPICS, is_active ? (double)map_count(&node->image.topics) : 0);
     metrics_put(metrics, METRIC_CLUSTER_PARTITIONS, is_active ? (double)node->image.partition_count : 0);
     metrics_put(metrics, METRIC_OFFLINE_PARTITIONS, (double)totals.offline_partitions);

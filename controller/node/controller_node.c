@@ -42,8 +42,6 @@ void controller_fail(struct controller_node *node, const char *reason)
     if (node->config.on_failed) node->config.on_failed(node->config.user, reason);
 }
 
-bool controller_is_active(const struct controller_node *node) { return node->leader.is_self && !node->has_failed; }
-
 static void follow_feature_level(struct controller_node *node)
 {
     if (node->raft && image_feature_level(&node->image, "skiff.version") >= SKIFF_LEVEL_VOTER_CHANGES) raft_node_allow_changes(node->raft);
@@ -86,6 +84,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     VERIFY_ASSERT((image_check(&node->image), true));
     note_applied_term(node, term);
     controller_count_elections(node);
+    demoter_on_committed(node);
     mover_on_committed(node, now_us);
     deletions_on_committed(node, now_us);
     news_on_committed(node, now_us);
@@ -143,6 +142,7 @@ static void take_controller_office(struct controller_node *node, int64_t now_us)
     operation_submit(operation_create(node, &BOOTSTRAP, NULL, SIZE_MAX));
     sessions_begin(node, now_us);
     watch_begin_office(node, now_us);
+    demoter_begin_office(node, now_us);
     mover_begin_office(node, now_us);
     deletions_begin_office(node, now_us);
     news_begin_office(node);
@@ -155,6 +155,7 @@ static void leave_controller_office(struct controller_node *node)
     voters_end_office(node);
     sessions_end(node);
     watch_end_office(node);
+    demoter_end_office(node);
     mover_end_office(node);
     deletions_end_office(node);
     news_end_office(node);
@@ -255,6 +256,7 @@ static void deinit_state(struct controller_node *node)
     voters_end_office(node);
     controller_retry_held(node);
     sessions_end(node);
+    demoter_end_office(node);
     mover_end_office(node);
     deletions_end_office(node);
     watch_destroy(node);

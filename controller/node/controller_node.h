@@ -27,6 +27,7 @@ struct controller_node_config {
     uint16_t port;
     struct server_limits limits;
     int64_t session_timeout_ms;    /* broker.session.timeout.ms */
+    int64_t demotion_timeout_ms;   /* broker.demotion.timeout.ms; 0: off */
     int64_t rebalance_interval_ms; /* preferred leaders lead again after so long, or after 2 s if that is less; 0: never */
     struct control_settings settings;
     const struct listeners *listeners; /* for their protocols; NULL: PLAINTEXT */

@@ -298,3 +298,15 @@ void operation_lock_topic_id(struct operation *operation, ProtobufCBinaryData to
     /* An unknown id stays unknown: an id is never used twice, and no client knows the id of a topic that is just being created. */
     if (topic) operation_lock_topic(operation, slice_make(topic->name, topic->name_size));
 }
+
+bool operation_is_under_way(const struct controller_node *node, const struct operation_kind *kind, int32_t broker_id)
+{
+    const struct list *lists[] = {&node->waiting, &node->proposed};
+    for (size_t l = 0; l < 2; l++) {
+        LIST_FOR_EACH (lists[l], each) {
+            const struct operation *operation = CONTAINER_OF(each, struct operation, node);
+            if (operation->kind == kind && (broker_id == NO_BROKER || operation->broker_id == broker_id)) return true;
+        }
+    }
+    return false;
+}

@@ -1,5 +1,6 @@
 /* Translates the node's settings into the options of its controller. */
 #include "common/checked.h"
+#include "controller/metadata/demotion.h"
 #include "controller/node/controller_node.h"
 
 void controller_node_configure(struct controller_node_config *out, const struct config *config, const struct listeners *listeners)
@@ -7,6 +8,7 @@ void controller_node_configure(struct controller_node_config *out, const struct 
     *out = (struct controller_node_config){
         .listeners = listeners,
         .session_timeout_ms = config_number(config, CONFIG_BROKER_SESSION_TIMEOUT_MS),
+        .demotion_timeout_ms = demotion_configured_ms(config),
         .rebalance_interval_ms = config_flag(config, CONFIG_AUTO_LEADER_REBALANCE_ENABLE)
                                      ? config_number(config, CONFIG_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS) * 1000
                                      : 0,

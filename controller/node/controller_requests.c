@@ -232,6 +232,7 @@ static void on_request_heartbeat(struct operation *operation)
         sessions_on_applied(node, request, now_us);
         sessions_on_full(node, request);
         sessions_on_offline(node, request);
+        demoter_on_heartbeat(node, request, now_us);
         mover_on_heartbeat(node, broker, request);
         operations_on_applied(node, now_us);
     }

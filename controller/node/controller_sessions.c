@@ -3,6 +3,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "controller/control/demotion_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/replication_control.h"
 #include "controller/node/controller_internal.h"
@@ -54,19 +55,6 @@ static void fence_committed(struct operation *operation, int64_t now_us)
 
 static const struct operation_kind FENCE = {"fence broker", operation_lock_all_brokers, decide_fence, fence_committed, false};
 
-/* NO_BROKER: an operation about any broker. */
-static bool is_under_way(const struct controller_node *node, const struct operation_kind *kind, int32_t broker_id)
-{
-    const struct list *lists[] = {&node->waiting, &node->proposed};
-    for (size_t l = 0; l < 2; l++) {
-        LIST_FOR_EACH (lists[l], each) {
-            const struct operation *operation = CONTAINER_OF(each, struct operation, node);
-            if (operation->kind == kind && (broker_id == NO_BROKER || operation->broker_id == broker_id)) return true;
-        }
-    }
-    return false;
-}
-
 static bool is_running_voter(const struct controller_node *node, int32_t id, int64_t now_us)
 {
     size_t count = raft_node_peers_status(node->raft, NULL, 0);
@@ -95,7 +83,7 @@ static void fence_lost(struct controller_node *node, int64_t now_us)
 {
     uint32_t at = 0;
     for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, now_us)) != NO_BROKER;) {
-        if (is_under_way(node, &FENCE, id) || sessions_must_leave_later(node, id, now_us)) continue;
+        if (operation_is_under_way(node, &FENCE, id) || sessions_must_leave_later(node, id, now_us)) continue;
         struct operation *operation = operation_create(node, &FENCE, NULL, SIZE_MAX);
         operation->broker_id = id;
         operation_submit(operation);
@@ -199,6 +187,7 @@ static void decide_balance(struct operation *operation)
     struct control control = operation_control(operation);
     /* A partition can change only once in a batch, so the rest waits for the next operation. */
     replication_set_aside(&control);
+    if (records_is_empty(control.records)) demotion_move_partitions(&control);
     if (!records_is_empty(control.records)) return;
     uint32_t moved = replication_balance(&control, node->config.rebalance_interval_ms > 0, BALANCE_BATCH);
     if (moved == 0) reassign_grow_internal_topics(&control, control.settings->internal_replicas, BALANCE_BATCH);
@@ -296,7 +285,7 @@ static const struct operation_kind STEP_OUT = {"fence a broker that was cut off"
 
 bool sessions_is_stepping(const struct controller_node *node, int32_t broker_id)
 {
-    return is_under_way(node, &STEP_OUT, broker_id) || is_under_way(node, &RETURN, broker_id);
+    return operation_is_under_way(node, &STEP_OUT, broker_id) || operation_is_under_way(node, &RETURN, broker_id);
 }
 
 /* Fences and unfences the broker in two batches, so that the leaders see its replicas come back (reach.h). */
@@ -309,8 +298,8 @@ void sessions_on_returning(struct controller_node *node, const Skiff__BrokerHear
         reach_on_returned(&node->reach, id);
         return;
     }
-    bool knows = !is_under_way(node, &SET_ASIDE, NO_BROKER) && heartbeat->applied_index >= node->set_aside_index;
-    if (!knows || is_under_way(node, &STEP_OUT, id)) return;
+    bool knows = !operation_is_under_way(node, &SET_ASIDE, NO_BROKER) && heartbeat->applied_index >= node->set_aside_index;
+    if (!knows || operation_is_under_way(node, &STEP_OUT, id)) return;
     struct operation *operation = operation_create(node, &STEP_OUT, NULL, SIZE_MAX);
     operation->broker_id = id;
     operation_submit(operation);

@@ -8,10 +8,14 @@
  * the node tells the next controller. A controller that does not know the request closes the connection: it is not asked again in its
  * term.
  *
+ * A controller whose kernel answers is replaced after broker.demotion.timeout.ms. If the others do not hear it, they campaign. If it gets
+ * no watches while Raft's own connections still work, it hands over.
+ *
  * A node that misses the others may be the one that is cut off, so it warns its own broker. */
 #include "common/backoff.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/demotion.h"
 #include "controller/node/controller_internal.h"
 #include "controller/node/kernel_probe.h"
 #include "proto/net/channel.h"
@@ -68,6 +72,10 @@ struct watch {
     struct kernel_probe *leader_probe;
     int32_t silent_id; /* a controller whose kernel was silent; RAFT_NOBODY: none */
     int64_t silent_us;
+    int64_t answered_us; /* when the leader last answered; unlike heard_us, no probe moves it */
+    /* Both sides. */
+    int64_t stall_from_us; /* earlier silence is no stall of the controller, or has been acted on */
+    int64_t stall_seen_us; /* when half the timeout was first seen to be over */
 };
 
 static void watch_schedule(struct controller_node *node);
@@ -278,7 +286,7 @@ static void on_watch_answer(struct channel_call *call, enum err err, struct buf 
     arena_init(&arena, pb_unpack_budget(body.n));
     const Skiff__WatchResponse *response = pb_unpack(&skiff__watch_response__descriptor, body, &arena);
     bool is_good = response && response->outcome && response->outcome->error_code == KAFKA_NONE;
-    watch->heard_us = now_us;
+    watch->heard_us = watch->answered_us = now_us;
     watch->patience_us = REACH_SILENCE_US;
     watch->refusals = 0;
     watch->has_answered |= is_good;
@@ -332,7 +340,7 @@ static void on_leader_probe(void *user, enum kernel_sign sign, int64_t began_us,
     log_line(env_logger(node->env), LOG_WARN, "controller", "the machine of controller %d does not answer", watch->leader->id);
     watch->silent_id = watch->leader->id;
     watch->silent_us = began_us;
-    raft_node_on_silent_kernel(node->raft, watch->silent_id); /* this may find another leader at once */
+    raft_node_on_silence(node->raft, watch->silent_id); /* this may find another leader at once */
 }
 
 static int64_t leader_missed_us(const struct watch *watch)
@@ -346,6 +354,67 @@ static void probe_leader(struct watch *watch)
     controller_publish_silence(watch->controller);
     watch->leader_probe =
         kernel_probe_start(watch->controller->env, watch->leader->host, watch->leader->port, on_leader_probe, watch->controller);
+}
+
+/* ---- a controller that stalls ---------------------------------------------------------------------------------------- */
+
+/* Since when a majority of the voters has sent the active controller no request. INT64_MAX: the others are no majority. */
+static int64_t unwatched_since_us(const struct controller_node *node)
+{
+    const struct raft_voters *voters = &raft_membership_now(raft_node_raft(node->raft))->current;
+    int64_t heard_us[VOTERS_MAX], since_us = INT64_MAX;
+    for (uint32_t i = 0; i < voters->count; i++)
+        heard_us[i] = voters->voters[i].id == node->config.raft.node_id ? INT64_MAX : reach_heard_us(&node->reach, voters->voters[i].id);
+    for (uint32_t i = 0; i < voters->count; i++) {
+        uint32_t silent = 0;
+        for (uint32_t j = 0; j < voters->count; j++) silent += heard_us[j] <= heard_us[i];
+        if (2 * silent > voters->count) since_us = min_i64(since_us, heard_us[i]);
+    }
+    return since_us;
+}
+
+static int64_t stalled_since_us(const struct controller_node *node)
+{
+    const struct watch *watch = node->watch;
+    int64_t since_us = controller_is_active(node) ? unwatched_since_us(node) : INT64_MAX;
+    if (watch->leader) {
+        const struct raft *raft = raft_node_raft(node->raft);
+        /* A learner gives up after the voters, or they would only name the same leader again. */
+        since_us = raft_is_voter(raft) ? raft_leader_contact_us(raft) : watch->answered_us + HOLD_US + RETRY_US;
+    }
+    return max_i64(since_us, watch->stall_from_us);
+}
+
+/* The timeout passes in two halves, so that a pause of this process itself can use up only the first. */
+static int64_t stall_check_us(const struct controller_node *node)
+{
+    int64_t timeout_us = demotion_timeout_us(&node->image, node->config.demotion_timeout_ms);
+    if (timeout_us == 0) return INT64_MAX;
+    timeout_us = max_i64(timeout_us, node->config.raft.election_timeout_ms * 1000);
+    return saturating_add_i64(max_i64(stalled_since_us(node), node->watch->stall_seen_us), timeout_us / 2);
+}
+
+static void check_controller_stall(struct controller_node *node, int64_t now_us)
+{
+    struct watch *watch = node->watch;
+    int64_t since_us = stalled_since_us(node);
+    if (watch->stall_seen_us <= since_us) {
+        watch->stall_seen_us = now_us;
+        return;
+    }
+    long long silent_ms = (now_us - since_us) / 1000;
+    watch->stall_from_us = now_us;
+    if (watch->leader) {
+        log_line(env_logger(node->env), LOG_WARN, "controller",
+                 "controller %d has been silent for %lld ms (broker.demotion.timeout.ms): looking for another", watch->leader->id,
+                 silent_ms);
+        raft_node_on_silence(node->raft, watch->leader->id);
+    } else if (raft_node_confirmed_us(node->raft) > watch->stall_seen_us) {
+        log_line(env_logger(node->env), LOG_WARN, "controller",
+                 "most voters have not reached this controller for %lld ms, so it hands over: check the network to its listener",
+                 silent_ms);
+        raft_node_transfer(node->raft);
+    }
 }
 
 /* ---- time ------------------------------------------------------------------------------------------------------------ */
@@ -365,7 +434,7 @@ static int64_t majority_missed_us(const struct controller_node *node)
 static void watch_schedule(struct controller_node *node)
 {
     const struct watch *watch = node->watch;
-    int64_t at_us = min_i64(leader_missed_us(watch), majority_missed_us(node));
+    int64_t at_us = min_i64(min_i64(leader_missed_us(watch), majority_missed_us(node)), stall_check_us(node));
     if (may_send(watch)) at_us = min_i64(at_us, watch->next_us);
     if (controller_is_active(node)) at_us = min_i64(at_us, reach_deadline_us(&node->reach));
     LIST_FOR_EACH (&watch->watchers, each) at_us = min_i64(at_us, CONTAINER_OF(each, struct watcher, node)->until_us);
@@ -389,6 +458,7 @@ static void on_watch_timer(struct env_timer *timer, int64_t now_us)
     }
     if (may_send(watch) && now_us >= watch->next_us) send_watch(node, now_us);
     if (now_us >= leader_missed_us(watch)) probe_leader(watch);
+    if (now_us >= stall_check_us(node)) check_controller_stall(node, now_us);
     watch_schedule(node);
 }
 
@@ -409,7 +479,7 @@ void watch_on_leader(struct controller_node *node, int64_t now_us)
     watch->term = node->leader.term;
     watch->refusals = 0;
     watch->has_answered = false;
-    watch->heard_us = watch->next_us = now_us;
+    watch->heard_us = watch->next_us = watch->stall_from_us = now_us;
     watch->patience_us = REACH_SILENCE_US;
     watch_schedule(node);
 }
@@ -425,7 +495,7 @@ bool watch_is_kept_by_all(const struct controller_node *node)
 void watch_begin_office(struct controller_node *node, int64_t now_us)
 {
     struct watch *watch = node->watch;
-    watch->warned_us = now_us;
+    watch->warned_us = watch->stall_from_us = now_us;
     reach_clear(&node->reach);
     /* The silent controller that made this node campaign. */
     if (watch->silent_id != RAFT_NOBODY && now_us - watch->silent_us < REACH_EVIDENCE_US)

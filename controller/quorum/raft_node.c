@@ -615,7 +615,7 @@ void raft_node_transfer(struct raft_node *node)
     raft_node_process(node, &event);
 }
 
-void raft_node_on_silent_kernel(struct raft_node *node, int32_t node_id) { on_broken(node, node_id, env_now_us(node->env)); }
+void raft_node_on_silence(struct raft_node *node, int32_t node_id) { on_broken(node, node_id, env_now_us(node->env)); }
 
 void raft_node_status(const struct raft_node *node, struct raft_status *status) { raft_status(node->raft, status); }
 

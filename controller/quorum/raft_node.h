@@ -132,9 +132,9 @@ NODISCARD enum err raft_node_propose(struct raft_node *node, struct buf *bytes, 
 enum request_progress raft_node_on_request(struct raft_node *node, struct request *request);
 /* Hands leadership to the best follower, if this node leads; otherwise does nothing. */
 void raft_node_transfer(struct raft_node *node);
-/* The kernel of that node no longer answers. This counts as a broken connection: a follower campaigns, and gets no vote from controllers
+/* That node or its kernel no longer answers. This counts as a broken connection: a follower campaigns, and gets no vote from controllers
  * that still hear the leader. */
-void raft_node_on_silent_kernel(struct raft_node *node, int32_t node_id);
+void raft_node_on_silence(struct raft_node *node, int32_t node_id);
 /* All nodes understand entries with addresses (skiff.version 3). Until then only the disk of a voter can be replaced. */
 void raft_node_allow_changes(struct raft_node *node);
 /* Begins to make these the voters. New ones must be learners. */

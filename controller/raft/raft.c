@@ -683,6 +683,7 @@ void raft_status(const struct raft *raft, struct raft_status *status)
 }
 
 bool raft_is_leader(const struct raft *raft) { return raft->role == RAFT_LEADER; }
+int64_t raft_leader_contact_us(const struct raft *raft) { return raft->leader_contact_us; }
 int64_t raft_commit_index(const struct raft *raft) { return raft->commit_index; }
 int64_t raft_leader_commit(const struct raft *raft)
 {

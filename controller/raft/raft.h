@@ -368,6 +368,8 @@ void raft_status(const struct raft *raft, struct raft_status *status);
 bool raft_is_leader(const struct raft *raft);
 bool raft_is_voter(const struct raft *raft);
 int64_t raft_commit_index(const struct raft *raft);
+/* When the leader was last heard. */
+int64_t raft_leader_contact_us(const struct raft *raft);
 /* The commit index of the leader, as last heard. INT64_MAX: none has told it since the start. */
 int64_t raft_leader_commit(const struct raft *raft);
 int64_t raft_last_index(const struct raft *raft);

@@ -55,7 +55,7 @@ min.insync.replicas=2
 num.partitions=3
 END
   printf '%s\n' "${@:2}" >>"$dir/server.properties"
-  SKIFF_FAULT=$dir/fault LD_PRELOAD=$tools/disk-fault.so nsenter --net --target "${holders[i]}" "$skiff" server "$dir/server.properties" >"$dir/log" 2>&1 &
+  nsenter --net --target "${holders[i]}" "$skiff" server "$dir/server.properties" >"$dir/log" 2>&1 &
   servers[i]=$!
   background+=($!)
 }

@@ -13,7 +13,7 @@ DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/
                 $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a runbook/jobs \
                          runbook/alerts tier/released_store)
-DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes)
+DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN)
@@ -25,6 +25,8 @@ DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/sy
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
+CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
+DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 

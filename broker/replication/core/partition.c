@@ -213,6 +213,7 @@ static bool may_join(const struct partition *p, size_t i)
     const struct partition_replica *replica = &p->replicas[i];
     if (isr_has(p->isr, i) || i == p->local) return false;
     if (!replica->is_eligible || replica->is_ousted || replica->is_full) return false;
+    if (replica->is_stalled && isr_count(p->isr) >= effective_partition_minimum(p)) return false;
     if (replica->fetched_epoch != replica->broker_epoch && !MUTANT("join_of_old_incarnation")) return false;
     /* As leader it would bring back records that DeleteRecords has called deleted. */
     if (replica->log_start < p->log_start && !MUTANT("join_below_log_start")) return false;
@@ -349,11 +350,11 @@ static bool is_partition_listed(const int32_t *ids, size_t count, int32_t id)
  * fetch clears this.
  *
  * A fence may look the same for a moment: its records may come in several batches, those of the partitions first. Then is_ousted is cleared
- * when the broker is unfenced. */
+ * when the broker is unfenced. A demotion looks the same, too, and its end clears it. */
 static bool is_ousted(const struct partition *p, size_t i, const struct partition_member *member, const struct partition_assignment *a)
 {
     const struct partition_replica *before = &p->replicas[i];
-    bool is_back = member->is_eligible && !before->is_eligible;
+    bool is_back = member->is_eligible && (!before->is_eligible || (before->is_stalled && !member->is_stalled));
     if (before->is_ousted) return !is_back;
     if (!before->is_eligible || !member->is_eligible || !isr_has(p->isr, i)) return false;
     bool is_ours = p->proposal_state != PROPOSAL_NONE && !isr_has(p->proposal.isr, i);
@@ -381,6 +382,7 @@ static void take_replicas(struct partition *p, const struct partition_assignment
         replicas[i].is_ousted = old >= 0 && is_ousted(p, (size_t)old, member, a);
         replicas[i].is_eligible = member->is_eligible;
         replicas[i].is_electable = member->is_electable;
+        replicas[i].is_stalled = member->is_stalled;
         replicas[i].broker_epoch = member->broker_epoch;
         if (member->id == p->settings->local_id) p->local = i;
     }

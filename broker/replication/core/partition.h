@@ -60,6 +60,7 @@ struct partition_replica {
     bool is_eligible;
     bool is_ousted; /* the controller took it out of the ISR though it is eligible: its disk has failed, unless it fetches again */
     bool is_electable;
+    bool is_stalled;      /* its broker is demoted: it joins only an ISR below min.insync.replicas */
     bool is_full;         /* it takes no records, because its log directory is full, as its last counted fetch said */
     int64_t broker_epoch; /* of the broker's registration; -1: the broker is not registered */
     /* Progress: what the last fetch said that counted (on_fetched_by() decides). */
@@ -132,6 +133,7 @@ struct partition_member {
     int32_t id;
     bool is_eligible;
     bool is_electable;
+    bool is_stalled; /* its broker is demoted: it joins only an ISR below min.insync.replicas */
     int64_t broker_epoch;
 };
 struct partition_assignment {

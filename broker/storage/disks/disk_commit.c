@@ -4,6 +4,7 @@
  * round the directory goes offline, unless disk_repair.c can help. The kernel may have dropped the unwritten pages, and the next sync would
  * succeed without them. */
 #include "broker/storage/disks/disks_internal.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -97,6 +98,19 @@ void log_dir_start_commit(struct log_dir *dir)
         file_set_commit(&set, dir->env, &dir->commit);
     }
     file_set_deinit(&set);
+}
+
+int64_t disks_flush_wait_us(const struct disks *disks)
+{
+    int64_t now_us = env_now_us(disks->env), since_us = now_us;
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir *dir = disks->dirs[i];
+        if (!dir->is_online) continue;
+        bool is_awaited = !list_is_empty(&dir->flushing) || !list_is_empty(&dir->to_flush);
+        if (dir->is_committing && is_awaited) since_us = min_i64(since_us, dir->committing_since_us);
+        if (dir->journal.is_writing) since_us = min_i64(since_us, dir->journal.writing_since_us);
+    }
+    return now_us - since_us;
 }
 
 /* ---- descriptors ---- */

@@ -210,6 +210,8 @@ void disk_log_flush(struct disk_log *log);
 /* A log holds its files open from an append to the next flush. False: descriptors run out, and all logs are being flushed: ask again soon.
  */
 NODISCARD bool disks_may_append(struct disks *disks);
+/* The age of the oldest disk operation for which the flush of a log waits; 0: none waits. */
+int64_t disks_flush_wait_us(const struct disks *disks);
 /* Cuts the log at `offset`. on_durable() comes when the cut is durable. */
 void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_cause cause);
 /* Empties the log; it starts at `offset` from now on. on_durable() comes as above. */

@@ -109,7 +109,7 @@ START_TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower)
     static char long_name[30000];
     static struct write_txn_markers_request_topics topics[200];
     struct write_txn_markers_request_markers marker = {.producer_id = 1, .topics = topics, .topics_count = COUNT_OF(topics)};
-    struct fixture *f = fixture_create_nodes("", 3);
+    struct fixture *f = fixture_create_nodes("broker.demotion.enable=false\n", 3);
     fixture_create_topic_on(f, "t", (int32_t[]){0, 1}, 2);
     memset(long_name, 'x', sizeof long_name);
     topics[0] = (struct write_txn_markers_request_topics){

@@ -18,6 +18,7 @@
 
 #include "broker/server/broker_node.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "controller/node/controller_node.h"
 #include "controller/raft/raft.h"
 #include "proto/codec.h"
@@ -103,7 +104,8 @@ bool plot_depose(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     if (!sim_node_is_running(node->node) || cluster->undo_network_at || node->undo_slow_disk_at) return false;
-    int64_t healed_at = faults_later(cluster, cluster->session_timeout_ms / 2, 2 * cluster->session_timeout_ms);
+    const int64_t longest_ms = 8000; /* the flush must end within log.flush.stall.ms */
+    int64_t healed_at = faults_later(cluster, cluster->session_timeout_ms / 2, min_i64(2 * cluster->session_timeout_ms, longest_ms));
     int64_t flushed_at = healed_at + prng_range(&cluster->faults, 0, 1000) * SIM_MS;
     faults_isolate(node, true, true, false);
     cluster->undo_network_at = healed_at;

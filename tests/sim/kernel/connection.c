@@ -95,8 +95,9 @@ static void receive(struct pipe *pipe, struct chunk *chunk)
 static void on_arrive(struct sim *sim, struct sim_event *event)
 {
     struct pipe *pipe = CONTAINER_OF(event, struct pipe, arrive);
+    bool is_held = sim->held[pipe->connection->nodes[0]->index] >> pipe->connection->nodes[1]->index & 1;
     /* A host without power answers nothing: TCP tries again until it is back, and then learns that nobody knows the connection. */
-    if (net_is_blocked(sim, pipe_source(pipe), pipe_target(pipe)) || !pipe_target(pipe)->is_host_up) {
+    if (is_held || net_is_blocked(sim, pipe_source(pipe), pipe_target(pipe)) || !pipe_target(pipe)->is_host_up) {
         pipe->is_arrival_stalled = true;
         return;
     }
@@ -299,9 +300,16 @@ void sim_net_partition(struct sim *sim, uint64_t side_a, uint64_t side_b)
     }
 }
 
+void sim_net_hold(struct sim *sim, uint64_t clients, uint64_t servers)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (clients >> i & 1) sim->held[i] |= servers & ~(UINT64_C(1) << i);
+}
+
 void sim_net_heal(struct sim *sim)
 {
     memset(sim->blocked, 0, sizeof sim->blocked);
+    memset(sim->held, 0, sizeof sim->held);
     sim_net_retry_stalled(sim);
 }
 

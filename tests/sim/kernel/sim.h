@@ -117,6 +117,8 @@ void sim_net_block(struct sim *sim, const struct sim_node *from, const struct si
 void sim_net_unblock(struct sim *sim, const struct sim_node *from, const struct sim_node *to);
 /* Sets of nodes as bit masks of their order of creation; blocks both directions between the sets. */
 void sim_net_partition(struct sim *sim, uint64_t side_a, uint64_t side_b);
+/* A proxy that hangs: connections from these clients to these servers are accepted, but carry nothing until sim_net_heal(). */
+void sim_net_hold(struct sim *sim, uint64_t clients, uint64_t servers);
 /* Whether a connection to the node is being opened. What its sender has queued is older than the node's next start. */
 bool sim_net_is_dialed(const struct sim_node *node);
 void sim_net_heal(struct sim *sim);

@@ -57,6 +57,7 @@ struct sim {
     struct prng net;
     struct list connections;
     uint64_t blocked[SIM_NODES_MAX]; /* [from] bit `to` */
+    uint64_t held[SIM_NODES_MAX];    /* [client] bit `server` */
     int64_t delay_least_us, delay_mean_us;
     size_t window_least, window_most;
     uint32_t reset_per_million;

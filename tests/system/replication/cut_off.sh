@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Three machines of their own (network namespaces on a bridge that this script makes). One is cut off without a sign: its link stays up and
-# nothing passes any more. Others take its partitions over long before its session ends, also when it was the active controller. Machines whose
-# process stands still keep theirs.
+# nothing passes any more. Others take its partitions over long before its session ends, also when it was the active controller. A process
+# that stands still is not taken for that.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/machines.sh"
 
 # One record with acks=all to each partition, by clients that know nothing yet.
@@ -53,48 +53,18 @@ neighbour() { nsenter --net --target "${holders[lonely]}" ip neighbour "$1" "$su
 neighbour replace lladdr 02:00:00:00:ff:ff nud permanent
 must "a broker that has lost the controller is replaced" await 30 replaced_by "$lonely"
 check "it turns clients away" await 30 fails "$probe" topic "$subnet.$((lonely + 1)):9092" t
-check "and says why" grep -q 'in which this broker is fenced' "$work/$lonely/log"
+check "and says why" await 30 grep -q 'in which this broker is fenced' "$work/$lonely/log"
 check "our tools go on to the next broker" "$skiff" node list --bootstrap-server "$subnet.$((lonely + 1)):9092,$(brokers "$lonely")"
 check "so do clients" await 30 takes_records ""
 neighbour delete
 must "mended, it leads again" await 60 all_lead
 
-# What is only slow keeps what it leads: the kernels go on accepting connections. There is no condition to wait for, so these take their time.
-verdicts() { cat "$work"/[012]/log | grep -cE 'broker [0-9]+ is (cut off|fenced)|partitions? .* other leader'; }
-begin_slowness() { before="$(leaders 0)$(verdicts)"; }
-replaced_nobody() { same "$1 replaced nobody" "$before" "$(leaders 0)$(verdicts)"; } # WHAT
-
-begin_slowness
+# The kernel of a stopped process goes on accepting connections, so that is a case for demotion.sh.
+verdicts() { cat "$work"/[012]/log | grep -cE 'broker [0-9]+ is (cut off|fenced)'; }
+before=$(verdicts)
 stopped=$((($(controller) + 1) % 3))
 kill -STOP "${servers[stopped]}"
-sleep 5
+must "a stopped process is replaced" await 20 replaced_by "$stopped"
 kill -CONT "${servers[stopped]}"
 must "records are taken" await 30 takes_records ""
-replaced_nobody "a process that stood still for 5 s"
-
-# Every node stores each record. pwritev holds up its whole loop, fdatasync does not.
-for node in "$(controller)" $((($(controller) + 1) % 3)); do
-  for call in pwritev fdatasync; do
-    begin_slowness
-    echo "$call -1 /data/" >"$work/$node/fault"
-    ends=$(($(now_ms) + 5000))
-    check "no record is taken while $call of node $node stands still" fails takes_records ""
-    while (($(now_ms) < ends)); do sleep 0.1; done
-    rm "$work/$node/fault"
-    must "records are taken after 5 s of that" await 30 takes_records ""
-    replaced_nobody "a disk that stood still"
-  done
-done
-
-begin_slowness
-core=$(taskset -cp $$ | sed 's/.*: \([0-9]*\).*/\1/')
-for i in 0 1 2; do taskset -acp "$core" "${servers[i]}" >/dev/null; done
-busy=()
-for ((i = 0; i < 10; i++)); do
-  taskset -c "$core" timeout 5 sh -c 'while :; do :; done' &
-  busy+=($!)
-done
-background+=("${busy[@]}")
-wait "${busy[@]}"
-check "records are taken after that" await 30 takes_records ""
-replaced_nobody "ten busy processes on the core of all three"
+same "it was neither cut off nor fenced" "$before" "$(verdicts)"

@@ -409,7 +409,7 @@ END_TEST
 START_TEST(g_offmon_who_waits_for_a_rebalance_is_told_that_the_coordinator_is_cut_off)
 {
     struct fixture *f;
-    int32_t first = begin(&f, SETTINGS, 3);
+    int32_t first = begin(&f, SETTINGS "\nbroker.demotion.enable=false\n", 3); /* or it would be disconnected first */
     (void)begin_group(f);
     struct joined late = join_as(f, "");
     send_join(f, late.member); /* waits until the first member's session is over */

@@ -1,0 +1,125 @@
+"""Three nodes that reach each other through proxies, as in a service mesh, and the ways to make one of them unhealthy.
+
+Clients connect directly. Node N is the preferred leader of the topic led-by-N, which has one partition with three replicas.
+"""
+import contextlib
+import os
+import re
+import signal
+import socket
+import threading
+import time
+from typing import Any
+
+from caller import Caller
+from rig import TOOL, Node, eventually, reserve_port, tool, write
+from wire_cases import batch
+
+DISK_FAULTS = {"flush": "fdatasync -1 .data/", "write": "pwritev -1 .data/"}
+FAULTS = ("stop", *DISK_FAULTS, "proxy", "inbound", "outbound", "clock")
+IDS = range(3)
+
+
+class Cluster:
+    def __init__(self, name: str, settings: dict[str, Any], has_proxies: bool = True) -> None:
+        protocols = {"INTERNAL": "PLAINTEXT", "CLIENT": "PLAINTEXT"}
+        self.nodes = [Node(f"{name}-{i}", protocols, {"min.insync.replicas": 2, **settings}, node_id=i) for i in IDS]
+        self.passes = {(source, target): threading.Event() for source in IDS for target in IDS}
+        self.http = [f"127.0.0.1:{reserve_port()}" for _ in IDS]
+        self.heal()
+        addresses = [{listener: self.add_proxy(i, port) if has_proxies and listener != "CLIENT" else node.address(listener)
+                      for listener, port in node.ports.items()} for i, node in enumerate(self.nodes)]
+        for i, node in enumerate(self.nodes):
+            node.settings |= {"advertised.listeners": ",".join(f"{listener}://{at}" for listener, at in addresses[i].items()),
+                              "controller.quorum.voters": ",".join(f"{j}@{addresses[j]['CONTROLLER']}" for j in IDS),
+                              "admin.http.listener": self.http[i]}
+            node.launch(LD_PRELOAD=os.path.dirname(TOOL) + "/disk-fault.so", SKIFF_FAULT=os.path.abspath(node.name + ".fault"),
+                        SKIFF_CLOCK=os.path.abspath(node.name + ".clock"))
+        self.bootstrap = ",".join(node.await_start().address("CLIENT") for node in self.nodes)
+        for i in IDS:
+            status, text = tool("topics", "--bootstrap-server", self.bootstrap, "--create", "--topic", f"led-by-{i}",
+                                "--replica-assignment", f"{i}:{(i + 1) % 3}:{(i + 2) % 3}")
+            assert status == 0, text
+        assert eventually(self.is_whole)
+
+    def add_proxy(self, target: int, port: int) -> str:
+        def copy(data: bytes, source: socket.socket, sink: socket.socket, passes: threading.Event) -> None:
+            with contextlib.suppress(OSError):
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                while data := data or source.recv(65536):
+                    passes.wait()
+                    sink.sendall(data)
+                    data = b""
+            passes.wait()
+            with contextlib.suppress(OSError):
+                sink.shutdown(socket.SHUT_RDWR)
+
+        def serve(client: socket.socket) -> None:
+            with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as server:
+                first = client.recv(65536)
+                sender = re.match(rb"[a-z-]+(\d)", first[14:])  # the client id of a node has its number
+                passes = self.passes[int(sender[1]) if sender else target, target]
+                threading.Thread(target=copy, args=(b"", server, client, passes), daemon=True).start()
+                copy(first, client, server, passes)
+
+        def accept() -> None:
+            while True:
+                threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
+
+        listener = socket.create_server(("127.0.0.1", 0))
+        threading.Thread(target=accept, daemon=True).start()
+        return f"127.0.0.1:{listener.getsockname()[1]}"
+
+    def afflict(self, sick: int, fault: str) -> None:
+        node = self.nodes[sick]
+        if fault == "stop":
+            node.process.send_signal(signal.SIGSTOP)
+        if fault in DISK_FAULTS:
+            write(node.name + ".fault", DISK_FAULTS[fault])
+        if fault == "clock":
+            write(node.name + ".clock", "-4000")
+        for other in set(IDS) - {sick}:
+            if fault in ("proxy", "inbound"):
+                self.passes[other, sick].clear()
+            if fault in ("proxy", "outbound"):
+                self.passes[sick, other].clear()
+
+    def heal(self) -> None:
+        for passes in self.passes.values():
+            passes.set()
+        for node in self.nodes:
+            write(node.name + ".fault", "")
+            write(node.name + ".clock", "0")
+            if node.process:
+                node.process.send_signal(signal.SIGCONT)
+
+    def ask(self, node: int, api: str, version: int, request: dict[str, Any], seconds: float) -> Any:
+        caller = Caller(self.nodes[node].ports["CLIENT"])
+        with caller.socket:
+            caller.socket.settimeout(seconds)
+            return caller.ask(api, version, request)
+
+    def partition(self, led_by: int, seen_by: int) -> dict[str, Any]:
+        topic = self.ask(seen_by, "Metadata", 9, {"Topics": [{"Name": f"led-by-{led_by}"}]}, 10)["Topics"][0]
+        return topic["Partitions"][0] if topic["Partitions"] else {"LeaderId": -1, "IsrNodes": []}
+
+    def takes_record(self, led_by: int, seen_by: int, seconds: float = 1) -> bool:
+        """Looks the leader up, and sends it one record with acks=all. A timeout is an OSError."""
+        data = [{"Name": f"led-by-{led_by}", "PartitionData": [{"Index": 0, "Records": batch(timestamp=int(time.time() * 1000))}]}]
+        request = {"TransactionalId": None, "Acks": -1, "TimeoutMs": 30000, "TopicData": data}
+        response = self.ask(self.partition(led_by, seen_by)["LeaderId"], "Produce", 9, request, seconds)
+        return response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
+
+    def is_whole(self) -> bool:
+        return all((state := self.partition(i, i))["LeaderId"] == i and len(state["IsrNodes"]) == 3 for i in IDS)
+
+    def logs(self) -> str:
+        return "".join(node.log() for node in self.nodes)
+
+    def controller(self) -> int:
+        return max((int(term), int(node)) for node, term in re.findall(r"node (\d) is the active controller, term (\d+)", self.logs()))[1]
+
+    def kill(self) -> None:
+        for node in self.nodes:
+            node.process.kill()
+            node.process.wait()

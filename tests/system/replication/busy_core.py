@@ -1,0 +1,36 @@
+"""See busy_core.sh."""
+import os
+import re
+import subprocess
+import sys
+import time
+
+from rig import check, finish, same
+from unhealthy import IDS, Cluster
+
+SECONDS = int(sys.argv[4])
+
+
+def changes() -> list[object]:
+    return [*(cluster.partition(i, i) for i in IDS),
+            *re.findall(r".*(?:demoted|is fenced|is cut off|is the active controller).*", cluster.logs())]
+
+
+os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+cluster = Cluster("node", {}, has_proxies=False)
+before = changes()
+busy = [subprocess.Popen(["timeout", "--foreground", str(SECONDS), "sh", "-c", "while :; do :; done"]) for _ in range(10)]
+waits, refused = [], 0
+try:
+    while busy[0].poll() is None:
+        began = time.monotonic()
+        refused += not cluster.takes_record(len(waits) % 3, 0, 60)
+        waits.append(time.monotonic() - began)
+finally:
+    for process in busy:
+        process.terminate()
+        process.wait()
+print(f"# {len(waits)} records in {SECONDS} s; the longest wait was {max(waits) * 1000:.0f} ms")
+check("every record is acknowledged", refused == 0, f"{refused} were refused")
+same("leaders, ISRs and the active controller stay", before, changes())
+finish()

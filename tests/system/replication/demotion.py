@@ -1,0 +1,43 @@
+"""See demotion.sh. Sessions outlast the test, so only a demotion can move anything."""
+import sys
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+from rig import check, eventually, finish
+from unhealthy import FAULTS, IDS, Cluster
+
+SETTINGS = {"broker.session.timeout.ms": 600000, "replica.lag.time.max.ms": 600000, "log.flush.stall.ms": 600000,
+            "log.journal.bytes": 1048576}
+FINDINGS = {"flush": "a flush takes longer", "clock": "its clock is behind"}
+
+
+def counts_one(cluster: Cluster) -> bool:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://{cluster.http[cluster.controller()]}/metrics", timeout=5) as page:
+        return b"\nskiff_demoted_brokers 1\n" in page.read()
+
+
+def run(fault: str) -> dict[str, object]:
+    cluster = Cluster(fault, SETTINGS)
+    sick = (cluster.controller() + ("--broker" in sys.argv)) % 3
+    other = (sick + 1) % 3
+    finding = FINDINGS.get(fault, "it is silent")
+    cluster.afflict(sick, fault)
+    results = {
+        "all partitions take records": eventually(lambda: all(cluster.takes_record(i, other) for i in IDS)),
+        "another node leads": eventually(lambda: cluster.partition(sick, other)["LeaderId"] != sick),
+        "the log says why": f"broker {sick} is demoted: 2 of 2 neighbours report that {finding}" in cluster.logs(),
+        "the metric counts it": eventually(lambda: counts_one(cluster)),
+    }
+    cluster.heal()
+    results["healed, it is in sync and leads again"] = eventually(cluster.is_whole)
+    results["it was never fenced"] = f"broker {sick} is fenced" not in cluster.logs()
+    cluster.kill()
+    return results
+
+
+with ThreadPoolExecutor(len(FAULTS)) as pool:
+    for kind, outcome in zip(FAULTS, pool.map(run, FAULTS), strict=True):
+        for name, is_good in outcome.items():
+            check(f"{kind}: {name}", is_good)
+finish()
