@@ -377,6 +377,7 @@ for ((round = 1; round <= rounds; round++)); do
     run_system "$name"
   done
   if measures small && ((round == 1)); then count_instructions; fi
+  if measures kills && [[ $only == *skiff-fsync* ]]; then "$root/tests/bench/pauses.sh" | grep -v '^#' | tee -a "$work/results"; fi
   if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
 "$root/tests/bench/report.py" all "$work/results"
