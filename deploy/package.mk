@@ -14,14 +14,14 @@ endif
 build/kafka/bin/skiff: $(B)/skiff deploy/package/tree.sh $(shell find deploy/package/bin deploy/package/config -type f)
 	$(Q)deploy/package/tree.sh $< build/kafka
 
-install: $(B)/skiff ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)
+install: $(if $(PGO),$(PACKAGED),$(B)/skiff) ## install the program, its config and its service files (PREFIX=/usr/local DESTDIR=)
 	$(Q)$(INSTALL_ENV) deploy/package/install.sh $<
 uninstall:
 	$(Q)$(INSTALL_ENV) deploy/package/install.sh --remove
-dist: $(B)/skiff ## archives of the program and of the source, in build/dist
+dist: $(PACKAGED) ## archives of the program and of the source, in build/dist
 	$(Q)$(PACKAGE_ENV) deploy/package/dist.sh $< build/dist
-deb: $(B)/skiff ## a Debian package, in build/dist (CROSS=arm64 for the other architecture)
+deb: $(PACKAGED) ## a Debian package, in build/dist (CROSS=arm64 for the other architecture)
 	$(Q)$(PACKAGE_ENV) deploy/package/deb.sh $< build/dist
-image: $(B)/skiff ## a container image for `docker load`, in build/dist; needs no network and no container engine
+image: $(PACKAGED) ## a container image for `docker load`, in build/dist; needs no network and no container engine
 	$(Q)$(PACKAGE_ENV) deploy/container/image.sh $< build/dist
 .PHONY: install uninstall dist deb image

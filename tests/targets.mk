@@ -44,6 +44,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
 	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/system/server/shards.sh' \
 	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
+	  --after '$(BUILD) MODE=release $(PACKAGED)' '$(MEASURED) tests/bench/instructions.sh' \
 	  $(FUZZ_RUN)
 
 test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes

@@ -14,8 +14,9 @@ from rig import SERVER, Node, check, eventually, finish, read, write
 from wire_peer import ROOT, SCHEMA, Peer, header
 
 PROFILES = sys.argv[4] if len(sys.argv) > 4 else None
-BOUNDS = {name.strip(): int(bound) for name, bound, _ in
-          (line.split("|", 2) for line in read(f"{ROOT}/tests/bench/instructions.txt").splitlines() if not line.startswith("#"))}
+COLUMN = 2 if os.path.dirname(SERVER).endswith("-optimized") else 1
+BOUNDS = {cells[0].strip(): int(cells[COLUMN]) for cells in
+          (line.split("|") for line in read(f"{ROOT}/tests/bench/instructions.txt").splitlines() if not line.startswith("#"))}
 NOW_MS = int(time.time() * 1000)
 SMALL = wire_cases.batch((bytes(100),), timestamp=NOW_MS)
 LARGE = wire_cases.batch((bytes(1010),) * 128, timestamp=NOW_MS)

@@ -4,6 +4,8 @@
 # timers and heartbeats add to each request.
 #
 #   tests/bench/instructions.sh [FOLDER]     keeps the profile of each case there, for callgrind_annotate
+#
+# SKIFF_SERVER=$PWD/build/release-optimized/skiff counts the program of packages, which has lower bounds.
 profiles=${1:+$(realpath -m "$1")}
 . "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"
 command -v valgrind >/dev/null || skip_all "valgrind is not installed"

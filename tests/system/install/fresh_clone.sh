@@ -10,10 +10,13 @@ for goal in deb install; do
 done
 must "make image in the clone" quiet_make -C "$work/source" image
 prints_nothing "git sees no new file" git -C "$work/source" status --short
-mv "$work/source/build/dist" "$work"
+mv "$work/source/build/"{dist,release-profile} "$work"
+bytes=$(tar -xOf "$work"/dist/*-image-*.tar skiff.tar | wc -c)
+check "with the optimized program, the image is at most 15.5 MB above its base: $bytes bytes" test "$bytes" -gt 0 -a "$bytes" -le 15500000
 rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id
 tar -C "$work/source" --strip-components=1 -xf "$work"/dist/*-source.tar.gz
-must "make install deb in the source archive" quiet_make -C "$work/source" install deb DESTDIR="$work/of-archive"
+mkdir "$work/source/build" && mv "$work/release-profile" "$work/source/build"
+must "make install deb in the source archive, with that profile" quiet_make -C "$work/source" install deb PGO=reuse DESTDIR="$work/of-archive"
 check "both packages are the same, byte for byte" cmp "$work"/dist/*.deb "$work"/source/build/dist/*.deb
 rm -rf "$work/source"
 

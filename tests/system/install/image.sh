@@ -7,6 +7,7 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 busybox ip link set lo up
 
+export PGO=off # a profile would take minutes; fresh_clone.sh and testcontainers.sh have that image
 # The usual image comes last, because it stays in build/dist.
 must "make image CONSOLE=1 TLS=1" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
 tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"

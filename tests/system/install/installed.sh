@@ -33,6 +33,7 @@ must "make install with a shared PREFIX" staged install PREFIX=/usr
 same "adds one name to the PATH" skiff "$(ls "$destination/usr/bin")"
 check "and has Kafka's names in lib/skiff" "$destination/usr/lib/skiff/bin/kafka-storage" random-uuid
 matches "a relative PREFIX is refused" 'give absolute paths' "$(staged install PREFIX=here 2>&1)"
+matches "so is an unknown PGO" 'give train, reuse or off' "$(staged install PGO=yes 2>&1)"
 
 # shellcheck disable=SC2016 # a variable of make
 jobs_of() { echo 'build/flags check-flags: ; @echo $(filter -j%,$(MAKEFLAGS))' | quiet_make -C "$root" -f Makefile -f - "$@" || echo failed; }
