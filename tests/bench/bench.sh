@@ -10,7 +10,7 @@ trap 'echo "bench: status $? in line $LINENO: $BASH_COMMAND" >&2' ERR
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
-usual_parts="bytes small kills groups storage transactions share-groups tiered security"
+usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security"
 client_program=$tools/failover-client
 rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 . "$root/deploy/demo/steer.sh"
@@ -19,6 +19,7 @@ rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-
 . "$root/tests/bench/storage.sh"
 . "$root/tests/bench/transactions.sh"
 . "$root/tests/bench/share_groups.sh"
+. "$root/tests/bench/rising_load.sh"
 . "$root/tests/bench/tiered.sh"
 . "$root/tests/bench/million.sh"
 . "$root/tests/bench/shards.sh"
@@ -32,7 +33,7 @@ while (($#)); do
     --quick) rounds=1 megabytes=200; shift ;;
     --cost) parts+=" bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security)
+    --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security)
       parts+=" ${1#--}"; shift ;;
     --all) parts="$usual_parts million shards"; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
@@ -335,6 +336,7 @@ measure_one_node() {
 run_system() { # NAME
   choose_system "$1" 1
   if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
+  if measures rising-load && [[ $1 != kafka-fsync ]]; then measure_rising_load; fi
   if measures transactions; then measure_transactions; fi
   if measures share-groups; then measure_share_groups; fi
   if measures tiered && [[ $1 == skiff-os || $1 == kafka ]]; then measure_tiered; fi
@@ -382,4 +384,5 @@ for ((round = 1; round <= rounds; round++)); do
 done
 "$root/tests/bench/report.py" all "$work/results"
 "$root/tests/bench/report.py" chart "$work/results" >"$work/chart.svg"
-printf '\nThe results are in %s, and their chart in %s.\n' "$work/results" "$work/chart.svg"
+"$root/tests/bench/report.py" latency "$work/results" >"$work/latency.svg"
+printf '\nThe results are in %s, and their charts beside them.\n' "$work/results"

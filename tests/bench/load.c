@@ -9,6 +9,8 @@
  *                                                    microseconds, and CPU s/GB. A line for its first SECONDS, and one for the next
  *   load latency ADDRESS TOPIC RATE SECONDS          acks=all, one record each, open loop over 16 connections:
  *                                                    p50, p99, p99.9 and longest, in microseconds, from the intended time
+ *   load stream ADDRESS TOPIC RATE SECONDS           acks=all, so many records of 1 KiB a second to all partitions, open loop. Two lines
+ *                                                    as `latency`: until the acknowledgement, and the client's own delay in that
  *   load closed ADDRESS TOPIC PRODUCERS RECORDS BYTES SECONDS
  *                                                    acks=all, each producer waits for its answer: requests/s, then as `latency`.
  *                                                    Producers are spread over the partitions, and so are the records of a request
@@ -296,6 +298,7 @@ static const struct command {
     {"consume", 2, 3, consume},
     {"behind", 3, 99, load_behind},
     {"latency", 4, 4, latency},
+    {"stream", 4, 4, load_stream},
     {"closed", 6, 6, load_closed},
     {"fanout", 4, 4, load_fanout},
     {"create", 4, 4, create},

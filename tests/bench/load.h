@@ -26,6 +26,9 @@ int load_behind(char **arguments, int count);
 int load_closed(char **arguments, int count);
 int load_fanout(char **arguments, int count);
 
+/* ---- load_stream.c ---- */
+int load_stream(char **arguments, int count);
+
 /* ---- load_groups.c ---- */
 int load_commit(char **arguments, int count);
 int load_commit_many(char **arguments, int count);

@@ -182,7 +182,7 @@ void raw_put_record(struct writer *w, int32_t delta, size_t size)
     writer_deinit(&record);
 }
 
-static void write_batch(struct writer *w, int32_t records, size_t size)
+void raw_put_batch(struct writer *w, int32_t records, size_t size)
 {
     size_t start = wire_begin_batch(w, records);
     for (int32_t i = 0; i < records; i++) raw_put_record(w, i, size);
@@ -219,7 +219,7 @@ struct buf *raw_listed_frame(const char *topic, int16_t acks, const int32_t *ind
         writer_i32(&w, indexes[i]);
         size_t length_at = writer_size(&w);
         writer_i32(&w, 0); /* of the records, patched */
-        write_batch(&w, records, size);
+        raw_put_batch(&w, records, size);
         writer_patch_i32(&w, length_at, (int32_t)(writer_size(&w) - length_at - 4));
     }
     struct buf *frame = raw_frame(WIRE_PRODUCE, 3, writer_slice(&w));

@@ -36,6 +36,7 @@ bool raw_open_leader(const char *address, const char *topic, int32_t partition, 
 int raw_create_topic(const char *address, const char *topic, int32_t partitions, int16_t replicas);
 /* One record of a batch, with a value of `size` bytes. */
 void raw_put_record(struct writer *w, int32_t delta, size_t size);
+void raw_put_batch(struct writer *w, int32_t records, size_t size);
 /* A whole Produce frame, acks as given: one batch of `records` records of `size` bytes each, to partition 0. */
 struct buf *raw_produce_frame(const char *topic, int16_t acks, int32_t records, size_t size);
 /* The same with such a batch for each of so many partitions from `first` on. */

@@ -4,6 +4,7 @@
     report.py tables RESULTS    the rows of rows.txt, in Markdown
     report.py all RESULTS       those, and every other result under its own name
     report.py chart RESULTS     Skiff beside Kafka, both with their defaults, in SVG
+    report.py latency RESULTS   latency over rising load, in SVG
 
 RESULTS has lines of SYSTEM METRIC VALUE, and lines of `# NAME TEXT` that describe the run.
 """
@@ -13,6 +14,7 @@ from collections import defaultdict
 from pathlib import Path
 from statistics import median
 
+from latency_chart import draw_latency_chart
 from targets import measured_targets
 
 SYSTEMS = {
@@ -122,11 +124,13 @@ def print_chart(values):
 
 
 def main():
-    if len(sys.argv) != 3 or sys.argv[1] not in ("tables", "all", "chart"):
+    if len(sys.argv) != 3 or sys.argv[1] not in ("tables", "all", "chart", "latency"):
         sys.exit(__doc__)
     facts, values = read_results(sys.argv[2])
     if sys.argv[1] == "chart":
         print_chart(values)
+    elif sys.argv[1] == "latency":
+        print(*draw_latency_chart(values), sep="\n")
     else:
         print_tables(facts, values, sys.argv[1] == "all")
 

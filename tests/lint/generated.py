@@ -70,6 +70,7 @@ def generate():
     man = Path("deploy/package/skiff.1")
     yield man, MAN_COMMANDS.sub(lambda found: found[1] + commands_in_roff(), man.read_text(encoding="utf-8"))
     yield Path("docs/images/benchmark.svg"), output_of("tests/bench/report.py", "chart", RESULTS)
+    yield Path("docs/images/latency.svg"), output_of("tests/bench/report.py", "latency", RESULTS)
     yield Path("docs/reference/tested-clients.md"), output_of("tests/compat/clients/report.py", "--print")
 
 
