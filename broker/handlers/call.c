@@ -199,7 +199,7 @@ void call_send_pieces(struct call *call, const void *response, call_records_fn *
 {
     struct writer w;
     struct splices splices = {.call = call};
-    struct env_piece near[PIECES_NEAR];
+    struct env_piece near[PIECES_NEAR] NOT_ZEROED;
     struct pieces pieces = {.call = call, .items = near, .capacity = PIECES_NEAR};
     size_t at = 0;
     begin_answer(call, &w, 512);

@@ -22,6 +22,7 @@ struct fetch_queue {
     struct list parked;   /* requests that wait for news */
     struct list woken;    /* requests that look again at the end of this turn */
     struct list answered; /* done() is due */
+    bool is_running;      /* the turn is ending, and its answers are still to come */
     struct rate_limit throttle;
 };
 
@@ -300,7 +301,7 @@ static void finish_fetch(struct replica_fetch *request)
     struct replica_manager *m = request->manager;
     end_request(request);
     list_push_back(&m->fetches->answered, &request->node);
-    replica_manager_schedule(m);
+    if (!m->fetches->is_running) replica_manager_schedule(m);
 }
 
 static void on_fetch_cold_read(struct plog_disk_read *disk_read, enum err err, int64_t now_us)
@@ -591,7 +592,9 @@ static void run_request(struct replica_fetch *request, int64_t now_us)
 void replica_fetch_run_woken(struct replica_manager *m, int64_t now_us)
 {
     struct list_node *node = NULL;
+    m->fetches->is_running = true;
     while ((node = list_pop_front(&m->fetches->woken)) != NULL) run_request(CONTAINER_OF(node, struct replica_fetch, node), now_us);
+    m->fetches->is_running = false;
 }
 
 static void wake(struct replica_fetch *request)

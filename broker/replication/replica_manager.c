@@ -167,8 +167,8 @@ static void log_changes(const struct replica *replica, unsigned changed)
 {
     const struct partition *p = &replica->partition;
     const struct logger *logger = env_logger(replica->manager->env);
-    char isr[256];
     if (!(changed & (PARTITION_ISR_CHANGED | PARTITION_ROLE_CHANGED)) || logger->level > LOG_DEBUG) return;
+    char isr[256];
     list_isr(p, isr, sizeof isr);
     log_line(logger, LOG_DEBUG, "replica",
              "%s: %s, leader %d, epoch %d/%d, in sync %s, offsets %lld to %lld, high watermark %lld, durable %lld", REPLICA_NAME(replica),

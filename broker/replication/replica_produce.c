@@ -26,6 +26,7 @@ struct produce_queue {
     struct list to_append; /* replicas that have batches in `produced` */
     struct list waiting;   /* requests */
     struct list answered;  /* requests: done() is due */
+    bool is_appending;     /* the turn is ending, and its answers are still to come */
     struct producer_gaps gaps;
     struct env_timer resume;         /* while it is set, nothing is appended */
     struct replica_manager *manager; /* for the timer */
@@ -50,7 +51,7 @@ static void settle_produce(struct produce_partition *part)
     env_timer_clear(m->env, &request->timer);
     list_remove(&request->node);
     list_push_back(&m->produces->answered, &request->node);
-    replica_manager_schedule(m);
+    if (!m->produces->is_appending) replica_manager_schedule(m);
 }
 
 /* Copies the reason, because it may change before the answer is written. Adjacent partitions with the same reason share one copy. */
@@ -435,8 +436,8 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     part->log_start_offset = replica_first_offset(replica);
     part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
     part->waiter.is_local = part->request->acks == 1;
-    if (part->request->acks == 0 ||
-        (part->waiter.is_local && part->waiter.required_offset <= partition_local_ack_end(&replica->partition))) {
+    int64_t ack_end = part->waiter.is_local ? partition_local_ack_end(&replica->partition) : replica->partition.high_watermark;
+    if (part->request->acks == 0 || part->waiter.required_offset <= ack_end) {
         settle_produce(part);
         return;
     }
@@ -543,7 +544,9 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
         }
         const struct replica *replica = CONTAINER_OF(node, struct replica, parts.produce.to_append);
         list_remove(node);
+        queue->is_appending = true;
         if (!must_hold_appends(replica)) append_some(replica, now_us);
+        queue->is_appending = false;
         if (next_checked(replica) && !must_hold_appends(replica) && !list_is_linked(node)) list_push_front(&queue->to_append, node);
     }
 }

@@ -101,7 +101,9 @@ static NOINLINE uint64_t uvarint_slow(struct stream *s, unsigned bits)
 static uint64_t uvarint(struct stream *s, unsigned bits)
 {
     if (s->p != s->end && *s->p < 0x80) return *s->p++;
-    return uvarint_slow(s, bits);
+    if (left_here(s) < 2 || s->p[1] >= 0x80) return uvarint_slow(s, bits);
+    s->p += 2;
+    return (s->p[-2] & 0x7fu) | (uint64_t)s->p[-1] << 7;
 }
 
 static int64_t varint64(struct stream *s)
