@@ -42,7 +42,7 @@ struct health_check {
     int64_t behind_index; /* of the image, if a neighbour had a newer one at the last tick; otherwise -1 */
     uint32_t disconnects;
     /* During a round each shard writes its own flush_waits_us, and the rest does not change. */
-    bool is_in_round;
+    struct errand *errand; /* NULL: no round is under way */
     struct {
         int64_t trusted_until_us;
         bool is_stale, disconnects;
@@ -187,7 +187,7 @@ static void on_shards_checked(struct broker_node *node, bool has_succeeded)
 {
     struct health_check *check = node->health;
     (void)has_succeeded;
-    check->is_in_round = false;
+    check->errand = NULL;
     check->flush_wait_us = 0;
     for (uint32_t i = 0; i < node->layout.count; i++) check->flush_wait_us = max_i64(check->flush_wait_us, check->round.flush_waits_us[i]);
     for (uint32_t i = 0; i < NEIGHBOURS_MAX; i++) send_ping(check, &check->links[i], env_now_us(check->first->env));
@@ -236,8 +236,8 @@ static void begin_health_round(struct health_check *check, int64_t now_us)
     } else {
         plan_untrusted_round(check, now_us);
     }
-    check->is_in_round = true;
-    shard_round(check->first->node, check_shard_health, on_shards_checked);
+    check->errand = shard_round_create(check->first->node, check_shard_health, on_shards_checked);
+    errand_start(check->errand);
 }
 
 /* ---- time ---- */
@@ -253,9 +253,14 @@ static void on_health_tick(struct env_timer *timer, int64_t now_us)
     struct health_check *check = CONTAINER_OF(timer, struct health_check, timer);
     struct neighbours *neighbours = &check->neighbours;
     if (check->first->state == BROKER_STOPPED) return;
-    bool was_in_round = check->is_in_round;
+    bool was_in_round = check->errand != NULL;
     bool is_stalled = was_in_round || check->flush_wait_us > neighbours->timeout_us / 3;
     neighbours_forgive(neighbours, now_us - (is_stalled ? check->ticked_us : check->due_us), now_us);
+    /* After a pause of this process, newer metadata and confirmations may only be waiting to be read. */
+    if (now_us - check->due_us > UNTRUSTED_INTERVAL_US && !check->round.is_stale) {
+        check->untrusted_us = INT64_MAX;
+        check->behind_index = -1;
+    }
     check->ticked_us = now_us;
     check->due_us = INT64_MAX;
     struct health_reports reports = neighbours_reports(neighbours, now_us);
@@ -297,5 +302,6 @@ void health_check_destroy(struct health_check *check)
     if (!check) return;
     for (uint32_t i = 0; i < NEIGHBOURS_MAX; i++) close_ping_link(&check->links[i]);
     env_timer_clear(check->first->env, &check->timer);
+    if (check->errand) errand_abandon(check->errand, 0);
     mem_free(check);
 }

@@ -101,6 +101,9 @@ typedef void shard_step_fn(struct broker_shard *shard, struct shard_turn *turn);
 /* Calls `step` on each shard's thread. When each has called shard_turn_end(), calls `then` on the first one's, with whether all succeeded.
  * With one shard that may be inside this call. */
 void shard_round(struct broker_node *node, shard_step_fn *step, void (*then)(struct broker_node *node, bool has_succeeded));
+/* A round that the caller starts with errand_start(), and so can abandon. */
+struct errand *shard_round_create(struct broker_node *node, shard_step_fn *step,
+                                  void (*then)(struct broker_node *node, bool has_succeeded));
 void shard_turn_end(struct shard_turn *turn, bool has_succeeded);
 
 /* For the first shard's controller channel: the disks of all shards. */

@@ -45,7 +45,7 @@ static void end_shard_round(struct errand *errand, int64_t now_us)
     round->then(round->node, has_succeeded);
 }
 
-void shard_round(struct broker_node *node, shard_step_fn *step, void (*then)(struct broker_node *node, bool has_succeeded))
+struct errand *shard_round_create(struct broker_node *node, shard_step_fn *step, void (*then)(struct broker_node *node, bool has_succeeded))
 {
     static const struct errand_type type = {.begin = begin_shard_turn, .on_done = end_shard_round};
     struct shard_round *round = mem_alloc(sizeof *round + node->layout.count * sizeof *round->turns);
@@ -55,7 +55,12 @@ void shard_round(struct broker_node *node, shard_step_fn *step, void (*then)(str
         round->turns[i].shard = node->shards[i];
         errand_add(&round->errand, &round->turns[i].leg, node->shards[i]->env);
     }
-    errand_start(&round->errand);
+    return &round->errand;
+}
+
+void shard_round(struct broker_node *node, shard_step_fn *step, void (*then)(struct broker_node *node, bool has_succeeded))
+{
+    errand_start(shard_round_create(node, step, then));
 }
 
 /* ---- the disks of all shards ---- */

@@ -109,6 +109,8 @@ START_TEST(a_producer_that_waits_at_a_replaced_leader_is_released)
     ck_assert(caller_wait(&f->caller, BOUND_US));
     send_record(sick, "led", 0);
     ck_assert_msg(caller_wait(&f->caller, SIM_SECOND), "also if it comes back");
+    heal();
+    sim_run_for(f->sim, FAULT_US); /* the node ends the abandoned requests */
     fixture_end(f);
 }
 END_TEST
@@ -178,6 +180,24 @@ START_TEST(trouble_that_all_share_demotes_nobody)
 }
 END_TEST
 
+/* The nodes take turns, as on one overloaded core, so each exchange between them takes seconds. */
+START_TEST(nodes_that_all_starve_keep_their_clients)
+{
+    begin("", 3, _i);
+    fixture_connect_to(f, sick);
+    for (int32_t i = 0; i < 3; i++) sim_node_pause(f->nodes[i].host.node);
+    for (int32_t turn = 0; turn < 60; turn++) {
+        sim_run_for(f->sim, 400L * SIM_MS);
+        sim_node_resume(f->nodes[turn % 3].host.node);
+        sim_run_for(f->sim, SIM_MS);
+        sim_node_pause(f->nodes[turn % 3].host.node);
+    }
+    ck_assert(!f->caller.is_closed);
+    ck_assert_uint_eq(count_demotions(), 0);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(one_broken_link_demotes_nobody)
 {
     begin("", 3, _i);
@@ -209,6 +229,7 @@ int main(void)
         TEST_LOOP(a_leader_that_resumes_does_not_judge_sequences, 0, 3),
         TEST_LOOP(a_broker_whose_clock_is_behind_only_follows, 0, 3),
         TEST_LOOP(trouble_that_all_share_demotes_nobody, 0, 3),
+        TEST_LOOP(nodes_that_all_starve_keep_their_clients, 0, 3),
         TEST_LOOP(one_broken_link_demotes_nobody, 0, 3),
         TEST_LOOP(settings_delay_or_prevent_a_demotion, 0, 9),
     };
