@@ -3,11 +3,10 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/mem.h"
+#include "controller/metadata/partition_codec.h"
 #include "proto/pb.h"
 
 /* A batch is a MetadataBatch: its field 1 repeated, then field 2. Written piece by piece, so that nothing holds all records. */
-#define TAG_RECORD   0x0a /* field 1, length-delimited */
-#define TAG_ANNOUNCE 0x10 /* field 2, varint */
 
 void records_init(struct records *records) { *records = (struct records){0}; }
 
@@ -45,7 +44,8 @@ static void split_at_cut(struct records *records)
 
 void records_cut(struct records *records)
 {
-    if (records->open_count > METADATA_RECORDS_PER_OPERATION_MAX && records->cut_count > 0) split_at_cut(records);
+    uint32_t records_max = records->batch_records_max ? records->batch_records_max : METADATA_RECORDS_PER_OPERATION_MAX;
+    if (records->open_count > records_max && records->cut_count > 0) split_at_cut(records);
     records->cut_size = writer_size(&records->open);
     records->cut_count = records->open_count;
     records->last_group = NULL;
@@ -69,6 +69,12 @@ struct buf **records_take(struct records *records, uint32_t *count)
     return batches;
 }
 
+static void count_added_record(struct records *records)
+{
+    records->open_count++;
+    records->last_group = NULL;
+}
+
 void records_add(struct records *records, Skiff__MetadataRecord *record)
 {
     ASSERT(record->body_case != SKIFF__METADATA_RECORD__BODY__NOT_SET);
@@ -77,8 +83,7 @@ void records_add(struct records *records, Skiff__MetadataRecord *record)
     writer_uvarint(&records->open, size);
     size_t written = skiff__metadata_record__pack(record, writer_reserve(&records->open, size));
     ASSERT(written == size);
-    records->open_count++;
-    records->last_group = NULL;
+    count_added_record(records);
 }
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------ */
@@ -94,13 +99,15 @@ void partition_state_of(const struct image *image, const struct image_topic *top
 {
     const struct image_partition *partition = &topic->partitions[index];
     const struct image_reassignment *reassignment = image_reassignment_get(image, topic->id, index);
-    *out = (struct partition_state){.leader = partition->leader,
-                                    .leader_epoch = partition->leader_epoch,
-                                    .partition_epoch = partition->partition_epoch,
-                                    .last_known_leader = partition->last_known_leader,
-                                    .unclean_epoch = partition->unclean_epoch,
-                                    .elr_epoch = partition->elr_epoch,
-                                    .recovering = partition->recovering};
+    /* Field by field, because clearing the five lists would be most of the work. */
+    out->leader = partition->leader;
+    out->leader_epoch = partition->leader_epoch;
+    out->partition_epoch = partition->partition_epoch;
+    out->last_known_leader = partition->last_known_leader;
+    out->unclean_epoch = partition->unclean_epoch;
+    out->elr_epoch = partition->elr_epoch;
+    out->recovering = partition->recovering;
+    out->has_new_replicas = false;
     out->isr_count = copy_record_ids(out->isr, image_isr(partition));
     out->elr_count = copy_record_ids(out->elr, image_elr(partition));
     out->replica_count = copy_record_ids(out->replicas, image_replicas(partition));
@@ -108,49 +115,17 @@ void partition_state_of(const struct image *image, const struct image_topic *top
     out->removing_count = copy_record_ids(out->removing, image_removing(reassignment));
 }
 
-/* Borrows from `state`. */
-static void partition_state_to_pb(struct partition_state *state, Skiff__PartitionState *out)
-{
-    skiff__partition_state__init(out);
-    out->leader = state->leader;
-    out->leader_epoch = state->leader_epoch;
-    out->partition_epoch = state->partition_epoch;
-    out->last_known_leader = state->last_known_leader;
-    out->unclean_epoch = state->unclean_epoch;
-    out->elr_epoch = state->elr_epoch;
-    out->recovering = state->recovering;
-    out->n_isr = state->isr_count, out->isr = state->isr;
-    out->n_elr = state->elr_count, out->elr = state->elr;
-    out->n_adding = state->adding_count, out->adding = state->adding;
-    out->n_removing = state->removing_count, out->removing = state->removing;
-}
-
 void records_add_partition(struct records *records, struct uuid topic_id, int32_t partition, struct node_ids replicas,
                            struct partition_state *state)
 {
-    int32_t ids[REPLICAS_MAX];
-    Skiff__PartitionState pb_state;
-    partition_state_to_pb(state, &pb_state);
-    Skiff__PartitionRecord body;
-    skiff__partition_record__init(&body);
-    body.topic_id = pb_uuid_data(&topic_id);
-    body.partition = partition;
-    body.n_replicas = copy_record_ids(ids, replicas), body.replicas = ids;
-    body.state = &pb_state;
-    RECORDS_ADD(records, PARTITION, partition, &body);
+    partition_codec_write_new(&records->open, topic_id, partition, replicas, state);
+    count_added_record(records);
 }
 
 void records_add_partition_change(struct records *records, struct uuid topic_id, int32_t partition, struct partition_state *state)
 {
-    Skiff__PartitionState pb_state;
-    partition_state_to_pb(state, &pb_state);
-    Skiff__PartitionChangeRecord body;
-    skiff__partition_change_record__init(&body);
-    body.topic_id = pb_uuid_data(&topic_id);
-    body.partition = partition;
-    body.state = &pb_state;
-    if (state->has_new_replicas) body.n_replicas = state->replica_count, body.replicas = state->replicas;
-    RECORDS_ADD(records, PARTITION_CHANGE, partition_change, &body);
+    partition_codec_write_change(&records->open, topic_id, partition, state);
+    count_added_record(records);
 }
 
 /* ---- the rest -------------------------------------------------------------------------------------------------------- */

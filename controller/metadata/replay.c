@@ -6,6 +6,7 @@
 #include "common/str.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/partition_codec.h"
 #include "controller/metadata/records.h"
 #include "gen/metadata.pb-c.h"
 #include "proto/auth/scram.h"
@@ -125,10 +126,8 @@ static const char *apply_replay_partition(struct replay *replay, const Skiff__Me
 }
 
 /* P-PE: neither epoch goes back; each change is one step of the partition epoch. */
-static const char *apply_partition_change(struct replay *replay, const Skiff__MetadataRecord *record)
+static const char *change_partition(struct replay *replay, struct image_topic *topic, const Skiff__PartitionChangeRecord *body)
 {
-    const Skiff__PartitionChangeRecord *body = record->partition_change;
-    struct image_topic *topic = topic_or_deleted_of(replay, body->topic_id);
     if (!topic || body->partition < 0 || body->partition >= topic->partition_count) return "a change of an unknown partition";
     struct image_partition *partition = &topic->partitions[body->partition];
     struct node_ids replicas = body->n_replicas ? ids_of(body->replicas, body->n_replicas) : image_replicas(partition);
@@ -144,6 +143,11 @@ static const char *apply_partition_change(struct replay *replay, const Skiff__Me
     set_replay_state(partition, body->state);
     set_reassignment(replay, topic, body->partition, body->state);
     return NULL;
+}
+
+static const char *apply_partition_change(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    return change_partition(replay, topic_or_deleted_of(replay, record->partition_change->topic_id), record->partition_change);
 }
 
 static const char *apply_remove_topic(struct replay *replay, const Skiff__MetadataRecord *record)
@@ -471,11 +475,37 @@ static enum err apply_batch(struct replay *replay, const Skiff__MetadataBatch *b
     return ERR_OK;
 }
 
+/* True of nearly all batches of a failover. Decoding them twice costs less than memory for all their records would. */
+static bool has_only_partition_changes(struct slice batch)
+{
+    static const uint8_t announce[] = {TAG_ANNOUNCE, 1};
+    struct decoded_change change;
+    while (partition_codec_read_change(&batch, &change)) continue;
+    return batch.n == 0 || slice_equal(batch, slice_make(announce, sizeof announce));
+}
+
+static enum err apply_partition_changes(struct replay *replay, struct slice batch, char why[REPLAY_ERROR_MAX])
+{
+    struct decoded_change change;
+    struct image_topic *topic = NULL;
+    for (size_t i = 0; partition_codec_read_change(&batch, &change); i++) {
+        if (!topic || !slice_equal(MAP_KEY(&topic->id), pb_slice(change.record.topic_id)))
+            topic = topic_or_deleted_of(replay, change.record.topic_id);
+        const char *wrong = change_partition(replay, topic, &change.record);
+        if (!wrong) continue;
+        say_replay(why, replay->index, i, wrong);
+        return ERR_CORRUPT;
+    }
+    if (batch.n > 0) replay->delta->announce = true;
+    return ERR_OK;
+}
+
 enum err image_replay_batch(struct image *image, struct slice bytes, int64_t index, struct image_delta *delta, char why[REPLAY_ERROR_MAX])
 {
+    struct replay replay = {image, delta, index};
+    if (has_only_partition_changes(bytes)) return apply_partition_changes(&replay, bytes, why);
     struct arena arena;
     arena_init(&arena, pb_unpack_budget(bytes.n));
-    struct replay replay = {image, delta, index};
     enum err err = ERR_CORRUPT;
     Skiff__MetadataBatch *batch = pb_unpack(&skiff__metadata_batch__descriptor, bytes, &arena);
     if (batch && batch->base.n_unknown_fields == 0)
