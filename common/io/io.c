@@ -14,6 +14,9 @@
 /* Rounds of turn ends before the sockets have their turn again, even if there is more to do. */
 #define TURN_ROUNDS_MAX 4
 
+/* After so long, the remaining messages wait for the next turn. A large failover posts seconds of work at once. */
+#define MESSAGES_TURN_US 2000
+
 #define SENDS_BEFORE_WRITE_MAX 4
 
 /* libuv's timers run on CLOCK_MONOTONIC, which stands still while the machine is suspended. No timer of libuv runs for longer than this, so
@@ -135,26 +138,36 @@ static void take_all(struct list *from, struct list *to)
     for (struct list_node *node; (node = list_pop_front(from));) list_push_back(to, node);
 }
 
+static void deliver_messages(struct io *io)
+{
+    if (list_is_empty(&io->undelivered)) return;
+    int64_t until_us = clock_us() + MESSAGES_TURN_US;
+    for (struct list_node *node; (node = list_pop_front(&io->undelivered));) {
+        struct env_message *message = CONTAINER_OF(node, struct env_message, node);
+        message->deliver(message, io->env.now_us);
+        if (!list_is_empty(&io->undelivered) && clock_us() >= until_us && !atomic_load(&io->is_stopping)) return;
+    }
+}
+
 static void on_async(uv_async_t *async)
 {
     struct io *io = CONTAINER_OF(async, struct io, async);
-    struct list messages, jobs;
-    list_init(&messages);
+    struct list jobs;
     list_init(&jobs);
     uv_mutex_lock(&io->mailbox);
-    take_all(&io->messages, &messages);
+    take_all(&io->messages, &io->undelivered);
     take_all(&io->finished_jobs, &jobs);
     uv_mutex_unlock(&io->mailbox);
     io_enter(io);
-    for (struct list_node *node; (node = list_pop_front(&messages));) {
-        struct env_message *message = CONTAINER_OF(node, struct env_message, node);
-        message->deliver(message, io->env.now_us);
-    }
+    deliver_messages(io);
     for (struct list_node *node; (node = list_pop_front(&jobs));) {
         struct lane_job *job = CONTAINER_OF(node, struct lane_job, node);
         job->finish(job, true);
     }
-    if (atomic_load(&io->is_stopping)) uv_stop(&io->loop);
+    if (!list_is_empty(&io->undelivered))
+        uv_async_send(async);
+    else if (atomic_load(&io->is_stopping))
+        uv_stop(&io->loop);
 }
 
 static void push_to_mailbox(struct io *io, struct list *list, struct list_node *node)
@@ -309,7 +322,7 @@ struct io *io_create(const struct logger *logger)
     env_init(&io->env, &ops, logger, clock_us());
     io->deadline_us = io->armed_us = INT64_MAX;
     struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams,        &io->listeners, &io->unsent,
-                            &io->dead,     &io->locks,         &io->durable_writes, &io->stores};
+                            &io->dead,     &io->locks,         &io->durable_writes, &io->stores,    &io->undelivered};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
     lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
@@ -385,6 +398,7 @@ void io_destroy(struct io *io)
     each_lane(io, lane_deinit);
     direct_buffers_destroy(io);
     LIST_FOR_EACH (&io->stores, node) list_remove(node); /* their owners may close them later */
+    env_drop_messages(&io->undelivered);
     env_drop_messages(&io->messages);
     io_listeners_close_all(io);
     LIST_FOR_EACH (&io->streams, node) io_stream_release(CONTAINER_OF(node, struct io_stream, io_link));

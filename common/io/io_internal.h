@@ -61,6 +61,7 @@ struct io {
     struct list messages, finished_jobs;
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane, handshake_lane, download_lane;
+    struct list undelivered;    /* messages that have left the mailbox */
     struct list durable_writes; /* jobs that go to their lane when the turn ends */
 
     struct direct_buffers *direct_buffers; /* NULL before the first direct write */

@@ -816,6 +816,42 @@ START_TEST(messages_cross_between_two_loops)
 }
 END_TEST
 
+#define SLOW_MESSAGES 3
+static struct {
+    struct loop loop;
+    struct env_message messages[SLOW_MESSAGES];
+    struct env_turn_end turn_end;
+    int delivered, turns;
+} slow_mail;
+
+static void count_mail_turn(struct env_turn_end *turn_end, int64_t now_us)
+{
+    (void)turn_end, (void)now_us;
+    slow_mail.turns++;
+}
+
+static void deliver_slowly(struct env_message *message, int64_t now_us)
+{
+    (void)now_us;
+    ck_assert_int_eq(slow_mail.turns, slow_mail.delivered);
+    ck_assert_ptr_eq(message, &slow_mail.messages[slow_mail.delivered++]);
+    (void)usleep(3000);
+    env_at_turn_end(slow_mail.loop.env, &slow_mail.turn_end);
+    if (slow_mail.delivered == 1) env_post(slow_mail.loop.env, &slow_mail.messages[SLOW_MESSAGES - 1]);
+    if (slow_mail.delivered == SLOW_MESSAGES) io_stop(slow_mail.loop.io);
+}
+
+START_TEST(slow_messages_get_a_turn_each_and_keep_their_order)
+{
+    loop_init(&slow_mail.loop);
+    slow_mail.turn_end.run = count_mail_turn;
+    for (int i = 0; i < SLOW_MESSAGES; i++) slow_mail.messages[i].deliver = deliver_slowly;
+    for (int i = 0; i < SLOW_MESSAGES - 1; i++) env_post(slow_mail.loop.env, &slow_mail.messages[i]);
+    loop_run(&slow_mail.loop);
+    io_destroy(slow_mail.loop.io);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -839,6 +875,7 @@ int main(void)
         TEST(file_drop_cache_lets_the_medium_speak),
         TEST(timers_fire_no_earlier_and_turn_ends_run),
         TEST(messages_cross_between_two_loops),
+        TEST(slow_messages_get_a_turn_each_and_keep_their_order),
     };
     return check_main("io", tests, COUNT_OF(tests), NULL, NULL);
 }
