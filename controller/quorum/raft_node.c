@@ -30,6 +30,8 @@
 #define UNCOMMITTED_MAX     10000     /* entries: beyond that the majority is not keeping up, and the proposer must wait */
 /* After a snapshot that could not be written the next try waits so long, then twice that: making one takes time on a full volume, too. */
 #define SNAPSHOT_RETRY_US       ((struct backoff){1000000, 300000000})
+#define LARGE_ENTRY_BYTES       (32 << 10)
+#define BURST_GAP_US            1000000
 #define SNAPSHOT_FACTOR         2 /* the log may grow to this many snapshots before the next one */
 
 struct raft_event raft_node_event(struct raft_node *node, enum raft_event_type type)
@@ -110,6 +112,8 @@ static void take_raft_snapshot(struct raft_node *node)
     raft_status(node->raft, &status);
     if (enough < SNAPSHOT_FACTOR * status.snapshot.size) enough = SNAPSHOT_FACTOR * status.snapshot.size;
     if (node->bytes_since_snapshot < enough || node->applied_index <= status.snapshot.index) return;
+    /* A snapshot of many partitions holds up the loop, and their failover writes enough to make one due. */
+    if (now_us < node->burst_ends_us && node->bytes_since_snapshot / 2 < enough) return;
     raft_describe_snapshot(node->raft, node->applied_index, &snapshot);
     struct buf *bytes = raft_addresses_put_before(node->addresses, node->callbacks.take_snapshot(node->callbacks.user));
     bool is_taken = raft_store_take_snapshot(node->store, &snapshot, bytes);
@@ -129,6 +133,7 @@ static void apply_next(struct raft_node *node)
     struct buf *bytes = entry->type == RAFT_ENTRY_DATA ? buf_ref(entry->bytes) : NULL; /* the log may move under the callback */
     node->applied_index = index;
     node->bytes_since_snapshot += (int64_t)entry->bytes->size;
+    if (entry->bytes->size >= LARGE_ENTRY_BYTES) node->burst_ends_us = env_now_us(node->env) + BURST_GAP_US;
     node->callbacks.committed(node->callbacks.user, index, term, bytes, env_now_us(node->env));
     buf_unref(bytes);
 }

@@ -28,6 +28,7 @@ struct raft_node {
     int64_t applied_index;
     int64_t bytes_since_snapshot;
     int64_t snapshot_at_us, snapshot_delay_us; /* after a snapshot that could not be written: when to try again, and the wait */
+    int64_t burst_ends_us;                     /* until then, more large entries are likely to follow */
     struct raft_node_leader told_leader;
     struct log_limit refusals;
     bool has_told_cluster;
