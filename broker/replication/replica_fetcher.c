@@ -17,7 +17,7 @@
 #define FETCHES_OUT_MAX       2     /* the long poll, and a second request that names new partitions and ends the poll */
 #define HOLD_US               2000  /* waits so long for a flush to end before it sends a request that names no partition */
 #define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
-#define NAMED_MAX             10000 /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
+#define NAMED_MAX             2000  /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
 #define FAILURES_TO_WARN      6     /* about a second of errors */
 #define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
@@ -44,6 +44,7 @@ struct replica_fetcher {
     uint64_t serial;
 
     uint64_t sessions; /* number of sessions so far */
+    uint64_t ended_serial; /* of the last request before this session */
     int32_t session_id, session_epoch;
     bool is_beginning; /* the first fetch of this session has no answer yet */
     struct topic_id_partition *forgotten;
@@ -160,27 +161,39 @@ static void recall_forgotten(struct replica_fetcher *f, const struct replica *re
 
 /* ---- the session ---- */
 
-/* Ends the session. The next request begins a new one, and all replicas are named again. */
-static void restart_session(struct replica_fetcher *f)
+/* The next request begins a new session. */
+static void end_fetcher_session(struct replica_fetcher *f)
 {
     f->sessions++;
     f->session_id = FETCH_SESSION_NONE;
     f->session_epoch = FETCH_EPOCH_INITIAL;
     f->is_beginning = false;
     f->forgotten_count = 0;
-    if (f->counts[REPLICA_FETCH_ASKED] == 0) return; /* as after each failed attempt to connect */
+    f->ended_serial = f->serial;
+}
+
+static void name_again_after_session(struct replica_fetcher *f)
+{
     LIST_FOR_EACH (&f->replicas, node) {
         const struct replica *replica = CONTAINER_OF(node, struct replica, parts.fetcher.in_fetcher);
-        if (fetcher_part(replica)->state == REPLICA_FETCH_ASKED) make_ready_or_busy(replica);
+        const struct fetcher_part *view = fetcher_part(replica);
+        if (view->state == REPLICA_FETCH_ASKED && view->asked_serial <= f->ended_serial) make_ready_or_busy(replica);
     }
 }
 
+static void restart_session(struct replica_fetcher *f)
+{
+    end_fetcher_session(f);
+    name_again_after_session(f);
+}
+
+/* The replicas are named again only when a connection is made: if the leader is dead, that work would delay the failover. */
 static void disconnect_fetcher(struct replica_fetcher *f)
 {
     if (f->channel) channel_close(f->channel);
     f->channel = NULL;
     f->out = 0;
-    restart_session(f);
+    end_fetcher_session(f);
     schedule(f);
 }
 
@@ -615,6 +628,12 @@ static void on_fetcher_closed(void *user, struct channel *channel, enum err err,
     back_off(f, now_us);
 }
 
+static void on_fetcher_connected(void *user, struct channel *channel, int64_t now_us)
+{
+    (void)channel, (void)now_us;
+    name_again_after_session(user);
+}
+
 static void connect_to_leader(struct replica_fetcher *f)
 {
     const struct image_listener *listener = peer_endpoint(&f->manager->network, f->leader_id, &f->leader_broker_epoch);
@@ -622,7 +641,7 @@ static void connect_to_leader(struct replica_fetcher *f)
     (void)snprintf(f->host, sizeof f->host, "%s", listener->host);
     f->port = listener->port;
     const struct peer_options options = {.purpose = "fetcher", .response_bytes_max = FETCH_FRAME_BYTES_MAX};
-    struct channel_handler handler = {.on_closed = on_fetcher_closed, .user = f};
+    struct channel_handler handler = {.on_connected = on_fetcher_connected, .on_closed = on_fetcher_closed, .user = f};
     f->channel = peer_connect(&f->manager->network, listener, &options, &handler);
 }
 

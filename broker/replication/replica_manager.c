@@ -181,17 +181,20 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     struct partition_actions actions;
     bool could_fetch = partition_can_fetch(&replica->partition);
     bool was_truncating = !replica->partition.is_truncation_durable; /* its end may raise the last stable offset */
-    int in_sync = isr_count(replica->partition.isr);
+    isr_set old_isr = replica->partition.isr;
     partition_step(&writable(replica)->partition, event, &actions);
     LIST_FOR_EACH (&actions.completed, node) {
         list_remove(node);
         replica_produce_complete(CONTAINER_OF(node, struct produce_waiter, node));
     }
     log_changes(replica, actions.changed);
-    if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, in_sync);
+    if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, isr_count(old_isr));
     if (actions.propose) send_proposal(replica, &actions.proposal);
     if (actions.changed && replica_used_log(replica)) plog_note_watermark(replica_used_log(replica), replica->partition.high_watermark);
-    if (actions.changed || (was_truncating && replica->partition.is_truncation_durable)) replica_fetch_wake(replica);
+    /* A smaller ISR by itself is no news to any fetch, and a failover shrinks the ISRs of all partitions. */
+    bool has_only_shrunk =
+        actions.changed == PARTITION_ISR_CHANGED && old_isr != replica->partition.isr && isr_contains(old_isr, replica->partition.isr);
+    if ((actions.changed && !has_only_shrunk) || (was_truncating && replica->partition.is_truncation_durable)) replica_fetch_wake(replica);
     if (actions.changed & PARTITION_START_MOVED) replica_retain_soon(replica);
     /* DeleteRecords waits at the leader until the start is durable on every replica. And by it recovery tells retention from a loss. */
     if (actions.changed & PARTITION_START_MOVED) disk_log_want_durable_start(replica->disk);

@@ -5,9 +5,13 @@
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "common/checked.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/demotion.h"
 #include "controller/metadata/offline_notes.h"
+
+#define PREFETCHED_REPLICAS 16
+#define CACHE_LINE_BYTES    64
 
 /* Until this process is registered, the image may contain the roles of an earlier process of this node. */
 static bool is_started(const struct replica_manager *m) { return m->broker_epoch >= 0; }
@@ -15,7 +19,7 @@ static bool is_started(const struct replica_manager *m) { return m->broker_epoch
 static void feed_assignment(const struct replica *replica, const struct image_partition *now)
 {
     struct replica_manager *m = replica->manager;
-    struct partition_member members[REPLICAS_MAX];
+    struct partition_member members[REPLICAS_MAX] NOT_ZEROED;
     struct node_ids replicas = image_replicas(now), isr = image_isr(now), elr = image_elr(now);
     ASSERT(replicas.count <= REPLICAS_MAX);
     for (uint32_t i = 0; i < replicas.count; i++) {
@@ -105,6 +109,38 @@ static void apply_metadata_partition(struct replica_manager *m, const struct ima
         report_lost(replica, topic, now);
     else
         assign(replica, now);
+}
+
+/* Real loads gain more here than prefetch instructions do. */
+static void prefetch_bytes(const void *start, size_t size)
+{
+    const volatile char *bytes = start;
+    for (size_t at = 0; at < size; at += CACHE_LINE_BYTES) (void)bytes[at];
+    if (size > 0) (void)bytes[size - 1];
+}
+
+/* In a large failover no replica is in the CPU's cache. Loading several at once takes little longer than loading one. */
+static void prefetch_replicas(const struct replica_manager *m, const struct partition_change *changes, size_t count)
+{
+    const struct replica *replicas[PREFETCHED_REPLICAS];
+    for (size_t i = 0; i < count; i++) replicas[i] = replica_find(m, changes[i].topic->id, changes[i].partition);
+    for (size_t i = 0; i < count; i++)
+        if (replicas[i]) prefetch_bytes(replicas[i], sizeof *replicas[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (!replicas[i]) continue;
+        const struct partition *p = &replicas[i]->partition;
+        prefetch_bytes(p->replicas, p->replica_count * sizeof *p->replicas);
+        if (replicas[i]->disk) prefetch_bytes(replicas[i]->disk, 1);
+    }
+}
+
+static void apply_changed_partitions(struct replica_manager *m, const struct image_delta *delta)
+{
+    for (uint32_t i = 0; i < delta->partition_count; i++) {
+        if (i % PREFETCHED_REPLICAS == 0)
+            prefetch_replicas(m, &delta->partitions[i], min_size(PREFETCHED_REPLICAS, delta->partition_count - i));
+        apply_metadata_partition(m, delta->partitions[i].topic, delta->partitions[i].partition);
+    }
 }
 
 void replica_recreate(const struct replica *replica, struct removal_cause cause)
@@ -224,8 +260,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
     /* Before the partitions: if min.insync.replicas is raised while an ISR shrinks, the new minimum must already count. */
     if (delta->broker_configs.count) apply_broker_configs(m);
-    for (uint32_t i = 0; i < delta->partition_count; i++)
-        apply_metadata_partition(m, delta->partitions[i].topic, delta->partitions[i].partition);
+    apply_changed_partitions(m, delta);
     for (uint32_t i = 0; m->options.share.count > 1 && i < delta->topics_configured.count; i++)
         create_returned_replicas(m, delta->topics_configured.items[i]);
     if (delta->brokers.count || delta->broker_configs.count) apply_brokers(m, &delta->brokers);

@@ -365,7 +365,9 @@ static bool is_ousted(const struct partition *p, size_t i, const struct partitio
 static void take_replicas(struct partition *p, const struct partition_assignment *a, int64_t now_us)
 {
     ASSERT(a->member_count > 0 && a->member_count <= REPLICAS_MAX);
-    struct partition_replica *replicas = mem_calloc(a->member_count, sizeof *replicas);
+    bool is_same_list = a->member_count == p->replica_count;
+    for (size_t i = 0; is_same_list && i < a->member_count; i++) is_same_list = a->members[i].id == p->replicas[i].id;
+    struct partition_replica *replicas = is_same_list ? p->replicas : mem_calloc(a->member_count, sizeof *replicas);
     p->local = SIZE_MAX;
     for (size_t i = 0; i < a->member_count; i++) {
         const struct partition_member *member = &a->members[i];
@@ -387,7 +389,7 @@ static void take_replicas(struct partition *p, const struct partition_assignment
         if (member->id == p->settings->local_id) p->local = i;
     }
     ASSERT(p->local != SIZE_MAX);
-    mem_free(p->replicas);
+    if (!is_same_list) mem_free(p->replicas);
     p->replicas = replicas;
     p->replica_count = a->member_count;
 }
