@@ -90,6 +90,18 @@ bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id)
     return session && session->contact_us - session->applied_us > HEARTBEAT_STUCK_US;
 }
 
+void heartbeats_on_immovable(struct heartbeats *heartbeats, int32_t broker_id, int64_t index)
+{
+    struct session *session = find_broker_session(heartbeats, broker_id);
+    if (session) session->immovable_index = index;
+}
+
+bool heartbeats_is_immovable(const struct heartbeats *heartbeats, int32_t broker_id, int64_t index)
+{
+    const struct session *session = find_broker_session(heartbeats, broker_id);
+    return session && session->immovable_index == index;
+}
+
 void heartbeats_on_shutting_down(struct heartbeats *heartbeats, int32_t broker_id, int64_t index)
 {
     struct session *session = find_broker_session(heartbeats, broker_id);

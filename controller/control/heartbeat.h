@@ -36,6 +36,7 @@ struct session {
     int64_t timeout_only_until_us;
     int64_t applied_index;
     int64_t applied_us;     /* when it last applied something, or had nothing to apply */
+    int64_t immovable_index; /* in the image of this index it led nothing that another broker could take over */
     int64_t shutdown_index; /* a broker that has applied this index knows that the leaderships of this one have moved */
 };
 
@@ -58,6 +59,10 @@ void heartbeats_on_contact(struct heartbeats *heartbeats, int32_t broker_id, uin
 void heartbeats_on_caught_up(struct heartbeats *heartbeats, int32_t broker_id, int64_t now_us);
 /* Whether the broker sends heartbeats, but has applied none of the new metadata for HEARTBEAT_STUCK_US. */
 bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id);
+/* Remember that the image at `index` has no leadership to take from the broker, so that its partitions are not scanned at each heartbeat.
+ */
+void heartbeats_on_immovable(struct heartbeats *heartbeats, int32_t broker_id, int64_t index);
+bool heartbeats_is_immovable(const struct heartbeats *heartbeats, int32_t broker_id, int64_t index);
 void heartbeats_on_shutting_down(struct heartbeats *heartbeats, int32_t broker_id, int64_t index);
 /* A connection has ended. Returns the broker whose current connection it was, which is worth a dial now; otherwise NO_BROKER. */
 int32_t heartbeats_on_closed(struct heartbeats *heartbeats, uint64_t connection, int64_t now_us);

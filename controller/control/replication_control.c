@@ -20,7 +20,7 @@ static bool holds(const struct image_partition *partition, int32_t broker_id)
 static void leave_partitions(struct control *control, const struct image_topic *topic, int32_t partition, int32_t broker_id,
                              enum broker_leaves how)
 {
-    struct partition_edit edit;
+    struct partition_edit edit NOT_ZEROED;
     partition_edit_begin(&edit, control, topic, partition);
     if (how == BROKER_LEAVES_ISR)
         partition_edit_leave(&edit, broker_id);
@@ -84,6 +84,20 @@ void replication_broker_leaves(struct control *control, int32_t broker_id, enum 
                                size_t lost_count)
 {
     leave_replication_all(control, broker_id, how, BROKER_LEAVES_ISR_AND_ELR, lost, lost_count);
+}
+
+uint32_t replication_leader_leaves(struct control *control, int32_t broker_id, uint32_t count_max)
+{
+    uint32_t count = 0;
+    struct image_topic *topic;
+    for (uint32_t at = 0; count < count_max && (topic = image_next_topic(control->image, &at));) {
+        for (int32_t i = 0; i < topic->partition_count && count < count_max; i++) {
+            if (topic->partitions[i].leader != broker_id) continue;
+            leave_partitions(control, topic, i, broker_id, BROKER_LEAVES_ISR);
+            count++;
+        }
+    }
+    return count;
 }
 
 void replication_directory_fails(struct control *control, int32_t broker_id, Skiff__PartitionList *const *lists, size_t list_count)
@@ -169,14 +183,19 @@ static bool replace_stuck_leader(struct control *control, const struct heartbeat
     return true;
 }
 
-uint32_t replication_replace_stuck_leaders(struct control *control, const struct heartbeats *heartbeats)
+struct stuck_leaderships replication_replace_stuck_leader(struct control *control, const struct heartbeats *heartbeats, int32_t broker_id)
 {
+    struct stuck_leaderships found = {0};
     struct image_topic *topic;
-    uint32_t count = 0;
-    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
-        for (int32_t i = 0; i < topic->partition_count; i++)
-            count += heartbeats_is_stuck(heartbeats, topic->partitions[i].leader) && replace_stuck_leader(control, heartbeats, topic, i);
-    return count;
+    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct image_partition *partition = &topic->partitions[i];
+            if (partition->leader != broker_id || partition->isr_count + partition->elr_count < 2) continue;
+            found.movable++;
+            found.moved += replace_stuck_leader(control, heartbeats, topic, i);
+        }
+    }
+    return found;
 }
 
 static bool wants_another_leader(const struct control *control, const struct image_topic *topic, int32_t index, bool preferred_too)

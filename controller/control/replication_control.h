@@ -21,6 +21,8 @@ enum broker_leaves {
  * skipped): they leave ISR and ELR in any case. The records must be committed before the broker's own record, or with it. */
 void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
                                size_t lost_count);
+/* The urgent part of a fence, which must follow: the broker leaves up to `count_max` partitions that it leads. Returns how many. */
+uint32_t replication_leader_leaves(struct control *control, int32_t broker_id, uint32_t count_max);
 /* The log directory of these replicas is offline (unknown ones are skipped). control->offline must have them already. */
 void replication_directory_fails(struct control *control, int32_t broker_id, Skiff__PartitionList *const *lists, size_t list_count);
 /* Elects leaders for partitions without one. The records must be committed with the record that unfences the broker, or after it. */
@@ -32,8 +34,12 @@ void replication_set_aside(struct control *control);
 /* Whether the replica is neither full, cut off nor offline. */
 bool replication_can_take_over(const struct control *control, int32_t broker_id, const struct image_topic *topic, int32_t partition);
 /* A broker whose metadata log hangs or is full stays unfenced, but learns of no election and no change of an ISR. Its partitions get
- * another leader where one with all committed records is not stuck, too. Returns how many. */
-uint32_t replication_replace_stuck_leaders(struct control *control, const struct heartbeats *heartbeats);
+ * another leader where one with all committed records is not stuck, too. */
+struct stuck_leaderships {
+    uint32_t movable; /* have another replica in ISR or ELR */
+    uint32_t moved;
+};
+struct stuck_leaderships replication_replace_stuck_leader(struct control *control, const struct heartbeats *heartbeats, int32_t broker_id);
 /* Elects leaders where that has become possible, and with `preferred_too` gives leaderships back to the preferred replicas. Changes at most
  * `count_max` partitions, and returns how many. */
 uint32_t replication_balance(struct control *control, bool preferred_too, uint32_t count_max);

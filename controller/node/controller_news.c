@@ -75,7 +75,7 @@ static void collect_change(struct news *news, const struct partition_change *cha
     const struct image_partition *now = partition_change_now(change);
     bool had_leader = change->old_leader != NO_LEADER;
     bool is_news = change->is_new ? now->leader == NO_LEADER : now->leader != change->old_leader;
-    char text[128];
+    char text[128] = "";
     /* A broker that was cut off is fenced for some milliseconds when it returns. Meanwhile its own partitions have no leader: no news. */
     if (had_leader != (now->leader != NO_LEADER))
         is_news = is_news && !sessions_is_stepping(news->node, had_leader ? change->old_leader : now->leader);
@@ -87,11 +87,13 @@ static void collect_change(struct news *news, const struct partition_change *cha
         add_news(&news->lists[is_lost ? lost : NEWS_OFFLINE], change, text);
         return;
     }
-    if (had_leader)
+    struct news_list *list = &news->lists[now->recovering ? NEWS_UNCLEAN : had_leader ? NEWS_MOVED : NEWS_BACK];
+    bool may_be_shown = list->count < SHOWN_MAX;
+    if (may_be_shown && had_leader)
         (void)snprintf(text, sizeof text, "from broker %d to %d", change->old_leader, now->leader);
-    else
+    else if (may_be_shown)
         (void)snprintf(text, sizeof text, "broker %d", now->leader);
-    add_news(&news->lists[now->recovering ? NEWS_UNCLEAN : had_leader ? NEWS_MOVED : NEWS_BACK], change, text);
+    add_news(list, change, text);
 }
 
 /* Whether all brokers are being shut down, such as the only one. Then nobody needs to be told that partitions are offline. */

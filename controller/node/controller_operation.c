@@ -5,13 +5,15 @@
  *                 |                  +-- no records: answered
  *                 +------------------------------+-- office lost: NOT_CONTROLLER
  *
- * Operations that wait start in the order in which they came, so that none starves. */
+ * An operation of several steps goes from PROPOSED back to decide. Operations that wait start in the order in which they came, so that none
+ * starves. */
 #include "common/assert.h"
 #include "common/mem.h"
 #include "controller/node/controller_internal.h"
 #include "proto/pb.h"
 
 #define APPLIED_WAIT_US  1000000 /* a broker that is about to die must not hold an answer for a whole session */
+#define PROPOSED_BYTES   (1 << 20) /* batches of an operation share a round trip and a flush up to about this size */
 #define PROPOSE_RETRY_US 10000   /* the reasons why Raft does not take an entry are over soon */
 
 static void propose_operation(struct operation *operation);
@@ -131,8 +133,10 @@ static bool is_too_large(const struct operation *operation)
 
 static void decide(struct operation *operation)
 {
-    operation->records.announce = operation->kind->waits_for_brokers;
+    operation->records.announce |= operation->kind->waits_for_brokers;
     operation->kind->decide(operation);
+    mem_free(operation->batches);
+    operation->batch_next = 0;
     operation->batches = records_take(&operation->records, &operation->batch_count);
     if (operation->batch_count && !is_too_large(operation)) {
         move_to(operation, &operation->controller->proposed, OPERATION_PROPOSED);
@@ -150,16 +154,23 @@ static void propose_operation(struct operation *operation)
 {
     struct controller_node *node = operation->controller;
     ASSERT(operation->batch_next < operation->batch_count);
-    struct buf *batch = operation->batches[operation->batch_next];
-    enum err err = raft_node_propose(node->raft, batch, &operation->index, &operation->term);
-    if (err == ERR_OK) {
-        buf_unref(batch);
-        operation->batch_next++;
-        return;
-    }
     operation->index = 0;
+    for (size_t bytes = 0; bytes < PROPOSED_BYTES && operation->batch_next < operation->batch_count; operation->batch_next++) {
+        struct buf *batch = operation->batches[operation->batch_next];
+        if (raft_node_propose(node->raft, batch, &operation->index, &operation->term) != ERR_OK) break;
+        bytes += batch->size;
+        buf_unref(batch);
+    }
+    if (operation->index > 0) return;
     /* Raft has too many uncommitted entries, or is handing the leadership over, which may fail. If it is lost, all is dropped. */
     env_timer_set(node->env, &node->retry_timer, env_now_us(node->env) + PROPOSE_RETRY_US);
+}
+
+/* Followers learn of a commit at the end of the turn, and must not wait for a long decision. */
+static void decide_in_next_turn(struct operation *operation, int64_t now_us)
+{
+    operation->index = 0;
+    env_timer_set(operation->controller->env, &operation->controller->retry_timer, now_us + 1);
 }
 
 void operations_on_retry(struct env_timer *timer, int64_t now_us)
@@ -168,8 +179,13 @@ void operations_on_retry(struct env_timer *timer, int64_t now_us)
     (void)now_us;
     LIST_FOR_EACH (&node->proposed, each) {
         struct operation *operation = CONTAINER_OF(each, struct operation, node);
-        if (operation->index == 0) propose_operation(operation);
+        if (operation->index > 0) continue;
+        if (operation->batch_next < operation->batch_count)
+            propose_operation(operation);
+        else
+            decide(operation);
     }
+    pump_operation(node);
 }
 
 void operation_submit(struct operation *operation)
@@ -226,6 +242,8 @@ void operations_on_committed(struct controller_node *node, int64_t index, int64_
         if (operation->term != term) break;
         if (operation->batch_next < operation->batch_count)
             propose_operation(operation);
+        else if (operation->has_more_steps)
+            decide_in_next_turn(operation, now_us);
         else
             finish_operation(operation, now_us);
         break;

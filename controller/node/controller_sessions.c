@@ -14,6 +14,8 @@
 #define STALL_US         500000  /* ... for so long that brokers could not be heard */
 #define RUNNING_US       1000000 /* a voter that has answered Raft since then runs */
 #define BALANCE_DELAY_US 2000000 /* a node that is back joins its ISRs one after the other: move its leaderships together */
+#define FENCE_STEP_LEADERS (3 * METADATA_RECORDS_PER_OPERATION_MAX) /* each step scans the partitions again */
+#define FENCE_ISR_BATCH    2000    /* small, because a broker serves the clients of its new leaderships only between batches */
 #define BALANCE_BATCH    1000    /* leaderships moved at a time */
 
 /* A connection attempt to a broker's registered endpoint. Only the answer of the kernel matters. */
@@ -27,15 +29,30 @@ struct dial {
 
 /* ---- fencing --------------------------------------------------------------------------------------------------------- */
 
-/* Asks again which brokers are lost: evidence may have been refuted while the operation waited for its locks. */
+static bool is_broker_lost(struct controller_node *node, int32_t broker_id)
+{
+    uint32_t at = 0;
+    for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, env_now_us(node->env))) != NO_BROKER;)
+        if (id == broker_id) return true;
+    return false;
+}
+
+/* Evidence may have been refuted while the operation waited for its locks, but a fence that has begun is completed. In a large cluster the
+ * leaderships move in steps, so that brokers apply the first ones while the rest is decided. */
 static void decide_fence(struct operation *operation)
 {
     struct controller_node *node = operation->controller;
     struct control control = operation_control(operation);
-    uint32_t at = 0;
-    for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, env_now_us(node->env))) != NO_BROKER;)
-        if (id == operation->broker_id) cluster_fence_broker(&control, id);
-    operation->has_evidence = heartbeats_has_evidence(&node->heartbeats, (int32_t)operation->broker_id);
+    int32_t id = (int32_t)operation->broker_id;
+    if (!operation->has_more_steps) {
+        if (!is_broker_lost(node, id)) return;
+        operation->has_evidence = heartbeats_has_evidence(&node->heartbeats, id);
+    }
+    bool is_large = node->image.partition_count > METADATA_RECORDS_PER_OPERATION_MAX;
+    operation->has_more_steps = is_large && replication_leader_leaves(&control, id, FENCE_STEP_LEADERS) > 0;
+    if (operation->has_more_steps) return;
+    if (is_large) operation->records.batch_records_max = FENCE_ISR_BATCH;
+    cluster_fence_broker(&control, id);
 }
 
 static void fence_committed(struct operation *operation, int64_t now_us)
@@ -235,12 +252,17 @@ void sessions_set_aside(struct controller_node *node) { operation_submit(operati
 static void decide_replace_stuck(struct operation *operation)
 {
     struct control control = operation_control(operation);
-    uint32_t count = replication_replace_stuck_leaders(&control, &operation->controller->heartbeats);
-    if (count == 0) return;
+    struct heartbeats *heartbeats = &operation->controller->heartbeats;
+    int32_t id = (int32_t)operation->broker_id;
+    if (!heartbeats_is_stuck(heartbeats, id) || heartbeats_is_immovable(heartbeats, id, control.image->index)) return;
+    env_mark(operation->controller->env, "the leaderships of a stuck broker were scanned");
+    struct stuck_leaderships found = replication_replace_stuck_leader(&control, heartbeats, id);
+    if (found.movable == 0) heartbeats_on_immovable(heartbeats, id, control.image->index);
+    if (found.moved == 0) return;
     log_line(env_logger(operation->controller->env), LOG_WARN, "controller",
              "broker %d has applied no metadata for %d s, so %u partitions get other leaders: check whether the disk of its metadata log "
              "hangs or is full",
-             (int32_t)operation->broker_id, HEARTBEAT_STUCK_US / 1000000, count);
+             id, HEARTBEAT_STUCK_US / 1000000, found.moved);
 }
 
 static const struct operation_kind REPLACE_STUCK = {"replace stuck leaders", operation_lock_all_brokers, decide_replace_stuck, NULL, false};

@@ -17,7 +17,7 @@ await_whole_isrs() { # ADDRESS COUNT TOPIC...
 }
 
 measure_million() {
-  local topics topic began before leader victim survivor
+  local topics topic began before leader victim survivor node
   mapfile -t topics < <(seq -f 'wide-%g' $((wide_partitions / TOPIC_PARTITIONS)))
   start_nodes 3
   load first-ack "$address" first 3 "$started" >/dev/null
@@ -37,8 +37,9 @@ measure_million() {
   # The controller goes through the topics in the order of their creation. Asking about all of them would take longer than that.
   load await-served "$survivor" "$began" "$TOPIC_PARTITIONS" "${topics[-1]}" >/dev/null
   record wide-failover-s "$(seconds_since "$began")"
+  for node in "$leader" $(((leader + 2) % 3)); do await_whole_isrs "$(address_of "$node")" 0 "${topics[-1]}"; done
+  record wide-shrunk-s "$(seconds_since "$began")"
   for topic in "${topics[@]}"; do load await-served "$survivor" "$began" "$TOPIC_PARTITIONS" "$topic" >/dev/null; done
-  await_whole_isrs "$survivor" 0 "${topics[-1]}"
 
   began=$EPOCHREALTIME
   cluster restart "$victim" >/dev/null

@@ -559,6 +559,31 @@ START_TEST(n_live_a_leader_whose_metadata_log_hangs_is_replaced)
     ck_assert_int_eq(fixture_topic(f, 2, "alone")->partitions[0].leader, 1);
     fixture_connect_to(f, 2);
     fixture_fill(f, "events", -1, 1, fixture_batch("goes on"));
+    sim_run_for(f->sim, 60L * SIM_SECOND);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "the leaderships of a stuck broker were scanned"), 2); /* the second found nothing */
+    fixture_end(f);
+}
+
+static bool is_fenced_at_next_node(void *context)
+{
+    const struct fixture_node *node = context;
+    return image_broker_get(broker_node_image(node->fixture->nodes[(node->id + 1) % 3].broker), node->id)->fenced;
+}
+
+/* With more partitions than one batch takes, a fence has several steps. */
+START_TEST(a_large_fence_changes_each_partition_once)
+{
+    const char *const names[] = {"first", "second"};
+    struct fixture *f = fixture_create_nodes("", 3);
+    for (size_t t = 0; t < COUNT_OF(names); t++)
+        ck_assert_int_eq(fixture_create_topic(f, names[t], METADATA_RECORDS_PER_OPERATION_MAX / 2 + 1), KAFKA_NONE);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    ck_assert(sim_wait(f->sim, is_fenced_at_next_node, &f->nodes[0], 2 * SIM_SECOND));
+    for (size_t t = 0; t < COUNT_OF(names); t++) {
+        const struct image_topic *topic = fixture_topic(f, 1, names[t]);
+        for (const struct image_partition *p = topic->partitions; p < topic->partitions + topic->partition_count; p++)
+            CHECK(p->leader > 0 && p->partition_epoch == 1 && p->isr_count == 2 && !node_ids_contain(image_isr(p), 0));
+    }
     fixture_end(f);
 }
 END_TEST
@@ -608,6 +633,7 @@ int main(void)
         TEST(find_coordinator_waits_for_nobody_who_lives_nor_for_long),
         TEST(p_isr_a_replica_whose_disk_failed_does_not_come_back),
         TEST(n_live_a_leader_whose_metadata_log_hangs_is_replaced),
+        TEST(a_large_fence_changes_each_partition_once),
         TEST(a_follower_rejoins_more_partitions_than_one_fetch_names),
     };
     return check_main("failover", tests, COUNT_OF(tests), NULL, NULL);
