@@ -1,6 +1,7 @@
 /* See peers.h. */
 #include "broker/cluster/peers.h"
 
+#include "broker/cluster/local_calls.h"
 #include "common/assert.h"
 #include "common/limits.h"
 #include "common/mem.h"
@@ -9,6 +10,7 @@
 
 #define LINK_CONNECT_US  3000000
 #define LINKS_PER_BROKER 4
+#define CLIENT_ID_BYTES  64
 
 struct peers {
     struct peer_network network;
@@ -37,11 +39,16 @@ const struct image_listener *peer_endpoint(const struct peer_network *network, i
     return listener ? listener : &broker->listeners[0];
 }
 
+static void format_peer_client_id(const struct peer_network *network, const struct peer_options *options, char out[static CLIENT_ID_BYTES])
+{
+    (void)snprintf(out, CLIENT_ID_BYTES, "broker-%d-%s", network->node_id, options->purpose);
+}
+
 struct channel *peer_connect(const struct peer_network *network, const struct image_listener *endpoint, const struct peer_options *options,
                              const struct channel_handler *handler)
 {
-    char client_id[64];
-    (void)snprintf(client_id, sizeof client_id, "broker-%d-%s", network->node_id, options->purpose);
+    char client_id[CLIENT_ID_BYTES];
+    format_peer_client_id(network, options, client_id);
     int64_t timeout_us = options->connect_timeout_us ? options->connect_timeout_us : LINK_CONNECT_US;
     int32_t bytes_max = options->response_bytes_max ? options->response_bytes_max : (int32_t)ANSWER_BYTES_MAX;
     return channel_open(network->env, network->dialer, endpoint->host, endpoint->port, client_id, timeout_us, bytes_max, handler);
@@ -114,7 +121,12 @@ static struct peer_link *choose_peer_link(struct peers *peers, int32_t broker_id
 
 bool peer_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const void *request)
 {
-    ASSERT(call->done && !call->link);
+    ASSERT(call->done && !peer_call_is_pending(call));
+    if (broker_id == peers->network.node_id && peers->network.local && !call->protobuf && !call->needs_principal) {
+        char client_id[CLIENT_ID_BYTES];
+        format_peer_client_id(&peers->network, &peers->options, client_id);
+        return local_call_send(peers->network.local, call, client_id, request);
+    }
     call->link = choose_peer_link(peers, broker_id);
     if (!call->link) return false;
     if (call->link->call_count++ == 0) call->link->moved_us = env_now_us(peers->network.env);
@@ -127,6 +139,7 @@ bool peer_send(struct peers *peers, struct peer_call *call, int32_t broker_id, c
 
 void peer_cancel(struct peer_call *call)
 {
+    if (call->local) local_call_cancel(call->local);
     if (!call->link) return;
     channel_cancel(&call->typed.call);
     leave_peer_link(call, false);

@@ -1,7 +1,8 @@
 /* Calls to other brokers, on their inter-broker listener, through a pool of connections that are opened on demand.
  *
  * A connection answers in the order of its requests, so a slow request holds up those behind it. Therefore a call gets a connection of its
- * own, up to a limit. Users that must not wait for each other have a pool each.
+ * own, up to a limit. Users that must not wait for each other have a pool each. Calls to this broker itself need no connection
+ * (local_calls.h).
  *
  * One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_CLUSTER_PEERS_H
@@ -17,6 +18,7 @@ struct peer_network {
     struct dialer *dialer;     /* NULL: neither TLS nor SASL */
     const char *listener_name; /* inter.broker.listener.name; NULL: a broker's first listener */
     int32_t node_id;
+    struct local_calls *local; /* NULL: there are no handlers to call */
 };
 
 /* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */
@@ -40,11 +42,13 @@ struct peer_call {
     int16_t api_key, api_version;
     const struct ProtobufCMessageDescriptor *protobuf; /* see struct typed_call */
     int64_t timeout_ms;
+    bool needs_principal; /* ACLs are to decide, so even a call to this broker uses a connection and logs in */
     /* `response` is the API's response struct, and lives during the call. NULL: no answer came, and the request may or may not have had
      * its effect. Never called inside peer_send(). It may send and cancel calls. */
     void (*done)(struct peer_call *call, const void *response, int64_t now_us);
-    /* Only for the pool: */
-    struct peer_link *link; /* NULL: not under way */
+    /* Only for the pool. Both pointers are NULL unless the call is under way. */
+    struct peer_link *link;
+    struct local_call *local;
     struct typed_call typed;
 };
 
@@ -57,6 +61,6 @@ void peers_destroy(struct peers *peers);
 NODISCARD bool peer_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const void *request);
 /* Does nothing if the call is not under way. */
 void peer_cancel(struct peer_call *call);
-static inline bool peer_call_is_pending(const struct peer_call *call) { return call->link != NULL; }
+static inline bool peer_call_is_pending(const struct peer_call *call) { return call->link || call->local; }
 
 #endif

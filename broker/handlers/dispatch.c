@@ -6,6 +6,7 @@
 #include "controller/security/authorizer.h"
 #include "proto/api.h"
 #include "proto/frame.h"
+#include "proto/net/stand_in.h"
 #include "proto/private_api.h"
 #include "proto/refusal.h"
 
@@ -166,7 +167,7 @@ enum request_progress dispatch_request(void *user, struct request *request)
     call->arena.cap = call->arena.used + request_response_budget(&call->cost, has_version && describes_things(handler) ? message : NULL);
     if (request->api_key == API_SHARE_FETCH) share_tag_connection(dispatch, request);
     shard_set home = shard_set_of_home(dispatch);
-    shard_set shards = dispatch->shard_count > 1 && !request->stand_in ? shard_route(call, message) : home;
+    shard_set shards = dispatch->shard_count > 1 && !(request->stand_in && request->stand_in->is_copy) ? shard_route(call, message) : home;
     if (shards != home) return shard_relay(dispatch, request, call, shards);
     if (!call_may_begin(call, message)) return call_deny(call, message, handler->resource);
     dispatch->running = call;

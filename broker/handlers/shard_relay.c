@@ -78,13 +78,6 @@ static void on_relay_leg_back(struct errand_leg *leg, int64_t now_us)
     if (leg->errand->pending > 1) on_relay_note(leg, RELAY_ALL_NOTES);
 }
 
-/* Without the tagged fields of a flexible header, of which there are none. */
-static struct slice body_of_relayed(const struct call *call, const struct buf *answer)
-{
-    size_t header = api_response_header_version(call->api_key, call->api_version) > 0;
-    return slice_make(answer->data + header, answer->size - header);
-}
-
 static void merge_relayed_answers(struct relay *relay)
 {
     struct call *call = relay->call;
@@ -93,7 +86,7 @@ static void merge_relayed_answers(struct relay *relay)
     call->arena.cap = call->arena.used + relay->leg_count * call->cost.size;
     for (size_t i = 0; i < relay->leg_count; i++) {
         void *answer = arena_alloc(&call->arena, codec_struct_size(kmsg));
-        struct slice body = body_of_relayed(call, relay->legs[i].stand_in.answer);
+        struct slice body = stand_in_response_body(relay->legs[i].stand_in.answer, call->api_key, call->api_version);
         if (codec_decode_exact(kmsg, call->api_version, body, &call->arena, answer) != ERR_OK || call_is_too_much(call)) {
             (void)call_refuse_too_much(call);
             return;
@@ -121,7 +114,7 @@ static void on_all_relayed(struct errand *errand, int64_t now_us)
     if (!relay->call)
         request_respond_buf(relay->request, buf_ref(answer));
     else if (relay->leg_count == 1)
-        call_respond_encoded(relay->call, answer, body_of_relayed(relay->call, answer));
+        call_respond_encoded(relay->call, answer, stand_in_response_body(answer, relay->call->api_key, relay->call->api_version));
     else
         merge_relayed_answers(relay);
 }

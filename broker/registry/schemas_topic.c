@@ -89,11 +89,13 @@ static bool open_topic_link(struct topic_link *link, int32_t broker_id)
     if (link->channel && link->broker_id == broker_id) return true;
     close_topic_link(link);
     if (!broker || broker->listener_count == 0) return false;
-    bool is_direct = broker_id == config_node_id(topic->config) && !(topic->dialer && topic->dialer->tls);
+    bool is_direct = broker_id == config_node_id(topic->config);
+    if (topic->dialer) topic->dialer->tls_name = broker->listeners[0].host;
     link->broker_id = broker_id;
     link->channel =
         channel_open(topic->env, topic->dialer, is_direct ? topic->own_host : broker->listeners[0].host,
                      is_direct ? topic->own_port : broker->listeners[0].port, "schema-registry", CALL_US, FRAME_BYTES_MAX, &handler);
+    if (topic->dialer) topic->dialer->tls_name = NULL;
     return true;
 }
 

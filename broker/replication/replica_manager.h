@@ -55,6 +55,7 @@ struct replica_manager_options {
     size_t log_dir_count;
     uint64_t locked_dirs;      /* from shard_layout_settle() */
     struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
+    struct local_calls *local; /* towards this broker; see struct peer_network */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
     struct cleaner_settings cleaner;

@@ -310,6 +310,7 @@ static enum err open_replicas(struct broker_shard *shard, const struct log_dir_n
     options.tail_bytes_max /= count;
     options.scrub_bytes_per_second = max_i64(options.scrub_bytes_per_second / count, options.scrub_bytes_per_second > 0);
     options.dialer = node_security_to_brokers(shard->security);
+    options.local = &shard->local;
     options.on_failed = on_disks_failed;
     options.recovery_progress = &node->recovery;
     options.on_leader_lost = on_leader_lost;
@@ -357,6 +358,8 @@ enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t
     shard->config = node->options.config;
     shard->index = index;
     list_init(&shard->early);
+    shard->local = (struct local_calls){.env = env, .serve = on_broker_request, .user = shard};
+    list_init(&shard->local.serving);
     image_init(&shard->image, env_random64(env));
     image_delta_init(&shard->delta, &shard->image);
     env_timer_init(&shard->calm, on_calm);
@@ -433,6 +436,7 @@ void broker_shard_stop_coordinators(struct broker_shard *shard)
 void broker_shard_close_connections(struct broker_shard *shard)
 {
     server_deinit(&shard->server);
+    local_calls_abandon(&shard->local);
     if (shard->controller) dispatch_dismiss_visitors(&shard->dispatch);
 }
 

@@ -6,6 +6,7 @@
 #ifndef SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 #define SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 
+#include "broker/cluster/local_calls.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/server/broker_node.h"
 #include "broker/server/broker_options.h"
@@ -42,6 +43,7 @@ struct broker_shard {
     struct node_security *security;
     struct dispatch dispatch;
     struct server server;
+    struct local_calls local;
     struct fence_check fence;
     bool has_stale_metadata; /* health_check.h */
     struct list early;     /* struct early_request */

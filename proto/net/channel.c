@@ -277,7 +277,7 @@ struct channel *channel_open(struct env *env, struct dialer *dialer, const char 
     (void)snprintf(peer, sizeof peer, "%s:%u", host, port);
     channel->dialer = dialer;
     channel->peer = mem_strdup(peer);
-    if (dialer->tls) env_stream_start_tls(channel->stream, dialer->tls, host, false);
+    if (dialer->tls) env_stream_start_tls(channel->stream, dialer->tls, dialer->tls_name ? dialer->tls_name : host, false);
     return channel;
 }
 

@@ -3,6 +3,8 @@
 
 #include "common/assert.h"
 #include "common/mem.h"
+#include "proto/api.h"
+#include "proto/frame.h"
 #include "proto/net/connection_internal.h"
 
 struct request_origin request_origin(const struct request *request)
@@ -30,7 +32,33 @@ void stand_in_init(struct stand_in *stand_in, const struct request *original)
                                 .received_us = original->received_us};
     *stand_in = (struct stand_in){
         .origin = {.principal = mem_strdup(origin.principal), .peer = mem_strdup(origin.peer), .proof = origin.proof, .tag = origin.tag},
+        .is_local = original->stand_in && original->stand_in->is_local,
+        .is_copy = true,
         .request = request};
+}
+
+void stand_in_init_local(struct stand_in *stand_in, struct buf *frame, int64_t now_us)
+{
+    struct frame_request header;
+    enum err err = frame_parse_request(buf_slice(frame), &header);
+    ASSERT(err == ERR_OK && !slice_is_null(header.client_id));
+    const uint8_t *body = header.client_id.p + header.client_id.n;
+    stand_in_init(stand_in, &(struct request){.api_key = header.api_key,
+                                              .api_version = header.api_version,
+                                              .client_id = header.client_id,
+                                              .body = slice_make(body, frame->size - (size_t)(body - frame->data)),
+                                              .frame = frame,
+                                              .received_us = now_us});
+    stand_in->is_local = true;
+    stand_in->is_copy = false;
+    buf_unref(frame);
+}
+
+/* A flexible header ends with the count of its tagged fields, of which there are none. */
+struct slice stand_in_response_body(const struct buf *answer, int16_t api_key, int16_t api_version)
+{
+    size_t header = api_response_header_version(api_key, api_version) > 0;
+    return slice_make(answer->data + header, answer->size - header);
 }
 
 void stand_in_abandon(struct stand_in *stand_in)

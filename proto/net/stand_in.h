@@ -7,6 +7,8 @@
 
 struct stand_in {
     struct request_origin origin;
+    bool is_local; /* this node has made the request for itself: it has all rights */
+    bool is_copy;  /* of a request that has been routed to its shards already */
     void (*on_unblocked)(struct stand_in *stand_in);
     void (*on_frame_released)(struct stand_in *stand_in);
     /* The request is gone, and these are set. */
@@ -20,6 +22,10 @@ struct stand_in {
 
 /* On the thread of `original`, which must still have its frame. The caller sets the callbacks. */
 void stand_in_init(struct stand_in *stand_in, const struct request *original);
+/* For a request of this node to itself. Takes over `frame`, which has no length in front. */
+void stand_in_init_local(struct stand_in *stand_in, struct buf *frame, int64_t now_us);
+/* The `answer` to one of Kafka's APIs, without the rest of its header. */
+struct slice stand_in_response_body(const struct buf *answer, int16_t api_key, int16_t api_version);
 /* The connection of the original broke. */
 void stand_in_abandon(struct stand_in *stand_in);
 /* Any thread, when no handler runs on the request any more. */

@@ -144,6 +144,7 @@ static void send_letters(struct queue *queue, struct slice batches)
     const struct produce_request request = {.acks = -1, .timeout_ms = LETTERS_TIMEOUT_MS / 2, .topic_data = &data, .topic_data_count = 1};
     letters->produce = (struct peer_call){
         .api_key = API_PRODUCE, .api_version = LETTERS_VERSION, .timeout_ms = LETTERS_TIMEOUT_MS, .done = on_letters_produced};
+    letters->produce.needs_principal = queue->queues->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0;
     if (!peer_send(queue->queues->peers, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
     buf_unref(batch);
 }
