@@ -20,6 +20,7 @@
 # With --http PORT, node I serves the dashboard and the metrics on PORT+I.
 # Where DIR has a cluster already, `start` starts it as it was, and its options replace only what they name. A new one of three or more nodes
 # keeps three copies of each record (default.replication.factor=3, min.insync.replicas=2), unless --set says otherwise.
+# The nodes share the cores of one machine, so each has one shard, unless --set num.shards=N says otherwise.
 # DIR is $SKIFF_CLUSTER_DIR or build/local-cluster. --server PROGRAM (or $SKIFF_SERVER) runs another program than
 # build/release/skiff, as `PROGRAM server --config FILE`; the cluster remembers it, its port and its number of nodes.
 set -euo pipefail
@@ -181,6 +182,7 @@ launch() { # NODE
     close_inherited_files
     # Clients of localhost may try ::1. The config cannot say localhost: Skiff 0.1.0 would listen on ::1 only.
     export SKIFF_LISTEN_BOTH_LOOPBACKS=1
+    export SKIFF_CORES=${SKIFF_CORES:-1}
     exec setsid "$server" server --config "$dir/$1/server.properties" </dev/null >>"$dir/$1/log" 2>&1
   ) &
   echo $! >"$dir/$1/pid"

@@ -7,13 +7,13 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define CLEANER_MEMORY_SHARE 8 /* by default the cleaner takes at most this part of the process's memory limit */
+#define CLEANER_MEMORY_SHARE 8 /* by default the cleaners of all shards take at most this part of the process's memory limit */
 
 struct cleaner_settings cleaner_settings_of_file(const struct config *config)
 {
     int64_t memory_bytes = config_number(config, CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE);
     if (config->memory_limit_bytes > 0 && !config_is_set(config, CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE))
-        memory_bytes = min_i64(memory_bytes, config->memory_limit_bytes / CLEANER_MEMORY_SHARE);
+        memory_bytes = min_i64(memory_bytes, config->memory_limit_bytes / CLEANER_MEMORY_SHARE / config_number(config, CONFIG_NUM_SHARDS));
     return (struct cleaner_settings){.is_enabled = config_flag(config, CONFIG_LOG_CLEANER_ENABLE),
                                      .threads = config_number(config, CONFIG_LOG_CLEANER_THREADS),
                                      .memory_bytes = memory_bytes,

@@ -155,7 +155,7 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
     cc->refusal_count++;
     if (is_final_refusal(cc, error)) {
         cc->is_refused = true;
-        log_line(env_logger(cc->env), LOG_ERROR, "broker", "the controller refuses this broker: %s: %s", kafka_error_name((int16_t)error),
+        log_line(env_logger(cc->env), LOG_WARN, "broker", "the controller refuses this broker: %s: %s", kafka_error_name((int16_t)error),
                  text);
         if (cc->options.on_refused) cc->options.on_refused(cc->options.user, (enum kafka_error)error, text);
         return;

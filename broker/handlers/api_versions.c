@@ -67,6 +67,10 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     }
     response->skiff_open_files = descriptors->used;
     response->skiff_open_files_max = descriptors->max;
+    if (call->dispatch->busy_percent) {
+        response->skiff_busy_percents = arena_alloc(&call->arena, sizeof *response->skiff_busy_percents);
+        response->skiff_busy_percents[response->skiff_busy_percents_count++] = call->dispatch->busy_percent(env);
+    }
     response->skiff_clock_ms = env_wall_ms(env);
     const struct image_broker *self = image_broker_get(call->dispatch->image, call->dispatch->node_id);
     response->skiff_is_stopping = call->dispatch->is_stopping || !self || self->fenced || self->in_controlled_shutdown;

@@ -69,6 +69,7 @@ struct dispatch {
     struct late_brokers late_brokers;
     struct quotas quotas;
     struct descriptor_count descriptors;
+    int32_t (*busy_percent)(struct env *env); /* optional */
     size_t waiting_fetch_bytes; /* memory of unanswered fetches; above their budget new fetches do not wait for records */
     size_t marker_bytes;        /* memory of unanswered WriteTxnMarkers requests */
     struct histogram *times;    /* one for each API, in the order of handlers[], then one for the fetches of followers */

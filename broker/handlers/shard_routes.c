@@ -286,7 +286,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
 {
     struct api_versions_response *into = ours;
     const struct api_versions_response *from = theirs;
-    (void)call;
+    APPEND_LIST(call, into->skiff_busy_percents, from->skiff_busy_percents);
     into->skiff_records_in += from->skiff_records_in;
     into->skiff_bytes_in += from->skiff_bytes_in;
     into->skiff_bytes_out += from->skiff_bytes_out;

@@ -20,6 +20,7 @@
 #include "broker/process/audit_file.h"
 #include "broker/process/busy_port.h"
 #include "broker/process/config_check.h"
+#include "broker/process/default_shards.h"
 #include "broker/process/leaderships.h"
 #include "broker/process/legacy_cluster.h"
 #include "broker/process/memory_limit.h"
@@ -56,6 +57,7 @@
 #define CONTROLLED_SHUTDOWN_MS 10000
 #define RESIGN_US              1000000 /* another controller takes over within a round trip, or none does */
 #define RESIGN_LOOK_US         2000
+#define STATUS_ONE_SHARD       (-1) /* in place of an exit status: start again, with one shard */
 
 /* A log line of the start, held back so that a person with a wrong config sees only one line, the error. */
 struct held_line {
@@ -86,6 +88,8 @@ struct process {
     struct leaderships *led; /* NULL until the broker stops */
     uint16_t controller_port;
     bool is_controller, is_broker; /* process.roles */
+    bool needs_one_shard;          /* the cluster has refused several */
+    bool has_chosen_shards;        /* several, for new directories and without num.shards */
     bool has_controller_thread;
     bool is_stopping;
     bool is_halted; /* by NODE_HALT_SIGNAL */
@@ -216,6 +220,16 @@ static void on_broker_failed(void *user, const char *reason)
     struct process *process = user;
     log_line(&process->logger, LOG_ERROR, "server", "this node exits: %s", reason);
     end_process(process, 1);
+}
+
+/* A new node learns the cluster's skiff.version only when it registers. It has no data then, so it can start again. */
+static bool on_broker_unsupported(void *user)
+{
+    struct process *process = user;
+    if (!process->has_chosen_shards) return false;
+    log_line(&process->logger, LOG_INFO, "server", "num.shards is not set, so this node starts again with one shard");
+    end_process(process, STATUS_ONE_SHARD);
+    return true;
 }
 
 static void on_controller_failed(void *user, const char *reason)
@@ -353,13 +367,25 @@ static int listen_for_clients(struct process *process)
                                           .audit = process->audit,
                                           .open_files_max = raise_file_limit(),
                                           .count_descriptors = process_count_descriptors,
+                                          .busy_percent = io_busy_percent,
                                           .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,
+                                          .on_unsupported = on_broker_unsupported,
                                           .user = process};
     enum err err = broker_node_create(io_env(process->main_io), &options, &process->broker, reason);
     if (err == ERR_IN_USE) busy_port_explain(&process->listeners, !*process->options.place.path, reason);
     return err ? fail_process(reason) : 0;
+}
+
+static int choose_shards(struct process *process)
+{
+    const struct data_place *place = &process->options.place;
+    int64_t cores = usable_cores();
+    if (cores == 0) return 1;
+    if (process->needs_one_shard || place->is_temporary || place->is_throwaway) cores = 1;
+    process->has_chosen_shards = default_shards_apply(&process->config, io_env(process->main_io), cores);
+    return 0;
 }
 
 static int start_broker(struct process *process)
@@ -555,6 +581,8 @@ static void remark_on_data(const struct process *process)
 
 static int run_process(struct process *process)
 {
+    process->main_io = io_create(&process->logger);
+    process->controller_io = io_create(&process->logger);
     /* A signal ends other nodes at once while they recover their logs. A throwaway node has none, and must get to remove its data. */
     if (process->options.place.is_throwaway) watch_signals(process);
     /* Ports and directories come first, so that mistakes in them are reported before anything is done. Then comes the controller: its
@@ -563,7 +591,7 @@ static int run_process(struct process *process)
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
         !config_check_findings(&process->config, process->dirs.controller, &process->logger) ||
         !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
-        start_controller(process))
+        (process->is_broker && choose_shards(process)) || start_controller(process))
         return 1;
     admin_runs(process, CONTROLLER_LOOP);
     remark_on_data(process);
@@ -584,11 +612,13 @@ static int run_process(struct process *process)
     io_run(process->main_io);
     shard_loops_stop(&process->shards);
     if (process->is_halted) env_timer_clear(io_env(process->main_io), &process->halt_end);
-    tell_phase(process, process->status ? NODE_FAILED : NODE_STOPPED);
+    if (process->status == STATUS_ONE_SHARD && (process->is_stopping || process->is_halted)) process->status = 0;
+    tell_phase(process, process->status == STATUS_ONE_SHARD ? NODE_RECOVERING : process->status ? NODE_FAILED : NODE_STOPPED);
     return process->status;
 }
 
-static void release_process(struct process *process)
+/* Ends what run_process() has started, which may then run again. */
+static void release_node(struct process *process)
 {
     admin_close(process->admin);
     if (process->controller) {
@@ -605,14 +635,37 @@ static void release_process(struct process *process)
     shard_loops_deinit(&process->shards);
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);
+    mem_free(process->legacy);
+    process->admin = NULL;
+    process->controller = NULL;
+    process->rest = NULL;
+    process->service = NULL;
+    process->broker = NULL;
+    process->legacy = NULL;
+    process->main_io = process->controller_io = NULL;
+    process->shards.count = 0;
+    process->has_controller_thread = false;
+}
+
+static void release_process(struct process *process)
+{
+    release_node(process);
     audit_file_close(&process->audit);
     release_lines(process, LOG_ERROR);
     data_place_leave(&process->options.place);
     config_deinit(&process->config);
     if (process->told_fd >= 0) (void)close(process->told_fd);
     mem_free(process->led);
-    mem_free(process->legacy);
     mem_free(process);
+}
+
+static int run_again_with_one_shard(struct process *process)
+{
+    release_node(process);
+    process->needs_one_shard = true;
+    process->status = 0;
+    process->service = service_manager_create();
+    return resolve_listeners(process) || run_process(process);
 }
 
 static int start_process(struct process *process)
@@ -624,9 +677,8 @@ static int start_process(struct process *process)
     secrets_keep_out_of_dumps(&process->config, &process->listeners);
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
-    process->main_io = io_create(&process->logger);
-    process->controller_io = io_create(&process->logger);
-    return run_process(process);
+    int status = run_process(process);
+    return status == STATUS_ONE_SHARD ? run_again_with_one_shard(process) : status;
 }
 
 static int only_check_config(struct process *process)

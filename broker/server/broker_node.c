@@ -155,6 +155,8 @@ static void take_refusal(struct broker_shard *shard, struct shard_turn *turn)
 static void end_after_refusal(struct broker_node *node, bool has_succeeded)
 {
     (void)has_succeeded;
+    bool is_unsupported = node->refusal_error == KAFKA_UNSUPPORTED_VERSION;
+    if (is_unsupported && node->options.on_unsupported && node->options.on_unsupported(node->options.user)) return;
     node->options.on_failed(node->options.user, node->refusal);
 }
 
@@ -167,6 +169,7 @@ void broker_node_on_refused(struct broker_node *node, enum kafka_error error, co
             : "";
     (void)snprintf(node->refusal, sizeof node->refusal, "the controller refuses broker %d: %s (%s)%s", config_node_id(node->options.config),
                    message && *message ? message : kafka_error_message((int16_t)error), kafka_error_name((int16_t)error), way_out);
+    node->refusal_error = error;
     shard_round(node, take_refusal, end_after_refusal);
 }
 

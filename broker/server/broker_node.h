@@ -29,12 +29,17 @@ struct broker_node_options {
     int16_t first_producer_epoch; /* of a new transactional id; above 0 only in tests, which want to see epochs run out */
     /* Counts the file descriptors of the process, for `skiff doctor`. Optional. */
     void (*count_descriptors)(int64_t *used, int64_t *max);
+    /* How busy a shard's loop has been lately. Called on that loop. Optional. */
+    int32_t (*busy_percent)(struct env *env);
     /* Makes the loop of one more shard, during broker_node_open(). It must run only after that, and end before the node is destroyed. */
     struct env *(*create_loop)(void *user);
     /* The broker is active: clients are served from now on. Optional. */
     void (*on_active)(void *user, int64_t now_us);
     /* The node cannot go on, and the process must end: its disks failed, the controller refused it, or the metadata has a newer version. */
     void (*on_failed)(void *user, const char *reason);
+    /* Optional. Called when the controller has refused the broker for its feature levels, as it does if the cluster allows no shards yet.
+     * If it returns false, on_failed() follows. */
+    bool (*on_unsupported)(void *user);
     void *user;
 };
 

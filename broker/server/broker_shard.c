@@ -390,6 +390,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);
     dispatch->descriptors.count = shard->node->options.count_descriptors;
+    dispatch->busy_percent = shard->node->options.busy_percent;
     dispatch->shard = shard->index;
     dispatch->shard_count = shard->node->layout.count;
     dispatch->shards = shard->node->dispatches;
@@ -416,6 +417,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
         &(struct catalog_sources){shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
+    /* The first shard is created before the default of num.shards is known. */
+    shard->server.limits.pending_bytes_max = (int64_t)config_budget(shard->config, BUDGET_PENDING_BYTES);
     shard->server.memory.limit /= node->layout.count;
     if (!is_first_shard(shard)) server_add_colleague(&node->shards[0]->server, &shard->server);
     return ERR_OK;

@@ -64,6 +64,7 @@ struct broker_node {
     struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
     struct health_check *health; /* NULL until the broker is active */
     bool is_listening;
+    enum kafka_error refusal_error;
     char refusal[CONFIG_LINE_MAX];
     struct {
         void (*done)(void *user, bool is_clean);

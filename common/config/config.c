@@ -103,6 +103,7 @@ void config_init(struct config *config, void (*on_warning)(void *user, const cha
         bool is_valid = setting_parse(setting, value->text, &value->number, reason);
         ASSERT(is_valid);
     }
+    config->values[CONFIG_NUM_SHARDS].number = 1; /* until a broker's process has looked at its cores and directories */
 }
 
 void config_deinit(struct config *config) { arena_deinit(&config->arena); }

@@ -25,6 +25,8 @@
 
 #define MEM_FLUSH_US 1000000 /* cached blocks of a past load would keep their pages, and the room in the cache */
 
+#define LOAD_INTERVAL_US 10000000
+
 #define COMMIT_THREADS    4
 #define HANDSHAKE_THREADS 2
 #define CHORE_THREADS     4
@@ -47,7 +49,23 @@ void io_enter(struct io *io)
     if (io->is_now_fresh) return;
     io->is_now_fresh = true;
     io->env.now_us = clock_us();
+    if (io->load.poll_began_us) io->load.idle_us += io->env.now_us - io->load.poll_began_us;
+    io->load.poll_began_us = 0;
 }
+
+/* libuv can measure idle time, too, but needs a second system call for each poll. */
+static void begin_idle_time(struct io *io)
+{
+    if (io->load.poll_began_us) return; /* the last poll brought no work */
+    int64_t now_us = clock_us(), interval_us = now_us - io->load.began_us;
+    io->load.poll_began_us = now_us;
+    if (io->load.began_us && interval_us < LOAD_INTERVAL_US) return;
+    if (io->load.began_us) io->load.busy_percent = (int32_t)(100 * (interval_us - io->load.idle_us) / interval_us);
+    io->load.began_us = now_us;
+    io->load.idle_us = 0;
+}
+
+int32_t io_busy_percent(struct env *env) { return io_of(env)->load.busy_percent; }
 
 static void on_idle(uv_idle_t *idle) { (void)idle; }
 
@@ -119,6 +137,7 @@ static void on_prepare(uv_prepare_t *prepare)
     struct io *io = CONTAINER_OF(prepare, struct io, prepare);
     end_turn(io);
     arm_timer(io);
+    begin_idle_time(io);
     io->is_now_fresh = false;
 }
 

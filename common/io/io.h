@@ -23,6 +23,9 @@ void io_drop_operations(struct io *io);
 /* Does the same, and closes what is open. No callback comes any more. */
 void io_destroy(struct io *io);
 
+/* For how much of the last interval of ten seconds the loop of this io_env() did not wait for events. */
+int32_t io_busy_percent(struct env *env);
+
 /* Runs the io on a thread of its own, until io_stop(). */
 void io_start_thread(struct io *io, const char *name);
 void io_join_thread(struct io *io);

@@ -53,6 +53,11 @@ struct io {
     int64_t deadline_us, armed_us;
     int64_t mem_flush_us;
     bool is_now_fresh;
+    struct {
+        int64_t began_us, idle_us; /* of the current interval */
+        int64_t poll_began_us;     /* 0: the loop does not wait for events now */
+        int32_t busy_percent;      /* of the last interval */
+    } load;
     _Atomic bool is_stopping;
     uv_thread_t thread;
     char thread_name[16];

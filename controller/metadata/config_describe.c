@@ -68,8 +68,9 @@ static void broker_chain(struct chain *chain, const struct asked_node *node, con
     chain_add_stored(chain, node, setting, common, CONFIG_SOURCE_BROKER_DEFAULT);
     if (value->is_set) chain_add(chain, setting->name, unless_provided(value, value->text), CONFIG_SOURCE_STATIC);
     bool is_told_when_set = dynamic_config_is_hidden(setting);
-    if (setting->default_text && !is_told_when_set)
-        chain_add(chain, setting->name, slice_str(setting->default_text), CONFIG_SOURCE_DEFAULT);
+    bool is_chosen_at_start = setting == &config_table[CONFIG_NUM_SHARDS] && !value->is_set;
+    struct slice default_text = is_chosen_at_start ? value->text : slice_str(setting->default_text);
+    if (!slice_is_null(default_text) && !is_told_when_set) chain_add(chain, setting->name, default_text, CONFIG_SOURCE_DEFAULT);
 }
 
 /* The value that is set for all brokers. Shows it even if it is not allowed, and therefore ignored, so that somebody can find and remove

@@ -11,6 +11,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
 usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security"
+if (($(nproc) > 2)); then usual_parts+=" shards"; fi
 client_program=$tools/failover-client
 rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 . "$root/deploy/demo/steer.sh"

@@ -89,7 +89,7 @@ static bool write_local_config(struct local_cluster *cluster, int32_t id, const 
     node->log_path = ARENA_TEXT(&cluster->arena, "%s/%d.log", cluster->directory, id);
     FILE *file = fopen(node->config_path, "we");
     if (!file) return false;
-    (void)fprintf(file, "node.id=%d\nprocess.roles=broker,controller\nlog.dirs=%s/%d\n", id, cluster->directory, id);
+    (void)fprintf(file, "node.id=%d\nprocess.roles=broker,controller\nnum.shards=1\nlog.dirs=%s/%d\n", id, cluster->directory, id);
     (void)fprintf(file, "listeners=PLAINTEXT://127.0.0.1:%u,CONTROLLER://127.0.0.1:%u\n", node->client.number, node->controller.number);
     (void)fputs("controller.listener.names=CONTROLLER\ncontroller.quorum.voters=", file);
     for (int32_t i = 0; i < cluster->node_count; i++)

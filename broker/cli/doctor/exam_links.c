@@ -24,6 +24,7 @@ static const struct {
     {"controller", "docs/operate/runbook.md#skiffnoactivecontroller"},
     {"node-down", "docs/operate/runbook.md#skiffnodedown"},
     {"version", "docs/operate/runbook.md#skiffmixedversions"},
+    {"saturated", "docs/operate/production.md#use-more-cores"},
     {"open-files", "docs/operate/runbook.md#skiffoutoffiles"},
     {"disk-failed", "docs/operate/runbook.md#skiffdiskfailed"},
     {"disk-full", "docs/operate/runbook.md#skiffdiskfull"},

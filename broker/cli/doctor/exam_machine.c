@@ -10,6 +10,7 @@
 #define SKEW_MS_MAX               2000
 #define FILES_SHARE_MAX           0.8
 #define FILES_LIMIT_MIN           4096
+#define SATURATED_PERCENT         90
 #define FREE_SHARE_MIN            0.1
 
 static void examine_version(struct exam *exam, int32_t node, struct slice version)
@@ -51,6 +52,26 @@ static void examine_open_files(struct exam *exam, int32_t node, int64_t used, in
         cure = "each connection needs one: raise the limit to 100000 (LimitNOFILE in the unit, or ulimit -n), and restart the node";
     exam_add(exam, cure ? FINDING_WARNING : FINDING_OK, "open-files", node,
              EXAM_TEXT(exam, "node %d has %lld of %lld files open", node, (long long)used, (long long)max), cure);
+}
+
+static void examine_loops(struct exam *exam, int32_t node, const int32_t *percents, int32_t count)
+{
+    int32_t busiest = 0;
+    int64_t sum = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (percents[i] > percents[busiest]) busiest = i;
+        sum += percents[i];
+    }
+    if (percents[busiest] < SATURATED_PERCENT) return;
+    long long others = count > 1 ? (sum - percents[busiest]) / (count - 1) : percents[busiest];
+    const char *text = count > 1
+                           ? EXAM_TEXT(exam, "shard %d of node %d is saturated: busy %d%% of the time, the other shards %lld%%", busiest,
+                                       node, percents[busiest], others)
+                           : EXAM_TEXT(exam, "the only shard of node %d is saturated: busy %d%% of the time", node, percents[busiest]);
+    const char *cure = others < SATURATED_PERCENT / 2 ? "spread the load over more partitions and connections: each uses one shard"
+                                                      : "raise num.shards and restart the node if it has idle cores, or add nodes";
+    exam_add(exam, FINDING_WARNING, "saturated", node, text,
+             EXAM_TEXT(exam, "%s. If `top -H` shows no busy thread, the loop waits for the disk or for a core", cure));
 }
 
 static void examine_log_dir(struct exam *exam, int32_t node, const struct describe_log_dirs_response_results *dir, bool is_full,
@@ -157,6 +178,7 @@ void exam_machine(struct exam *exam, const struct client_node *node)
                  EXAM_TEXT(exam, "node %d does not report its clock and its open files", node->id),
                  "upgrade it, or look at `date` and /proc/PID/limits on its host");
     if (facts->skiff_open_files > 0) examine_open_files(exam, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
+    if (facts->skiff_busy_percents_count > 0) examine_loops(exam, node->id, facts->skiff_busy_percents, facts->skiff_busy_percents_count);
     examine_disks(exam, node->id, facts, dirs);
     examine_records(exam, node->id, facts);
     exam_config(exam, node->id, facts);

@@ -179,8 +179,9 @@ void queue_write_letters(struct queue *queue, int64_t now_us)
 {
     const struct queues_options *options = &queue->queues->options;
     struct queue_letters *letters = &queue->letters;
-    const struct share_span *span =
-        letters->read || letters->produce.link || now_us < letters->pause_until_us ? NULL : share_window_dead_letters(&queue->window);
+    const struct share_span *span = letters->read || peer_call_is_pending(&letters->produce) || now_us < letters->pause_until_us
+                                        ? NULL
+                                        : share_window_dead_letters(&queue->window);
     if (!span) return;
     const struct image_topic *topic = letter_topic(queue);
     const char *flaw = letter_topic_flaw(queue, topic);

@@ -328,11 +328,20 @@ NOT_INLINED static void set_unused_folders_aside(const struct layout_dir *dir, u
     }
 }
 
+/* Whether a start with several shards has left their folders, but never joined a cluster. */
+NOT_INLINED static bool has_abandoned_folders(const struct layout_dir *dir)
+{
+    char path[PATH_BYTES_MAX];
+    struct layout_dir all = *dir;
+    all.count = SHARDS_MAX;
+    return walk_folder(dir->env, shard_folder(dir->path, 1, path), true, stop_at_log, NULL) == ERR_OK && !has_any_data(&all);
+}
+
 /* Returns whether it has locked the directory. */
 static bool change_layout(struct layout_dir *dir, uint32_t count)
 {
     char lock[PATH_BYTES_MAX];
-    if (is_new_dir(dir) || !log_dir_join(dir->path, LOCK_FILE, lock) || env_lock_file(dir->env, lock) != ERR_OK) return false;
+    if (!log_dir_join(dir->path, LOCK_FILE, lock) || env_lock_file(dir->env, lock) != ERR_OK) return false;
     enum err err = reshard_dir(dir, count);
     if (!err) env_mark(dir->env, "the number of shards has changed");
     if (err)
@@ -363,6 +372,23 @@ static const struct layout_dir *find_deciding_dir(struct layout_dir *dirs, size_
     return deciding;
 }
 
+uint32_t shard_layout_find_count(struct env *env, const char *const *log_dirs, size_t dir_count, int32_t node_id)
+{
+    uint32_t count = 0;
+    int64_t newest_epoch = INT64_MIN;
+    for (size_t i = 0; i < dir_count; i++) {
+        struct layout_dir dir = {.env = env, .path = log_dirs[i], .node_id = node_id, .meta.broker_epoch = -1};
+        find_layout(&dir);
+        if (dir.is_readable && !has_any_data(&dir)) continue;
+        /* Without a readable meta.properties the count is a guess, which any other directory overrides. */
+        int64_t epoch = is_new_dir(&dir) ? INT64_MIN : dir.meta.broker_epoch;
+        if (count > 0 && epoch <= newest_epoch) continue;
+        count = dir.count;
+        newest_epoch = epoch;
+    }
+    return count;
+}
+
 struct shard_layout shard_layout_settle(struct env *env, const char *const *log_dirs, size_t dir_count, int32_t node_id, uint32_t wanted)
 {
     struct layout_dir *dirs = mem_calloc(dir_count, sizeof *dirs);
@@ -377,7 +403,8 @@ struct shard_layout shard_layout_settle(struct env *env, const char *const *log_
                  deciding->path, deciding->obstacle);
     for (size_t i = 0; i < dir_count; i++) {
         if (dirs[i].count > 0) set_unused_folders_aside(&dirs[i], dirs[i].has_meta ? dirs[i].count : layout.count);
-        bool must_change = dirs[i].is_readable && !dirs[i].obstacle && dirs[i].count != layout.count;
+        if (!dirs[i].is_readable || dirs[i].obstacle) continue;
+        bool must_change = is_new_dir(&dirs[i]) ? has_abandoned_folders(&dirs[i]) : dirs[i].count != layout.count;
         if (must_change && change_layout(&dirs[i], layout.count)) layout.locked_dirs |= UINT64_C(1) << i;
     }
     mem_free(dirs);

@@ -28,6 +28,8 @@ struct shard_layout {
     uint64_t locked_dirs; /* a bit for each entry of log.dirs that is locked already */
 };
 
+/* The number of shards that the directories have; the newest decides. 0: all are new. Changes nothing. */
+uint32_t shard_layout_find_count(struct env *env, const char *const *log_dirs, size_t dir_count, int32_t node_id);
 /* Brings the directories to `wanted` shards if that is safe. Otherwise logs why not, and returns the number that they have. A directory
  * that cannot be brought to the number is left to its opening, which refuses it. */
 struct shard_layout shard_layout_settle(struct env *env, const char *const *log_dirs, size_t dir_count, int32_t node_id, uint32_t wanted);

@@ -21,7 +21,7 @@ struct controller_node;
 struct broker_node;
 struct process;
 
-#define CLUSTER_SHARDS_MAX 3
+#define CLUSTER_SHARDS_MAX 8
 #define CLIENT_PORT        9092 /* PLAINTEXT in every seed, and its clients may do everything */
 #define CONTROLLER_PORT    9093 /* needs workload_dialer(), as does workload.port */
 

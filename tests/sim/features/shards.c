@@ -1,5 +1,9 @@
 /* Nodes with several shards. Each start may ask for another number, and the shards of a node fall behind each other. */
+#include "common/array.h"
 #include "tests/sim/cluster/faults_internal.h"
+
+/* Mostly few, because each shard costs the run as much as a broker. */
+static const int64_t COUNTS[] = {1, 1, 2, 2, 2, 3, 3, CLUSTER_SHARDS_MAX};
 
 static void draw_shards(struct cluster *cluster, struct prng *prng) { cluster->shard_draws = *prng; }
 
@@ -9,7 +13,7 @@ static void configure_shards(const struct cluster_node *node, struct config *con
 {
     struct cluster *cluster = node->cluster;
     const struct image *image = node->has_stopped_in_order ? cluster_newest_image(cluster) : NULL;
-    const int64_t drawn = prng_range(&cluster->shard_draws, 1, CLUSTER_SHARDS_MAX);
+    const int64_t drawn = COUNTS[prng_below(&cluster->shard_draws, ARRAY_COUNT(COUNTS))];
     const struct image_broker *broker =
         image && image->index >= cluster->checker.truth_index ? image_broker_get(image, (int32_t)node->index) : NULL;
     if (!node->has_stopped_in_order || (broker && !image_broker_is_active(broker))) cluster->nodes[node->index].configured_shards = drawn;

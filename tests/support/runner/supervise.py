@@ -33,7 +33,7 @@ def environment_of(program: Program, limit: int, tap: Path) -> dict[str, str]:
     # Scripts call Python thousands of times, and a version manager's wrapper takes longer to start than Python itself.
     path = os.path.dirname(sys.executable) + os.pathsep + os.environ.get("PATH", os.defpath)
     libcheck = {"CK_TAP_LOG_FILE_NAME": str(tap.resolve()), "CK_DEFAULT_TIMEOUT": str(limit * 9 // 10)}
-    return {**os.environ, "PATH": path, "TEST_SUFFIX": program.folder_suffix, **libcheck, **program.variables}
+    return {**os.environ, "PATH": path, "SKIFF_CORES": "1", "TEST_SUFFIX": program.folder_suffix, **libcheck, **program.variables}
 
 
 def start(program: Program, environment: dict[str, str], log: Path) -> int:

@@ -4,7 +4,7 @@ import os
 import ssl
 
 from issuer import SigningKey, bearer_settings, key_set
-from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, properties, same, tool, write
+from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, properties, reserve_port, same, tool, write
 from visitor import RegistryNode, Visitor, error_of, record
 
 certificate("ca", "/CN=authority")
@@ -95,6 +95,8 @@ with_logins()
 node.stop()
 node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name.registry.ssl.client.auth": "requested",
                       "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
+# As in a container, the node cannot reach its advertised address.
+node.settings["advertised.listeners"] = f"SASL_SSL://127.0.0.1:{reserve_port()}"
 node.start()
 with_certificates()
 node.stop()

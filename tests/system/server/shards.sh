@@ -30,7 +30,7 @@ launch copy only
 must "both commit" both_commit
 restart_with 0 3
 restart_with 1 2
-restart_with 2 4
+restart_with 2 8
 check "a node counts the partitions of all its shards" shows '^skiff_replicas 12$' page_of 2
 check "lags are there for the partitions of all shards" await 20 has_all_lags
 check "the doctor reads the cluster" shows 'controller' "$skiff" doctor --bootstrap-server "$bootstrap"

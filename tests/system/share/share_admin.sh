@@ -12,5 +12,5 @@ same "also if the old one had the same start" "0 1 2 3 4 5" "$(member made_anew 
 same "or if a member of the old one accepts its records late" "0 1 2 3 4 5" "$(member accepted_late)"
 matches "a dead-letter topic that could never be created is refused" "Topic name is invalid" \
   "$("$tools/skiff" configs --bootstrap-server "$bootstrap" --alter --group workers --add-config errors.deadletterqueue.topic.name=dlq.a/b 2>&1)"
-check "a missing dead-letter topic does not hold the group up" member rejected_without_topic
+check "a missing dead-letter topic does not hold the group up" member rejected dlq.missing
 check "the log names the records without a dead letter" await 10 grep -q "gives up offsets 0-3 .* there is no such topic" "$work/cluster/0/log"

@@ -58,9 +58,9 @@ def accepted_late():
     print(*Member("new").fetch())
 
 
-def rejected_without_topic() -> None:
-    """Rejects four records while the dead-letter topic does not exist, and waits until the group's start has passed them."""
-    setting = {"Name": "errors.deadletterqueue.topic.name", "Value": "dlq.missing"}
+def rejected(dead_letter_topic: str) -> None:
+    """Rejects four records, and waits until the group's start has passed them."""
+    setting = {"Name": "errors.deadletterqueue.topic.name", "Value": dead_letter_topic}
     PEER.insist("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 32, "ResourceName": NAME, "Configs": [setting]}]})
     begin_at_0()
     member = Member("m")

@@ -1,5 +1,6 @@
-/* The memory limit of a process, from trees of control groups as both versions of the kernel's interface show them. */
-#include "broker/process/memory_limit.h"
+/* The limits of memory and cores of a process, from trees of control groups as both versions of the kernel's interface show them. */
+#include "broker/process/cgroup.h"
+#include "broker/process/default_shards.h"
 #include "broker/server/broker_options.h"
 #include "tests/support/suite.h"
 
@@ -39,7 +40,8 @@ static void put(const char *path, const char *text)
     ck_assert_int_ge(fputs(text, file), 0);
     ck_assert_int_eq(fclose(file), 0);
 }
-static int64_t find(void) { return memory_limit_find(membership, root); }
+static int64_t find(void) { return cgroup_memory_limit(membership, root); }
+static int64_t find_cores(void) { return cgroup_core_limit(membership, root); }
 
 START_TEST(without_groups_there_is_no_limit)
 {
@@ -102,6 +104,65 @@ START_TEST(requests_get_an_eighth_of_it)
 }
 END_TEST
 
+START_TEST(the_cleaners_of_all_shards_get_an_eighth_of_it)
+{
+    struct config config;
+    config_init(&config, NULL, NULL);
+    config.memory_limit_bytes = 1024 * MB;
+    ck_assert_int_eq(config_override(&config, "num.shards=8"), ERR_OK);
+    ck_assert_int_eq(cleaner_settings_of_file(&config).memory_bytes, 16 * MB);
+    config_deinit(&config);
+}
+END_TEST
+
+START_TEST(version_2_has_the_lowest_quota_in_whole_cores)
+{
+    put("membership", "0::/pods/a\n");
+    put("pods/a/cpu.max", "max 100000\n");
+    ck_assert_int_eq(find_cores(), 0);
+    put("pods/a/cpu.max", "325000 50000\n");
+    ck_assert_int_eq(find_cores(), 6);
+    put("pods/cpu.max", "400000 100000\n");
+    put("cpu.max", "100000 0\n");
+    ck_assert_int_eq(find_cores(), 4);
+    put("cpu.max", "10000 100000\n");
+    ck_assert_int_eq(find_cores(), 1);
+}
+END_TEST
+
+START_TEST(version_1_has_quota_and_period_in_two_files)
+{
+    put("membership", "3:cpuset:/other\n2:cpu,cpuacct:/docker/abc\n0::/\n");
+    put("cpu/other/cpu.cfs_quota_us", "100000\n");
+    put("cpu/other/cpu.cfs_period_us", "100000\n");
+    put("cpu/docker/abc/cpu.cfs_quota_us", "-1\n");
+    put("cpu/docker/abc/cpu.cfs_period_us", "100000\n");
+    ck_assert_int_eq(find_cores(), 0);
+    put("cpu/docker/cpu.cfs_quota_us", "300000\n");
+    put("cpu/docker/cpu.cfs_period_us", "100000\n");
+    ck_assert_int_eq(find_cores(), 3);
+}
+END_TEST
+
+static const struct {
+    struct node_resources resources;
+    uint32_t shards;
+} machines[] = {
+    {{.cores = 2}, 1},
+    {{.cores = 3}, 3},
+    {{.cores = 64}, 8},
+    {{.cores = 64, .memory_bytes = 64 * MB}, 1},
+    {{.cores = 64, .memory_bytes = 1024 * MB}, 4},
+    {{.cores = 64, .disk_bytes = INT64_C(10240) * MB}, 5},
+    {{.cores = 64, .dir_count = 24}, 2},
+};
+
+START_TEST(the_scarcest_resource_gives_the_number_of_shards)
+{
+    ck_assert_uint_eq(default_shards_for(machines[_i].resources), machines[_i].shards);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -110,6 +171,10 @@ int main(void)
         TEST(version_1_beside_an_empty_version_2),
         TEST(a_group_that_is_not_where_its_name_says_is_that_of_the_mount),
         TEST_LOOP(requests_get_an_eighth_of_it, 0, sizeof shares / sizeof *shares),
+        TEST(the_cleaners_of_all_shards_get_an_eighth_of_it),
+        TEST(version_2_has_the_lowest_quota_in_whole_cores),
+        TEST(version_1_has_quota_and_period_in_two_files),
+        TEST_LOOP(the_scarcest_resource_gives_the_number_of_shards, 0, COUNT_OF(machines)),
     };
-    return check_main("memory_limit", tests, COUNT_OF(tests), setup, teardown);
+    return check_main("resources", tests, COUNT_OF(tests), setup, teardown);
 }
