@@ -17,6 +17,7 @@ struct env_tls {
     bool is_server, checks_host;
 };
 struct tls_session {
+    char expected_host[64]; /* of a client: the name that the server's certificate must have */
     struct env_tls settings;
     bool is_optional, has_hello;
     struct sim_certificate peer;
@@ -123,7 +124,7 @@ static const char *verify_peer(struct sim_stream *stream)
     if (own->is_server && own->client_auth == TLS_CLIENT_AUTH_NONE) peer->issuer = 0;
     if (own->is_server && !peer->issuer) return own->client_auth == TLS_CLIENT_AUTH_REQUIRED ? "the client has no certificate" : NULL;
     if (!own->truststore || !(own->truststore->trusted_issuers & peer->issuer)) return "the certificate's issuer is not trusted";
-    if (own->is_server || strcmp(peer->host, stream->peer) == 0) return NULL;
+    if (own->is_server || strcmp(peer->host, stream->tls->expected_host) == 0) return NULL;
     own->sim->tls->wrong_hosts += !own->checks_host;
     return own->checks_host ? "the certificate is for another host" : NULL;
 }
@@ -173,9 +174,10 @@ void stream_continue_tls(struct sim_stream *stream)
 static void start_tls(struct env_stream *base, struct env_tls *tls, const char *host, bool is_optional)
 {
     struct sim_stream *stream = CONTAINER_OF(base, struct sim_stream, stream);
-    ASSERT(host ? !tls->is_server && strcmp(host, stream->peer) == 0 : tls->is_server);
+    ASSERT(host ? !tls->is_server && strlen(host) < sizeof stream->tls->expected_host : tls->is_server);
     stream->tls = sim_alloc(sizeof *stream->tls);
     *stream->tls = (struct tls_session){.settings = *tls, .is_optional = is_optional};
+    if (host) memcpy(stream->tls->expected_host, host, strlen(host));
     stream->is_in_tls_handshake = true;
     if (tls->is_server) begin_handshake_timeout(stream);
 }
