@@ -578,7 +578,7 @@ START_TEST(a_large_fence_changes_each_partition_once)
     for (size_t t = 0; t < COUNT_OF(names); t++)
         ck_assert_int_eq(fixture_create_topic(f, names[t], METADATA_RECORDS_PER_OPERATION_MAX / 2 + 1), KAFKA_NONE);
     sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
-    ck_assert(sim_wait(f->sim, is_fenced_at_next_node, &f->nodes[0], 2 * SIM_SECOND));
+    ck_assert(sim_wait(f->sim, is_fenced_at_next_node, &f->nodes[0], 2L * SIM_SECOND));
     for (size_t t = 0; t < COUNT_OF(names); t++) {
         const struct image_topic *topic = fixture_topic(f, 1, names[t]);
         for (const struct image_partition *p = topic->partitions; p < topic->partitions + topic->partition_count; p++)

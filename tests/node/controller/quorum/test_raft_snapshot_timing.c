@@ -10,7 +10,7 @@ START_TEST(a_snapshot_waits_for_the_end_of_a_burst_or_twice_its_bytes)
     ck_assert_int_eq(raft_rig_write(rig, 7, 50000), 7);
     sim_run_for(rig->sim, SIM_SECOND / 2);
     ck_assert_int_eq(raft_rig_lines(rig, 0, "took a snapshot"), 0);
-    sim_run_for(rig->sim, 3 * SIM_SECOND);
+    sim_run_for(rig->sim, 3L * SIM_SECOND);
     ck_assert_int_eq(raft_rig_lines(rig, 0, "took a snapshot"), 1);
     ck_assert_int_eq(raft_rig_write(rig, 9, 50000), 9);
     sim_run_for(rig->sim, SIM_SECOND / 2);
