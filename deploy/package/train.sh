@@ -14,7 +14,7 @@ start() { # NODES FLUSH-POLICY SHARDS
   cluster clean
   cluster start --nodes "$1" --port 0 --wait --server "$server" --set "log.flush.policy=$2" --set "num.shards=$3" \
     --set log.retention.ms=-1 --set log.cleaner.backoff.ms=20 --set group.initial.rebalance.delay.ms=0 \
-    --set group.consumer.assignment.interval.ms=0
+    --set group.consumer.assignment.interval.ms=0 --set broker.demotion.timeout.ms=60000 # the clients follow no new leader
   replicas=$1
   address=$(cluster bootstrap | cut -d, -f1)
 }
