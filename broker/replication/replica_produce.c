@@ -340,6 +340,13 @@ static void on_produce_timeout(struct env_timer *timer, int64_t now_us)
     }
 }
 
+/* As in Kafka, the timeout limits the wait for the ISR, which begins after the append. */
+static void start_produce_timeout(struct replica_produce *request, int64_t now_us)
+{
+    if (heap_is_linked(&request->timer.node)) return;
+    env_timer_set(request->manager->env, &request->timer, saturating_add_i64(now_us, max_i64(request->timeout_ms, 0) * 1000 + 1));
+}
+
 static void begin_produce(struct replica_manager *m, struct replica_produce *request)
 {
     request->manager = m;
@@ -375,8 +382,6 @@ void replica_manager_produce(struct replica_manager *m, struct replica_produce *
     for (size_t i = 0; i < request->partition_count; i++) take_produce(m, &request->partitions[i]);
     count_dequeued(request);
     struct produce_partition none = {.request = request};
-    if (request->acks == -1 && request->pending > 1)
-        env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000 + 1));
     settle_produce(&none);
 }
 
@@ -441,6 +446,7 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
         settle_produce(part);
         return;
     }
+    if (!part->waiter.is_local) start_produce_timeout(part->request, now_us);
     part->waiter.sender = part->request->sender;
     part->waiter.leader_epoch = replica->partition.leader_epoch;
     struct partition_event event = {.type = PARTITION_WAITING, .now_us = now_us, .waiting = &part->waiter};

@@ -918,7 +918,6 @@ START_TEST(a_failed_or_stalled_flush_takes_the_directory_offline)
         sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + 60 * SIM_SECOND);
     struct producing p;
     world_produce(&w, &p, "t", 0, -1, 3);
-    p.request.timeout_ms = 30000;
     ck_assert(sim_wait(w.sim, is_true, &w.has_failed, 20 * SIM_SECOND));
     ck_assert_ptr_nonnull(strstr(w.failure, "offline"));
     ck_assert_int_eq(world_produced(&w, &p), _i == 0 ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_REQUEST_TIMED_OUT);
