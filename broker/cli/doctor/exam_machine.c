@@ -128,18 +128,20 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
                            facts->skiff_stuck_transactions),
                  "its log names the partitions: see skiff transactions find-hanging");
     if (facts->skiff_set_aside_logs > 0)
-        exam_add(exam, FINDING_WARNING, "set-aside", id,
-                 EXAM_TEXT(exam, "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)",
-                           id, facts->skiff_set_aside_logs),
-                 "they are in the directories LOG_DIR/*-stray with a file skiff.set-aside. `skiff set-aside restore DIR` produces "
-                 "them again, and `print` shows them; remove the directory when they are dealt with");
+        exam_add(
+            exam, FINDING_WARNING, "set-aside", id,
+            EXAM_TEXT(exam, "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)", id,
+                      facts->skiff_set_aside_logs),
+            "they are in the directories LOG_DIR/{,shard*/}*-stray with a file skiff.set-aside. `skiff set-aside restore DIR` produces "
+            "them again, and `print` shows them; remove the directory when they are dealt with");
     if (facts->skiff_unconfirmed_tails > 0)
-        exam_add(exam, FINDING_OK, "unconfirmed-tails", id,
-                 EXAM_TEXT(exam,
-                           "node %d keeps %d tails of logs that were cut after an outage, in LOG_DIR/*-stray. If a broker was started "
-                           "from an old copy of its disk, they may have been acknowledged: run `skiff set-aside restore DIR`",
-                           id, facts->skiff_unconfirmed_tails),
-                 NULL);
+        exam_add(
+            exam, FINDING_OK, "unconfirmed-tails", id,
+            EXAM_TEXT(exam,
+                      "node %d keeps %d tails of logs that were cut after an outage, in LOG_DIR/{,shard*/}*-stray. If a broker was started "
+                      "from an old copy of its disk, they may have been acknowledged: run `skiff set-aside restore DIR`",
+                      id, facts->skiff_unconfirmed_tails),
+            NULL);
     if (facts->skiff_store_failing_seconds > 0)
         exam_add(exam, FINDING_WARNING, "store", id,
                  EXAM_TEXT(exam, "node %d has had errors of the object store for %d s, and keeps the records that it does not find there",
