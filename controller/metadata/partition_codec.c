@@ -132,7 +132,7 @@ static ALWAYS_INLINED int32_t take_varint(struct field_reader *r)
 }
 
 /* Returns 0 if another field comes next. */
-static ALWAYS_INLINED int32_t take_field(struct field_reader *r, uint8_t tag)
+static ALWAYS_INLINED int32_t take_tagged(struct field_reader *r, uint8_t tag)
 {
     if (r->at == r->end || *r->at != tag) return 0;
     r->at++;
@@ -143,7 +143,7 @@ static ALWAYS_INLINED int32_t take_field(struct field_reader *r, uint8_t tag)
 static ALWAYS_INLINED const uint8_t *enter_field(struct field_reader *r, uint8_t tag)
 {
     const uint8_t *outer_end = r->end;
-    int32_t size = take_field(r, tag);
+    int32_t size = take_tagged(r, tag);
     if (size <= r->end - r->at)
         r->end = r->at + size;
     else
@@ -173,17 +173,17 @@ static ALWAYS_INLINED void take_state(struct field_reader *r, struct decoded_cha
     Skiff__PartitionState *state = out->record.state = &out->state;
     const uint8_t *outer_end = enter_field(r, TAG_CHANGE_STATE);
     r->has_failed |= r->at == r->end; /* protobuf-c tells an empty state from none */
-    state->leader = from_zigzag(take_field(r, TAG_LEADER));
-    state->leader_epoch = take_field(r, TAG_LEADER_EPOCH);
-    state->partition_epoch = take_field(r, TAG_PARTITION_EPOCH);
+    state->leader = from_zigzag(take_tagged(r, TAG_LEADER));
+    state->leader_epoch = take_tagged(r, TAG_LEADER_EPOCH);
+    state->partition_epoch = take_tagged(r, TAG_PARTITION_EPOCH);
     state->n_isr = take_ids(r, TAG_ISR, state->isr = out->isr);
     state->n_elr = take_ids(r, TAG_ELR, state->elr = out->elr);
-    state->last_known_leader = from_zigzag(take_field(r, TAG_LAST_KNOWN_LEADER));
-    state->recovering = take_field(r, TAG_RECOVERING) != 0;
+    state->last_known_leader = from_zigzag(take_tagged(r, TAG_LAST_KNOWN_LEADER));
+    state->recovering = take_tagged(r, TAG_RECOVERING) != 0;
     state->n_adding = take_ids(r, TAG_ADDING, state->adding = out->adding);
     state->n_removing = take_ids(r, TAG_REMOVING, state->removing = out->removing);
-    state->unclean_epoch = take_field(r, TAG_UNCLEAN_EPOCH);
-    state->elr_epoch = take_field(r, TAG_ELR_EPOCH);
+    state->unclean_epoch = take_tagged(r, TAG_UNCLEAN_EPOCH);
+    state->elr_epoch = take_tagged(r, TAG_ELR_EPOCH);
     leave_field(r, outer_end);
 }
 
@@ -197,7 +197,7 @@ bool partition_codec_read_change(struct slice *batch, struct decoded_change *out
     out->record.topic_id = (ProtobufCBinaryData){(size_t)(r.end - r.at), (uint8_t *)(uintptr_t)r.at};
     r.at = r.end;
     leave_field(&r, change_end);
-    out->record.partition = take_field(&r, TAG_PARTITION);
+    out->record.partition = take_tagged(&r, TAG_PARTITION);
     take_state(&r, out);
     out->record.n_replicas = take_ids(&r, TAG_CHANGE_REPLICAS, out->record.replicas = out->replicas);
     leave_field(&r, record_end);

@@ -29,7 +29,7 @@ struct dial {
 
 /* ---- fencing --------------------------------------------------------------------------------------------------------- */
 
-static bool is_broker_lost(struct controller_node *node, int32_t broker_id)
+static bool is_still_lost(struct controller_node *node, int32_t broker_id)
 {
     uint32_t at = 0;
     for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, env_now_us(node->env))) != NO_BROKER;)
@@ -45,7 +45,7 @@ static void decide_fence(struct operation *operation)
     struct control control = operation_control(operation);
     int32_t id = (int32_t)operation->broker_id;
     if (!operation->has_more_steps) {
-        if (!is_broker_lost(node, id)) return;
+        if (!is_still_lost(node, id)) return;
         operation->has_evidence = heartbeats_has_evidence(&node->heartbeats, id);
     }
     bool is_large = node->image.partition_count > METADATA_RECORDS_PER_OPERATION_MAX;
