@@ -13,7 +13,7 @@ PROFILE_DIR := $(B)-profile
 # Both compilers would optimize for size what the training does not reach, or seldom: recovery, say. The last flags of each prevent that.
 ifeq ($(CC_IS_CLANG),1)
 PROFDATA = $(shell $(CC) -print-prog-name=llvm-profdata)
-PGO_PACKAGES := llvm, llvm-linker-tools and libclang-rt-dev
+PGO_PACKAGES := llvm and libclang-rt-dev
 PGO_GENERATE := -fprofile-generate=$(abspath $(PROFILE_DIR))
 PGO_MERGE = $(PROFDATA) merge --sparse -o $(PROFILE_DIR)/skiff.profdata $(PROFILE_DIR)/*.profraw
 PGO_USE := -flto -fprofile-use=$(PROFILE_DIR)/skiff.profdata -mllvm -pgso=false
