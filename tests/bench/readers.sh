@@ -13,6 +13,7 @@ measure_consumer_behind() {
   done <<<"$lines"
 }
 
+# shellcheck disable=SC2150 # the arguments are a command
 for_bulk_segments() { find "$work/cluster/0/data" -path '*/bulk-0/*.log' -exec "$@" \;; }
 read_with_cat() { for_bulk_segments cat {}; }
 read_with_consumer() { load consume "$address" bulk; }

@@ -15,7 +15,7 @@ static struct outcome run_model(int return_ticks, bool may_wait)
     struct outcome outcome = {0};
     uint32_t arrivals[256] = {1, 4}, queued = 0, flushing = 0;
     for (int64_t tick = 0, flushed_at = -1; tick < TICKS; tick++) {
-        queued += return_ticks ? arrivals[tick % 256] : tick % 7 == 0;
+        queued += return_ticks ? arrivals[tick % 256] : (uint32_t)(tick % 7 == 0);
         arrivals[tick % 256] = 0;
         if (tick == flushed_at) {
             arrivals[(tick + return_ticks) % 256] += flushing;
