@@ -16,7 +16,8 @@ from rig import TOOL, Node, eventually, reserve_port, tool, write
 from wire_cases import batch
 
 DISK_FAULTS = {"flush": "fdatasync -1 .data/", "write": "pwritev -1 .data/"}
-FAULTS = ("stop", *DISK_FAULTS, "proxy", "inbound", "outbound", "clock")
+PROXY_FAULTS = ("proxy", "inbound", "outbound")
+FAULTS = ("stop", *DISK_FAULTS, *PROXY_FAULTS, "clock")
 IDS = range(3)
 
 
@@ -36,11 +37,12 @@ class Cluster:
             node.launch(LD_PRELOAD=os.path.dirname(TOOL) + "/disk-fault.so", SKIFF_FAULT=os.path.abspath(node.name + ".fault"),
                         SKIFF_CLOCK=os.path.abspath(node.name + ".clock"))
         self.bootstrap = ",".join(node.await_start().address("CLIENT") for node in self.nodes)
-        for i in IDS:
-            status, text = tool("topics", "--bootstrap-server", self.bootstrap, "--create", "--topic", f"led-by-{i}",
-                                "--replica-assignment", f"{i}:{(i + 1) % 3}:{(i + 2) % 3}")
-            assert status == 0, text
+        assert eventually(lambda: all(self.create_topic(i) for i in IDS)), "the topics cannot be created"
         assert eventually(self.is_whole)
+
+    def create_topic(self, led_by: int) -> bool:
+        return tool("topics", "--bootstrap-server", self.bootstrap, "--create", "--if-not-exists", "--topic", f"led-by-{led_by}",
+                    "--replica-assignment", ":".join(str((led_by + i) % 3) for i in IDS))[0] == 0
 
     def add_proxy(self, target: int, port: int) -> str:
         def copy(data: bytes, source: socket.socket, sink: socket.socket, passes: threading.Event) -> None:

@@ -4,7 +4,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import check, eventually, finish
-from unhealthy import FAULTS, IDS, Cluster
+from unhealthy import FAULTS, IDS, PROXY_FAULTS, Cluster
 
 SETTINGS = {"broker.session.timeout.ms": 600000, "replica.lag.time.max.ms": 600000, "log.flush.stall.ms": 600000,
             "log.journal.bytes": 1048576}
@@ -18,7 +18,7 @@ def counts_one(cluster: Cluster) -> bool:
 
 
 def run(fault: str) -> dict[str, object]:
-    cluster = Cluster(fault, SETTINGS)
+    cluster = Cluster(fault, SETTINGS, has_proxies=fault in PROXY_FAULTS)
     sick = (cluster.controller() + ("--broker" in sys.argv)) % 3
     other = (sick + 1) % 3
     finding = FINDINGS.get(fault, "it is silent")
@@ -36,7 +36,7 @@ def run(fault: str) -> dict[str, object]:
     return results
 
 
-with ThreadPoolExecutor(len(FAULTS)) as pool:
+with ThreadPoolExecutor(3) as pool:
     for kind, outcome in zip(FAULTS, pool.map(run, FAULTS), strict=True):
         for name, is_good in outcome.items():
             check(f"{kind}: {name}", is_good)
