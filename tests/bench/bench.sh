@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Skiff beside Apache Kafka on this machine, in one run:
 #
-#   tests/bench/bench.sh [--rounds N] [--megabytes 1000] [--partitions N] [--only SYSTEM,...] [--quick] [--cold] [--PART]...
+#   tests/bench/bench.sh [--rounds N] [--kafka-rounds N] [--megabytes 1000] [--partitions N] [--only SYSTEM,...] [--quick] [--cold] [--PART]...
 #
 # README.md has the systems, the parts and their methods. SKIFF_SERVER names another program for Skiff's columns.
 set -Eeuo pipefail
@@ -13,7 +13,7 @@ work=$root/build/bench
 usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security"
 if (($(nproc) > 2)); then usual_parts+=" shards"; fi
 client_program=$tools/failover-client
-rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
+rounds= kafka_rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/bench/readers.sh"
@@ -28,6 +28,7 @@ rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-
 while (($#)); do
   case $1 in
     --rounds) rounds=${2:?}; shift 2 ;;
+    --kafka-rounds) kafka_rounds=${2:?}; shift 2 ;;
     --megabytes) megabytes=${2:?}; shift 2 ;;
     --partitions) wanted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
@@ -373,6 +374,7 @@ ulimit -Sn "$(ulimit -Hn)" # thousands of partitions and connections
 describe_run >"$work/results"
 for ((round = 1; round <= rounds; round++)); do
   echo "round $round of $rounds"
+  ((round <= ${kafka_rounds:-rounds})) || only=$(sed -E 's/kafka(-fsync)?//g' <<<"$only")
   if measures storage; then touch_memory; fi
   if measures bytes || measures small; then measure_floor; fi
   for name in ${only//,/ }; do
@@ -380,7 +382,7 @@ for ((round = 1; round <= rounds; round++)); do
     run_system "$name"
   done
   if measures small && ((round == 1)); then count_instructions; fi
-  if measures kills && [[ $only == *skiff-fsync* ]]; then "$root/tests/bench/pauses.sh" | grep -v '^#' | tee -a "$work/results"; fi
+  if measures kills && [[ $round == 1 && $only == *skiff-fsync* ]]; then "$root/tests/bench/pauses.sh" | grep -v '^#' | tee -a "$work/results"; fi
   if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
 "$root/tests/bench/report.py" all "$work/results"
