@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/faults_internal.h"
 
 #include "common/checked.h"
+#include "controller/control/demotion_control.h"
 
 #include <stdio.h>
 
@@ -229,6 +230,8 @@ static bool make_nodes_sound(struct cluster *cluster)
     liveness_of(cluster)->has_recovered = must_recover;
     workload_resume_producers(&cluster->workload);
     cluster_pass(cluster, 2L * TICK_MS * SIM_MS);
+    /* The reports of a fault that has just ended may still demote its node, so full ISRs do not yet mean that the cluster has recovered. */
+    if (must_recover && cluster_has(cluster, WITH(DEMOTION))) cluster_pass(cluster, DEMOTION_REPORT_US);
     return cluster_demand(cluster, have_all_begun) && (!must_recover || cluster_demand(cluster, has_recovered));
 }
 
