@@ -162,7 +162,7 @@ static bool run_reassign_tool(struct tool *tool)
     const char *path = tool_value(tool, PLAN_OPTION);
     if (!tool_needs_one_of(tool, "--generate --execute --verify --cancel --list")) return false;
     if (path && !partition_file_read(tool, path, FILE_OF_REPLICAS, &run.plan)) return false;
-    run.moves = topic_lookup_moves(tool);
+    run.moves = topic_lookup_moves(tool, false);
     if (!run.moves) return false;
     if (tool_has(tool, "--list")) return list_moves(tool, run.moves);
     bool has_dirs = reassign_dir_brokers(&run).count > 0 && !tool_has(tool, "--bootstrap-controller");

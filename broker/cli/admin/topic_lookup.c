@@ -70,11 +70,12 @@ const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool
     return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
 }
 
-const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool)
+const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool, bool may_be_denied)
 {
     if (!tool_connect(tool)) return NULL;
     struct list_partition_reassignments_request request = {.timeout_ms = tool_request_timeout_ms(tool), .topics_count = -1};
     const struct list_partition_reassignments_response *moves = tool_ask(tool, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
+    if (moves && may_be_denied && moves->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return moves;
     return moves && tool_check(tool, moves->error_code, moves->error_message) ? moves : NULL;
 }
 

@@ -15,8 +15,8 @@ void topic_lookup_suggest(struct tool *tool, const struct metadata_response *met
 
 /* The directories of one broker, with the replicas in them. */
 const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker);
-/* The reassignments in progress. */
-const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool);
+/* The reassignments in progress. With `may_be_denied`, a user without Describe on the cluster gets an empty list. */
+const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool, bool may_be_denied);
 /* NULL: the partition is not being moved. */
 const struct list_partition_reassignments_response_partitions *topic_lookup_move(const struct list_partition_reassignments_response *moves,
                                                                                  struct slice name, int32_t index);

@@ -221,7 +221,7 @@ static bool act_on_chosen_topics(struct tool *tool, const struct topics_options 
 {
     struct metadata_response *metadata = topic_lookup_all(tool);
     if (!metadata || !keep_chosen_topics(tool, options->topic, metadata)) return false;
-    const struct list_partition_reassignments_response *moves = tool_has(tool, "--describe") ? topic_lookup_moves(tool) : NULL;
+    const struct list_partition_reassignments_response *moves = tool_has(tool, "--describe") ? topic_lookup_moves(tool, true) : NULL;
     bool is_done = moves || !tool_has(tool, "--describe");
     if (metadata->topics_count == 0 && tool_has(tool, "--list")) tool_print(tool, "\n");
     for (int32_t t = 0; t < metadata->topics_count; t++) {
