@@ -24,7 +24,7 @@
     F(EVP_DigestFinal_ex) F(EVP_DigestInit_ex) F(EVP_DigestUpdate) \
     F(EVP_DigestVerify) F(EVP_DigestVerifyInit) F(EVP_MD_CTX_free) F(EVP_MD_CTX_new) F(EVP_PKEY_CTX_free) F(EVP_PKEY_CTX_new_from_name) \
     F(EVP_PKEY_CTX_set_rsa_padding) F(EVP_PKEY_CTX_set_rsa_pss_saltlen) F(EVP_PKEY_free) F(EVP_PKEY_fromdata) F(EVP_PKEY_fromdata_init) \
-    F(EVP_md5) F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OPENSSL_init_crypto) \
+    F(EVP_md5) F(EVP_sha1) F(EVP_sha256) F(EVP_sha384) F(EVP_sha512) F(HMAC) F(OPENSSL_init_crypto) \
     F(OSSL_PARAM_BLD_free) F(OSSL_PARAM_BLD_new) F(OSSL_PARAM_BLD_push_BN) \
     F(OSSL_PARAM_BLD_push_octet_string) F(OSSL_PARAM_BLD_push_utf8_string) F(OSSL_PARAM_BLD_to_param) F(OSSL_PARAM_free) \
     F(PKCS5_PBKDF2_HMAC) F(i2d_ECDSA_SIG)
@@ -67,14 +67,17 @@ struct digest crypto_hash(enum digest_type type, struct slice bytes)
     return digest;
 }
 
-struct digest crypto_md5(struct slice bytes)
+static struct digest hash_if_allowed(const EVP_MD *method, struct slice bytes)
 {
     struct digest digest = {0};
     unsigned size = 0;
-    if (libcrypto()->EVP_Digest(bytes.p, bytes.n, digest.bytes, &size, libcrypto()->EVP_md5(), NULL)) digest.size = size;
+    if (libcrypto()->EVP_Digest(bytes.p, bytes.n, digest.bytes, &size, method, NULL)) digest.size = size;
     libcrypto()->ERR_clear_error();
     return digest;
 }
+
+struct digest crypto_sha1(struct slice bytes) { return hash_if_allowed(libcrypto()->EVP_sha1(), bytes); }
+struct digest crypto_md5(struct slice bytes) { return hash_if_allowed(libcrypto()->EVP_md5(), bytes); }
 
 struct digest crypto_md5_of_pieces(struct slice (*next)(void *context), void *context)
 {

@@ -20,6 +20,8 @@ static inline size_t digest_size(enum digest_type type) { return 32 + 16 * (size
 NODISCARD bool crypto_load(void);
 
 struct digest crypto_hash(enum digest_type type, struct slice bytes);
+/* Only for formats that demand it. Size 0: this OpenSSL forbids SHA-1. */
+struct digest crypto_sha1(struct slice bytes);
 /* Only for names that other programs make this way. Size 0: this OpenSSL forbids MD5. */
 struct digest crypto_md5(struct slice bytes);
 /* The same of all that next() gives, until that is empty. */

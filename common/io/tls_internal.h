@@ -40,7 +40,7 @@
     F(ASN1_OBJECT_free) F(EVP_PKEY_get_bits) F(OBJ_txt2obj) F(PKCS12_SAFEBAG_free) F(PKCS12_SAFEBAG_get0_attr) F(PKCS12_SAFEBAG_get0_attrs) \
     F(PKCS12_SAFEBAG_get1_cert) F(PKCS12_unpack_authsafes) F(PKCS12_unpack_p7data) F(PKCS12_unpack_p7encdata) F(PKCS7_free) \
     F(X509_STORE_CTX_get_current_cert) F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_get_error_depth) F(X509_STORE_CTX_get_num_untrusted) \
-    F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc)
+    F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc) F(d2i_AutoPrivateKey)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

@@ -1,8 +1,10 @@
 /* Keystores and truststores. The content tells the format, whatever ssl.keystore.type says: Java's keytool has written PKCS12 into files
  * named .jks for years. No message quotes a file's content or a password. */
 #include "common/crypto/crypto.h"
+#include "common/crypto/jks.h"
 #include "common/crypto/pem.h"
 #include "common/io/tls_internal.h"
+#include "common/str.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -81,8 +83,9 @@ static bool read_pem_text(struct store_reading *reading, struct slice text, bool
 {
     struct writer pem;
     writer_init(&pem, text.n);
-    bool is_read = pem_normalize(text, &pem) > 0 ||
-                   tls_refuse(reading->reason, "%s is neither PKCS12 nor PEM, which has -----BEGIN and -----END lines", reading->where);
+    bool is_read =
+        pem_normalize(text, &pem) > 0 ||
+        tls_refuse(reading->reason, "%s is neither JKS, PKCS12 nor PEM, which has -----BEGIN and -----END lines", reading->where);
     if (is_read && has_certificates) read_pem_certificates(reading, writer_slice(&pem));
     if (is_read && has_key) is_read = read_pem_key(reading, writer_slice(&pem));
     writer_deinit(&pem);
@@ -135,17 +138,53 @@ static bool read_pkcs12(struct store_reading *reading, PKCS12 *file)
     return store->key || !reading->wants_key || tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
 }
 
-static bool is_java_keystore(struct slice bytes)
+static bool take_jks_certificates(struct store_reading *reading, const struct jks_entry *entry, size_t count_max)
 {
-    return bytes.n >= 4 && (memcmp(bytes.p, "\xfe\xed\xfe\xed", 4) == 0 || memcmp(bytes.p, "\xce\xce\xce\xce", 4) == 0);
+    for (size_t i = 0; i < entry->certificate_count && i < count_max; i++) {
+        struct slice der = entry->certificates[i];
+        X509 *one = reading->ssl->d2i_X509(NULL, &der.p, (long)der.n);
+        if (!one) return tls_refuse(reading->reason, "%s has a damaged certificate", reading->where);
+        (void)reading->ssl->OPENSSL_sk_push(reading->store->certificates, one);
+    }
+    return true;
+}
+
+static bool take_jks_key(struct store_reading *reading, const struct jks_entry *entry, struct arena *arena)
+{
+    while (entry && slice_is_null(entry->protected_key)) entry = entry->next;
+    if (!entry) return tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
+    if (!reading->key_password) return tls_refuse(reading->reason, "%s: ssl.keystore.password is not set", reading->where);
+    struct slice der = jks_open_key(entry, reading->key_password, arena);
+    if (der.n == 0)
+        return tls_refuse(reading->reason, "%s: its private key has another password: correct ssl.key.password", reading->where);
+    reading->store->key = reading->ssl->d2i_AutoPrivateKey(NULL, &der.p, (long)der.n);
+    if (!reading->store->key) return tls_refuse(reading->reason, "%s has a kind of key that OpenSSL does not know", reading->where);
+    return take_jks_certificates(reading, entry, SIZE_MAX);
+}
+
+/* As with PKCS12, the issuers in a key's chain are not trusted. */
+static bool read_jks(struct store_reading *reading, struct slice file)
+{
+    struct arena arena;
+    struct jks_entry *entry = NULL;
+    arena_init(&arena, SIZE_MAX);
+    bool is_read = jks_parse(file, &arena, &entry) ||
+                   tls_refuse(reading->reason, "%s is a damaged JKS file: was it cut short, or copied as text?", reading->where);
+    if (is_read && reading->password && !jks_has_password(file, reading->password))
+        is_read = tls_refuse(reading->reason, "%s: ssl.%s.password does not open it", reading->where, reading->kind);
+    if (is_read && reading->wants_key) is_read = take_jks_key(reading, entry, &arena);
+    for (; is_read && !reading->wants_key && entry; entry = entry->next) is_read = take_jks_certificates(reading, entry, 1);
+    arena_deinit(&arena);
+    return is_read;
 }
 
 static bool read_store_bytes(struct store_reading *reading, const char *path, struct slice bytes)
 {
     const struct openssl *ssl = reading->ssl;
-    if (is_java_keystore(bytes))
+    if (jks_has_magic(bytes)) return read_jks(reading, bytes);
+    if (str_begins_with(bytes, "\xce\xce\xce\xce"))
         return tls_refuse(reading->reason,
-                          "ssl.%s.location is in Java's JKS format. Convert it, and name the new file: keytool -importkeystore "
+                          "ssl.%s.location is in Java's JCEKS format. Convert it, and name the new file: keytool -importkeystore "
                           "-srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
                           reading->kind, path, path);
     const uint8_t *at = bytes.p;

@@ -54,7 +54,7 @@ def stores():
         status, text = tool("server", "--check-config", node.config(**settings))
         check(f"a keystore: {name}", status == 0, text)
     bad = {
-        "JKS": (pem("a.jks", b"\xfe\xed\xfe\xed\0\0\0\2" + bytes(32)), r"keytool -importkeystore .*a\.jks"),
+        "JCEKS": (pem("a.jks", b"\xce\xce\xce\xce\0\0\0\2" + bytes(32)), r"keytool -importkeystore .*a\.jks"),
         "a wrong password": ({**pkcs12("a.p12"), "ssl.keystore.password": PASSWORD + "x"}, r"ssl\.keystore\.password"),
         "an encrypted key without a password": ({**good["an encrypted PKCS8 key"], "ssl.key.password": None}, r"ssl\.key\.password"),
         "a key of another certificate": (pem("g.pem", read("alice.key") + read("node.crt")), "no certificate that belongs"),
