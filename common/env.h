@@ -358,10 +358,12 @@ struct env_ops {
     void (*hand_over)(struct env_stream *stream, struct env *target, struct env_handover *handover);
     const char *(*peer)(const struct env_stream *stream);
     const struct env_tls_ops *tls;
+    const struct kerberos_ops *kerberos;                                                             /* common/kerberos.h */
     struct store *(*store_open)(struct env *env, const struct store_options *options, char *reason); /* common/store.h */
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*read_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+    void (*network_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg); /* for `kerberos`: fn waits for a server */
     void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */
     void (*post)(struct env *target, struct env_message *message);
     void (*mark)(struct env *env, const char *name);

@@ -1,5 +1,6 @@
 #include "broker/cli/command/cli.h"
 
+#include "broker/client/secret_sources.h"
 #include "common/array.h"
 #include "common/version.h"
 
@@ -45,6 +46,7 @@ const char *cli_command_of_program(const char *path)
 int cli_main(int argc, char **argv)
 {
     const char *linked = argc > 0 ? cli_command_of_program(argv[0]) : NULL;
+    java_options_export_kerberos();
     if (linked) return run_named_command(linked, argc, argv);
     if (argc < 2 || strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0) {
         print_commands(stdout);

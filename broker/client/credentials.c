@@ -77,16 +77,20 @@ static const char *take_bearer_login(const struct client_settings *settings, con
 static const char *take_client_login(const struct client_settings *settings)
 {
     const char *name = settings->find(settings->user, "sasl.mechanism"), *text = find_client_setting(settings, CONFIG_SASL_JAAS_CONFIG);
-    enum sasl_mechanism mechanism = name ? sasl_mechanism_find(str_trim(slice_str(name))) : SASL_MECHANISM_COUNT;
+    enum sasl_mechanism mechanism = name ? sasl_mechanism_find(str_trim(slice_str(name))) : SASL_GSSAPI;
     struct jaas_entry *entries = NULL;
     struct dialer dialer = {0};
     if (mechanism == SASL_MECHANISM_COUNT)
-        return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER: this tool has no other";
+        return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI: this tool has no other";
     const char *wrong = text ? jaas_parse(slice_str(text), &texts, &entries) : NULL;
     if (wrong) return (const char *)arena_printf(&texts, "sasl.jaas.config: %s", wrong).p;
     if (!text) wrong = read_client_jaas_file(mechanism, &entries);
     if (!wrong && mechanism == SASL_OAUTHBEARER) return take_bearer_login(settings, entries);
-    if (!wrong) wrong = dialer_set_login(&dialer, mechanism, entries);
+    if (!wrong && !name && (!entries || jaas_option(entries, "username")))
+        return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER, or give GSSAPI a Krb5LoginModule";
+    const char *service = find_client_setting(settings, CONFIG_SASL_KERBEROS_SERVICE_NAME);
+    if (!wrong)
+        wrong = mechanism == SASL_GSSAPI ? dialer_set_kerberos(&dialer, entries, service) : dialer_set_login(&dialer, mechanism, entries);
     current.login = dialer.login;
     return wrong;
 }

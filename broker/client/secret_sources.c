@@ -2,6 +2,7 @@
 #include "broker/client/secret_sources.h"
 
 #include "common/charset.h"
+#include "common/mem.h"
 #include "common/str.h"
 #include "proto/auth/jaas.h"
 
@@ -47,4 +48,12 @@ const char *jaas_file_read(struct arena *arena, struct slice *text)
     if (str_begins_with(slice_str(path), "file:/")) path += strlen("file:");
     const char *wrong = read_secret_file(path, arena, text);
     return wrong ? ARENA_TEXT(arena, "the JAAS file of KAFKA_OPTS, %s, is ignored: %s", path, wrong) : NULL;
+}
+
+void java_options_export_kerberos(void)
+{
+    struct slice path = java_property(java_options_of_process(), SLICE_LITERAL("java.security.krb5.conf"));
+    char *text = path.n > 0 ? mem_strndup((const char *)path.p, path.n) : NULL;
+    if (text) (void)setenv("KRB5_CONFIG", text, 1);
+    mem_free(text);
 }

@@ -11,4 +11,7 @@ struct slice java_options_of_process(void);
 /* *text is null if KAFKA_OPTS names no JAAS file. Returns NULL, or what is wrong. */
 const char *jaas_file_read(struct arena *arena, struct slice *text);
 
+/* Tells MIT's library of the krb5.conf that KAFKA_OPTS names. Call it before any thread runs. */
+void java_options_export_kerberos(void);
+
 #endif

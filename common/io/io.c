@@ -2,6 +2,7 @@
 #include "common/array.h"
 #include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
+#include "common/io/kerberos.h"
 #include "common/mem_cache.h"
 
 #include <pthread.h>
@@ -285,10 +286,12 @@ static const struct env_ops ops = {
     .stream_close = io_stream_close,
     .hand_over = io_hand_over,
     .peer = io_stream_peer,
+    .kerberos = &IO_KERBEROS_OPS,
     .tls = &IO_TLS_OPS,
     .store_open = io_store_open,
     .work = io_later_work,
     .chore = io_later_chore,
+    .network_work = io_later_network_work,
     .read_work = io_later_read_work,
     .post = post,
     .parallel = io_parallel,

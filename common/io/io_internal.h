@@ -139,6 +139,7 @@ void io_later_write_durable(struct env *env, struct env_op *op, struct env_file 
 void io_later_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 void io_later_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 void io_later_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+void io_later_network_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 void io_parallel(size_t count, void (*fn)(void *arg, size_t number), void *arg);
 void io_later_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
 

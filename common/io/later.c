@@ -245,3 +245,8 @@ void io_later_read_work(struct env *env, struct env_op *op, void (*fn)(void *arg
 {
     submit_work(&io_of(env)->read_lane, op, fn, arg);
 }
+
+void io_later_network_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg)
+{
+    submit_work(&io_of(env)->download_lane, op, fn, arg);
+}

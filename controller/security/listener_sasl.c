@@ -28,13 +28,26 @@ static bool find_listener_jaas(struct node_security *security, const char *liste
     return !wrong || security_refuse(security, listener, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong);
 }
 
+static struct slice kerberos_setting(const struct node_security *security, const char *listener, enum config_key key)
+{
+    return config_of_listener(security->config, listener, "GSSAPI", key)->text;
+}
+
+static const char *check_kerberos_keys(struct node_security *security, const struct kerberos_options *options)
+{
+    char reason[KERBEROS_REASON_MAX];
+    return env_kerberos(security->env)->check(options, reason) ? NULL : ARENA_TEXT(&security->arena, "%s", reason);
+}
+
 bool listener_sasl_set_login(struct node_security *security, const char *listener, enum config_key key, struct dialer *dialer)
 {
     struct slice name = config_of_listener(security->config, listener, NULL, key)->text;
     enum sasl_mechanism mechanism = sasl_mechanism_find(name);
     const struct jaas_entry *entry = NULL;
     if (mechanism < SASL_MECHANISM_COUNT && !find_listener_jaas(security, listener, mechanism, &entry)) return false;
-    const char *wrong = dialer_set_login(dialer, mechanism, entry);
+    const char *service = (const char *)kerberos_setting(security, listener, CONFIG_SASL_KERBEROS_SERVICE_NAME).p;
+    const char *wrong = mechanism == SASL_GSSAPI ? dialer_set_kerberos(dialer, entry, service) : dialer_set_login(dialer, mechanism, entry);
+    if (!wrong && mechanism == SASL_GSSAPI) wrong = check_kerberos_keys(security, &dialer->login.kerberos);
     return !wrong || security_refuse(security, listener, "this node cannot log in there with %s=%.*s: %s", config_table[key].name,
                                      SLICE_ARG(name), wrong);
 }
@@ -117,6 +130,21 @@ static bool open_bearer(struct guarded_listener *listener, const struct jaas_ent
     return true;
 }
 
+/* ---- GSSAPI ---- */
+
+static bool open_kerberos(struct guarded_listener *listener, const struct jaas_entry *entry)
+{
+    struct node_security *security = listener->security;
+    char reason[SETTING_REASON_MAX];
+    const char *service = (const char *)kerberos_setting(security, listener->name, CONFIG_SASL_KERBEROS_SERVICE_NAME).p;
+    const char *wrong = sasl_kerberos_options(entry, service, true, &listener->sasl.kerberos);
+    if (!wrong) wrong = check_kerberos_keys(security, &listener->sasl.kerberos);
+    if (wrong) return security_refuse(security, listener->name, "%s", wrong);
+    listener->sasl.kerberos_names =
+        kerberos_rules_create(kerberos_setting(security, listener->name, CONFIG_SASL_KERBEROS_PRINCIPAL_TO_LOCAL_RULES), reason);
+    return listener->sasl.kerberos_names || security_refuse(security, listener->name, "%s", reason);
+}
+
 /* ---- all ---- */
 
 static bool open_mechanism(struct guarded_listener *listener, enum sasl_mechanism mechanism)
@@ -132,6 +160,7 @@ static bool open_mechanism(struct guarded_listener *listener, enum sasl_mechanis
     listener->gate.session_ms[mechanism] =
         config_of_listener(security->config, listener->name, name, CONFIG_CONNECTIONS_MAX_REAUTH_MS)->number;
     if (mechanism == SASL_OAUTHBEARER) return open_bearer(listener, entry);
+    if (mechanism == SASL_GSSAPI) return open_kerberos(listener, entry);
     if (mechanism != SASL_PLAIN) return true;
     listener->sasl.plain = entry;
     return entry ||
@@ -141,12 +170,21 @@ static bool open_mechanism(struct guarded_listener *listener, enum sasl_mechanis
                            listener->name);
 }
 
+/* Releases without Kerberos started with a warning if the listener had another mechanism. Such a config still starts. */
+static bool open_kerberos_beside_others(struct guarded_listener *listener)
+{
+    listener->sasl.is_enabled[SASL_GSSAPI] = open_mechanism(listener, SASL_GSSAPI);
+    if (!listener->sasl.is_enabled[SASL_GSSAPI])
+        log_line(env_logger(listener->security->env), LOG_WARN, "config", "GSSAPI is left out: %s", listener->security->reason);
+    return true;
+}
+
 bool listener_sasl_open(struct guarded_listener *listener)
 {
     struct node_security *security = listener->security;
     const struct config *config = security->config;
     struct gate *gate = &listener->gate;
-    bool has_one = false;
+    bool has_one = false, has_kerberos = false;
     if (!crypto_load()) return security_refuse(security, listener->name, CRYPTO_MISSING);
     listener->sasl = (struct sasl_rules){.renew_keys = renew_listener_keys, .find_account = find_stored_account, .user = listener};
     gate->sasl = &listener->sasl;
@@ -156,6 +194,8 @@ bool listener_sasl_open(struct guarded_listener *listener)
     for (struct slice rest = config_of_listener(config, listener->name, NULL, CONFIG_SASL_ENABLED_MECHANISMS)->text, name;
          rest.n > 0 && str_split(&rest, ',', &name);) {
         enum sasl_mechanism mechanism = sasl_mechanism_find(name);
+        has_kerberos |= mechanism == SASL_GSSAPI;
+        if (mechanism == SASL_GSSAPI) continue;
         if (mechanism == SASL_MECHANISM_COUNT)
             log_line(env_logger(security->env), LOG_WARN, "config", "listener %s: there is no SASL mechanism %.*s here", listener->name,
                      SLICE_ARG(name));
@@ -163,7 +203,7 @@ bool listener_sasl_open(struct guarded_listener *listener)
             return false;
         has_one |= mechanism < SASL_MECHANISM_COUNT;
     }
-    return has_one || security_refuse(
-                          security, listener->name,
-                          "set sasl.enabled.mechanisms to some of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER; there is no GSSAPI");
+    if (has_kerberos) return has_one ? open_kerberos_beside_others(listener) : open_mechanism(listener, SASL_GSSAPI);
+    return has_one || security_refuse(security, listener->name,
+                                      "set sasl.enabled.mechanisms to some of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI");
 }

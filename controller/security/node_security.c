@@ -253,7 +253,7 @@ static bool open_dialers(struct node_security *security, const struct listeners 
         return false;
     const struct dialer *dialer = security->to_controllers;
     bool has_several = listeners->voter_count > 1 || strchr(config_text(security->config, CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS), ',');
-    if (dialer && dialer->login.user && dialer->login.mechanism != SASL_PLAIN && has_several)
+    if (dialer && dialer->login.user && scram_is_mechanism(dialer->login.mechanism) && has_several)
         return security_refuse(security, listeners->of_controllers.name,
                                "several controllers cannot log in at each other with SCRAM: its users are in the metadata, which they have "
                                "only when they agree. Set sasl.mechanism.controller.protocol=PLAIN, or use certificates");
@@ -315,6 +315,7 @@ void node_security_destroy(struct node_security *security)
     if (!security) return;
     for (size_t i = 0; i < security->listener_count; i++) {
         issuer_keys_stop(&security->listeners[i]->issuer);
+        kerberos_rules_destroy(security->listeners[i]->sasl.kerberos_names);
         principal_rules_destroy(security->listeners[i]->gate.principal_rules);
     }
     for (size_t i = 0; i < security->use_count; i++) env_tls_destroy(security->env, security->uses[i].tls);

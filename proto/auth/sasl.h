@@ -3,12 +3,14 @@
 #ifndef SKIFF_PROTO_AUTH_SASL_H
 #define SKIFF_PROTO_AUTH_SASL_H
 
+#include "common/kerberos.h"
 #include "proto/auth/jaas.h"
 #include "proto/auth/jwt.h"
+#include "proto/auth/kerberos_rules.h"
 #include "proto/auth/scram.h"
 
 /* The two of SCRAM have the numbers of enum scram_mechanism. */
-enum sasl_mechanism { SASL_PLAIN, SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512, SASL_OAUTHBEARER, SASL_MECHANISM_COUNT };
+enum sasl_mechanism { SASL_PLAIN, SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512, SASL_OAUTHBEARER, SASL_GSSAPI, SASL_MECHANISM_COUNT };
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
 /* The class that a JAAS entry names for it. */
 const char *sasl_login_module(enum sasl_mechanism mechanism);
@@ -34,6 +36,8 @@ struct sasl_rules {
     bool is_enabled[SASL_MECHANISM_COUNT];
     const struct jaas_entry *plain; /* has an option user_NAME for each password */
     struct jwt_rules jwt;           /* its keys are NULL until they have come */
+    struct kerberos_options kerberos;
+    struct kerberos_rules *kerberos_names;
     /* A token names an unknown key. Returns whether newer keys are on their way. */
     bool (*renew_keys)(void *user);
     /* Returns ACCEPTED if there is such an account; the slices live until the next turn. With REFUSED, `server_key` is a secret that all
@@ -64,6 +68,11 @@ void sasl_server_init(struct sasl_server *server, const struct sasl_rules *rules
 void sasl_server_deinit(struct sasl_server *server);
 /* To be called again only after SASL_GOES_ON, which comes once at most. The reply lives as long as the server. */
 enum sasl_verdict sasl_server_step(struct sasl_server *server, struct slice message, int64_t wall_ms, struct slice *reply);
+/* In its place for GSSAPI, whose steps the env takes. */
+enum sasl_verdict sasl_server_judge_kerberos(struct sasl_server *server, const struct kerberos_step *step, struct slice *reply);
+/* Reads the options of a Krb5LoginModule. `entry` and `service`, which is sasl.kerberos.service.name, may be NULL. Returns NULL, or what is
+ * wrong. */
+const char *sasl_kerberos_options(const struct jaas_entry *entry, const char *service, bool is_server, struct kerberos_options *options);
 
 /* ---- the client: PLAIN and SCRAM ---- */
 
@@ -71,6 +80,7 @@ struct sasl_login {
     enum sasl_mechanism mechanism;
     const char *user, *password; /* with OAUTHBEARER, a name for messages and the token */
     bool is_token;
+    struct kerberos_options kerberos;
     /* Salting the password takes milliseconds, so the last result is kept. */
     struct digest salted_for, salted_password;
 };

@@ -10,11 +10,13 @@
 
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism)
 {
+    if (mechanism == SASL_GSSAPI) return "GSSAPI";
     return mechanism == SASL_PLAIN ? "PLAIN" : mechanism == SASL_OAUTHBEARER ? "OAUTHBEARER" : scram_name((enum scram_mechanism)mechanism);
 }
 
 const char *sasl_login_module(enum sasl_mechanism mechanism)
 {
+    if (mechanism == SASL_GSSAPI) return "Krb5LoginModule";
     return mechanism == SASL_PLAIN ? "PlainLoginModule" : mechanism == SASL_OAUTHBEARER ? "OAuthBearerLoginModule" : "ScramLoginModule";
 }
 

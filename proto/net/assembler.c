@@ -52,6 +52,11 @@ enum assembler_result assembler_feed(struct assembler *assembler, struct slice *
         if (assembler->length_count < 4) return ASSEMBLER_MORE;
     }
     if (assembler->frame_size < assembler->frame_bytes_min || assembler->frame_size > assembler->frame_bytes_max) return ASSEMBLER_BAD_SIZE;
+    if (assembler->frame_size == 0) {
+        assembler->length_count = 0;
+        *frame = buf_create(0);
+        return ASSEMBLER_FRAME;
+    }
     while (input->n > 0) {
         if (!make_room_in_assembler(assembler, input->n)) return ASSEMBLER_NO_SPACE;
         struct buf *buf = assembler->unfinished;

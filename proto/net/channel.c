@@ -138,13 +138,24 @@ static void send_login_step(struct channel *channel)
     env_write(channel->env, channel->stream, pieces, 2);
 }
 
+static void on_login_ticket(void *user, const struct kerberos_step *ticket)
+{
+    struct channel *channel = user;
+    if (login_take_ticket(channel->login, ticket, channel->peer)) {
+        send_login_step(channel);
+        return;
+    }
+    env_stream_close(channel->env, channel->stream);
+    break_off(channel, ERR_LOGIN, env_now_us(channel->env));
+}
+
 /* The login's requests overtake calls that have their ids already, so they get an id far from all of those. */
 static void begin_channel_login(struct channel *channel, int64_t now_us)
 {
     channel->login = login_create(channel->dialer);
     channel->step.correlation_id = (int32_t)((uint32_t)channel->next_correlation_id + (1u << 30));
     env_timer_set(channel->env, &channel->login_timer, now_us + LOGIN_US);
-    send_login_step(channel);
+    if (!login_requests_ticket(channel->login, channel->peer, on_login_ticket, channel)) send_login_step(channel);
 }
 
 static void on_login_timer(struct env_timer *timer, int64_t now_us)

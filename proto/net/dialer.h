@@ -17,5 +17,7 @@ struct dialer {
 
 /* Takes name and password from a JAAS entry, which may be NULL. Returns NULL, or what is missing. */
 const char *dialer_set_login(struct dialer *dialer, enum sasl_mechanism mechanism, const struct jaas_entry *entry);
+/* The same for GSSAPI. `service` is sasl.kerberos.service.name, or NULL. */
+const char *dialer_set_kerberos(struct dialer *dialer, const struct jaas_entry *entry, const char *service);
 
 #endif

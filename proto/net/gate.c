@@ -32,6 +32,7 @@ enum passage_phase {
     PASSAGE_MECHANISM,    /* waits for SaslHandshake */
     PASSAGE_MESSAGE,      /* waits for SaslAuthenticate */
     PASSAGE_BARE_MESSAGE, /* after version 0 of SaslHandshake the messages are frames without a header */
+    PASSAGE_TICKET,       /* another thread checks its Kerberos ticket */
     PASSAGE_REFUSED,      /* waits out the delay */
     PASSAGE_THROUGH,
 };
@@ -46,6 +47,8 @@ struct passage {
     uint32_t request_count;
     struct env_timer timer;   /* the stranger's deadline, or the end of the delay */
     struct sasl_server *sasl; /* while messages are exchanged */
+    struct kerberos_exchange *kerberos;
+    struct request *ticket_request; /* NULL: the ticket came as a bare message */
     enum sasl_mechanism mechanism;
     bool has_logged_in;
     int64_t session_end_us, renewed_us;
@@ -80,6 +83,8 @@ static void end_sasl_exchange(struct passage *passage)
     if (passage->sasl) sasl_server_deinit(passage->sasl);
     mem_free(passage->sasl);
     passage->sasl = NULL;
+    if (passage->kerberos) env_kerberos(passage_env(passage))->destroy(passage->kerberos);
+    passage->kerberos = NULL;
 }
 
 static void let_through(struct passage *passage)
@@ -237,10 +242,15 @@ static int64_t begin_sasl_session(struct passage *passage)
     return max_i64(lifetime_ms, 0);
 }
 
-static enum sasl_verdict step_passage(struct passage *passage, struct slice message, struct slice *reply)
+/* `ticket`: the first step of Kerberos, which has read the message; otherwise NULL. */
+static enum sasl_verdict step_passage(struct passage *passage, struct slice message, const struct kerberos_step *ticket,
+                                      struct slice *reply)
 {
     struct sasl_server *sasl = passage->sasl;
-    enum sasl_verdict verdict = sasl_server_step(sasl, message, env_wall_ms(passage_env(passage)), reply);
+    const struct kerberos_step *step =
+        passage->kerberos && !ticket ? env_kerberos(passage_env(passage))->step(passage->kerberos, message) : ticket;
+    enum sasl_verdict verdict =
+        step ? sasl_server_judge_kerberos(sasl, step, reply) : sasl_server_step(sasl, message, env_wall_ms(passage_env(passage)), reply);
     if (verdict == SASL_ACCEPTED && passage->principal && strcmp(passage->principal, sasl->principal) != 0 &&
         !MUTANT("renewal_changes_user")) {
         verdict = SASL_REFUSED;
@@ -253,27 +263,25 @@ static enum sasl_verdict step_passage(struct passage *passage, struct slice mess
     return verdict;
 }
 
-bool passage_takes_frame(struct connection *connection, struct slice frame)
+static void serve_bare_message(struct passage *passage, struct slice message, const struct kerberos_step *ticket)
 {
-    struct passage *passage = connection->passage;
     struct slice reply;
     struct writer w;
-    if (passage->phase != PASSAGE_BARE_MESSAGE) return false;
-    memory_abandon(connection);
-    enum sasl_verdict verdict = step_passage(passage, frame, &reply);
+    enum sasl_verdict verdict = step_passage(passage, message, ticket, &reply);
     if (verdict == SASL_REFUSED || verdict == SASL_UNDECIDED) {
         refuse_after_delay(passage, NULL, NULL);
-        return true;
+        return;
     }
-    writer_init(&w, 4 + reply.n);
-    writer_i32(&w, (int32_t)reply.n);
-    writer_bytes(&w, reply);
-    struct env_piece piece = env_piece_buf(writer_take(&w));
-    env_write(passage_env(passage), connection->stream, &piece, 1);
-    if (verdict == SASL_GOES_ON) return true;
+    if (verdict == SASL_GOES_ON || !passage->kerberos) { /* the last message of GSSAPI gets no reply */
+        writer_init(&w, 4 + reply.n);
+        writer_i32(&w, (int32_t)reply.n);
+        writer_bytes(&w, reply);
+        struct env_piece piece = env_piece_buf(writer_take(&w));
+        env_write(passage_env(passage), passage->connection->stream, &piece, 1);
+    }
+    if (verdict == SASL_GOES_ON) return;
     (void)begin_sasl_session(passage);
     end_sasl_exchange(passage);
-    return true;
 }
 
 static struct buf *encode_gate_answer(const struct request *request, int16_t version, const void *response)
@@ -298,10 +306,11 @@ static enum request_progress answer_out_of_turn(struct request *request)
     return REQUEST_DONE;
 }
 
-static enum request_progress serve_sasl_message(struct passage *passage, struct request *request, struct slice message)
+static enum request_progress serve_sasl_message(struct passage *passage, struct request *request, struct slice message,
+                                                const struct kerberos_step *ticket)
 {
     struct sasl_authenticate_response response = {.error_message = SLICE_LITERAL("")};
-    enum sasl_verdict verdict = step_passage(passage, message, &response.auth_bytes);
+    enum sasl_verdict verdict = step_passage(passage, message, ticket, &response.auth_bytes);
     if (verdict == SASL_UNDECIDED) {
         request_close(request, "%s", passage->sasl->wrong);
         return REQUEST_DONE;
@@ -320,6 +329,40 @@ static enum request_progress serve_sasl_message(struct passage *passage, struct 
     return REQUEST_DONE;
 }
 
+static void on_ticket_checked(void *user, const struct kerberos_step *ticket)
+{
+    struct passage *passage = user;
+    passage->phase = passage->ticket_request ? PASSAGE_MESSAGE : PASSAGE_BARE_MESSAGE;
+    if (passage->ticket_request)
+        (void)serve_sasl_message(passage, passage->ticket_request, SLICE_NULL, ticket);
+    else
+        serve_bare_message(passage, SLICE_NULL, ticket);
+}
+
+/* Returns false unless the message is the first one of GSSAPI. */
+static bool begin_ticket_check(struct passage *passage, struct request *request, struct slice message)
+{
+    struct env *env = passage_env(passage);
+    if (passage->mechanism != SASL_GSSAPI || passage->kerberos) return false;
+    passage->phase = PASSAGE_TICKET;
+    passage->ticket_request = request;
+    if (request) request->on_abandoned = request_finish;
+    passage->kerberos = env_kerberos(env)->accept(env, &passage->gate->sasl->kerberos, message, on_ticket_checked, passage);
+    return true;
+}
+
+bool passage_takes_frame(struct connection *connection, struct slice frame)
+{
+    struct passage *passage = connection->passage;
+    if (passage->phase != PASSAGE_BARE_MESSAGE && passage->phase != PASSAGE_TICKET) return false;
+    memory_abandon(connection);
+    if (passage->phase == PASSAGE_TICKET)
+        connection_refuse(connection, SERVER_STRANGER, "it does not wait for the reply to its Kerberos ticket");
+    else if (!begin_ticket_check(passage, NULL, frame))
+        serve_bare_message(passage, frame, NULL);
+    return true;
+}
+
 static void begin_sasl_exchange(struct passage *passage, enum sasl_mechanism mechanism, bool is_bare)
 {
     struct env *env = passage_env(passage);
@@ -333,7 +376,7 @@ static void begin_sasl_exchange(struct passage *passage, enum sasl_mechanism mec
     sasl_server_init(passage->sasl, passage->gate->sasl, mechanism, (const uint8_t *)random);
     passage->mechanism = mechanism;
     passage->phase = is_bare ? PASSAGE_BARE_MESSAGE : PASSAGE_MESSAGE;
-    if (is_bare) passage->connection->assembler.frame_bytes_min = 1;
+    if (is_bare) passage->connection->assembler.frame_bytes_min = mechanism == SASL_GSSAPI ? 0 : 1;
 }
 
 static enum request_progress serve_sasl_handshake(struct passage *passage, struct request *request, struct slice name)
@@ -379,8 +422,9 @@ enum request_progress request_serve_sasl(struct request *request)
         return REQUEST_DONE;
     }
     if (!is_sasl_turn(passage, request)) return answer_out_of_turn(request);
-    return request->api_key == API_SASL_HANDSHAKE ? serve_sasl_handshake(passage, request, in.handshake.mechanism)
-                                                  : serve_sasl_message(passage, request, in.authenticate.auth_bytes);
+    if (request->api_key == API_SASL_HANDSHAKE) return serve_sasl_handshake(passage, request, in.handshake.mechanism);
+    struct slice message = in.authenticate.auth_bytes;
+    return begin_ticket_check(passage, request, message) ? REQUEST_BLOCKED : serve_sasl_message(passage, request, message, NULL);
 }
 
 /* ---- which requests pass ---- */

@@ -54,7 +54,7 @@ static void fuzz_sasl_client(enum sasl_mechanism mechanism, struct slice first, 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 2 || !crypto_load()) return 0;
-    enum sasl_mechanism mechanism = (enum sasl_mechanism)(data[0] % SASL_MECHANISM_COUNT);
+    enum sasl_mechanism mechanism = (enum sasl_mechanism)(data[0] % SASL_GSSAPI); /* MIT's library reads the messages of that one */
     struct slice second = slice_make(data + 1, size - 1), first;
     (void)str_split(&second, '\n', &first);
     if (slice_is_null(second)) second = SLICE_LITERAL("");

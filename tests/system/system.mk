@@ -6,7 +6,7 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
                 $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
-                  $(call system,$(addprefix security/,tls sasl issuers acls rights passwords ports))
+                  $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights passwords ports))
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted examples/examples nodes/remove_voters \
                 nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
@@ -28,6 +28,7 @@ DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/sy
 CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
 DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
+COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))

@@ -4,6 +4,7 @@
 #include "common/array.h"
 #include "common/base64.h"
 #include "common/io/io.h"
+#include "common/io/kerberos.h"
 
 #include <openssl/x509_vfy.h>
 #include <sys/mman.h>
@@ -68,11 +69,23 @@ void java_login_give_token(rd_kafka_t *handle, const char *config, void *user)
         (void)console->rd.oauthbearer_set_token_failure(handle, wrong ? wrong : why);
 }
 
+/* librdkafka would run kinit, which a container lacks, and which would replace the user's tickets. It gets those of this process. */
+static bool apply_kerberos(struct console *console, rd_kafka_conf_t *conf, const struct kerberos_options *options)
+{
+    char why[KERBEROS_REASON_MAX];
+    bool is_good = (console->handle_count > 0 || io_kerberos_export(options, why)) &&
+                   console->rd.conf_set(conf, "sasl.kerberos.service.name", options->service, why, sizeof why) == RD_KAFKA_CONF_OK &&
+                   console->rd.conf_set(conf, "sasl.kerberos.min.time.before.relogin", "0", why, sizeof why) == RD_KAFKA_CONF_OK;
+    if (!is_good) cli_note(console->command, "%s", why);
+    return is_good;
+}
+
 bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials)
 {
     char why[TLS_REASON_MAX] = "";
     struct tls_pem pem = {0};
     const struct sasl_login *login = &credentials->login;
+    if (login->mechanism == SASL_GSSAPI && !apply_kerberos(console, conf, &login->kerberos)) return false;
     if (login->is_token) (void)snprintf(why, sizeof why, "librdkafka, this tool's client, cannot log in with a delegation token");
     bool is_good = !login->is_token && (!credentials->has_tls || io_tls_export(&credentials->tls, &pem, why));
     const char *chain_file = pem.chain ? put_chain_into_file(console, pem.chain) : NULL;
@@ -84,7 +97,7 @@ bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const stru
                                  {"ssl.ca.pem", pem.trusted},
                                  {"ssl.endpoint.identification.algorithm", credentials->tls.checks_host ? "https" : "none"},
                                  {"sasl.mechanism", login->user ? sasl_mechanism_name(login->mechanism) : NULL},
-                                 {"sasl.username", login->user},
+                                 {"sasl.username", login->password ? login->user : NULL},
                                  {"sasl.password", login->password}};
     for (size_t i = 0; is_good && i < ARRAY_COUNT(settings); i++)
         is_good = !settings[i][1] || console->rd.conf_set(conf, settings[i][0], settings[i][1], why, sizeof why) == RD_KAFKA_CONF_OK;

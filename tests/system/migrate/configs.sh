@@ -16,7 +16,7 @@ outer_is() { echo "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -keyout - 2>/dev/null >"$work/node.pem"
 cp "$work/node.pem" "$work/stored"
-printf '\xfe\xed\xfe\xed\0\0\0\2\0\0\0\0' >"$work/node.jks"
+printf '\xce\xce\xce\xce\0\0\0\2\0\0\0\0' >"$work/node.jks"
 must "a node is configured" cluster configure --nodes 1 --port 0 --set "ssl.keystore.location=$work/node.pem"
 bootstrap=$(cluster bootstrap)
 sed -i -e "s|^\(advertised.\)\?listeners=.*|&,OUTER://127.0.0.1:$(free_port)|" -e "s|^listener.security.protocol.map=.*|$(outer_is SSL)|" \
@@ -29,8 +29,8 @@ must "it stops" stop_nodes 0
 must "and becomes Kafka's" "$ours" export-kafka --config "$(config_of 0)"
 
 sasl=$(outer_is SASL_PLAINTEXT)
-refused "a JKS keystore" JKS "ssl.keystore.location=$work/node.jks"
-refused "Kerberos alone" "no GSSAPI" "$sasl" sasl.enabled.mechanisms=GSSAPI
+refused "a JCEKS keystore" JCEKS "ssl.keystore.location=$work/node.jks"
+refused "Kerberos without a keytab" Krb5LoginModule "$sasl" sasl.enabled.mechanisms=GSSAPI
 matches "refused: an authorizer in Java" "Java classes.*status 1$" "$(adopt_with --dry-run authorizer.class.name=com.example.Authorizer)"
 refused "a handler in Java" "Java classes" "$sasl" sasl.enabled.mechanisms=PLAIN \
   listener.name.outer.plain.sasl.server.callback.handler.class=com.example.Ldap
@@ -40,14 +40,14 @@ refused "each policy that nothing would enforce" "policy.class.name=my.*policy.c
   create.topic.policy.class.name=my.Policy alter.config.policy.class.name=my.Policy
 refused "a demand for certificates without effect" "no listener ssl" listener.name.ssl.ssl.client.auth=required
 cp "$work/node.jks" "$work/stored"
-refused "a JKS keystore in the metadata" "stored setting.*JKS"
+refused "a JCEKS keystore in the metadata" "stored setting.*JCEKS"
 cp "$work/node.pem" "$work/stored"
 
 refused "PLAIN without users" "PLAIN has no users" "$sasl" sasl.enabled.mechanisms=PLAIN
 echo 'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_a="b"; };' >"$work/jaas"
-matches "the JAAS file counts, and a mechanism that goes is named" "Note:.*no SASL mechanism GSSAPI.*stands in the way.*status 0" \
+matches "the JAAS file counts, and a mechanism that goes is named" "Note:.*GSSAPI is left out.*stands in the way.*status 0" \
   "$(KAFKA_OPTS=-Djava.security.auth.login.config=$work/jaas adopt_with --dry-run "$sasl" sasl.enabled.mechanisms=PLAIN,GSSAPI)"
-matches "the real run refuses, too" "JKS.*nothing was changed.status 1$" "$(adopt_with '' "ssl.keystore.location=$work/node.jks")"
+matches "the real run refuses, too" "JCEKS.*nothing was changed.status 1$" "$(adopt_with '' "ssl.keystore.location=$work/node.jks")"
 must "a segment is left empty, as by Kafka's compaction" truncate -s 0 "$work"/cluster/0/data/orders-0/0000000000000000000{0,1}.log
 matches "a good config is adopted" "are now Skiff's.*status 0$" "$(adopt_with '')"
 check "and Skiff starts with it" start_as "$ours" 1

@@ -1,4 +1,5 @@
 """See jks.sh."""
+
 import os
 import subprocess
 import sys
@@ -8,18 +9,45 @@ from caller import Caller, tls_context
 from rig import SERVER, Node, certificate, check, eventually, finish, matches, openssl, properties, same, tool, write
 
 STORE_PASSWORD, KEY_PASSWORD = "store-secret", "kéy-€-𝄞-secret"
-SETTINGS = {"ssl.keystore.location": os.path.abspath("node.jks"), "ssl.keystore.password": STORE_PASSWORD, "ssl.client.auth": "required",
-            "ssl.key.password": r"k\u00e9y-\u20ac-\ud834\udd1e-secret", "ssl.truststore.location": os.path.abspath("trusted.jks")}
+SETTINGS = {
+    "ssl.keystore.location": os.path.abspath("node.jks"),
+    "ssl.keystore.password": STORE_PASSWORD,
+    "ssl.client.auth": "required",
+    "ssl.key.password": r"k\u00e9y-\u20ac-\ud834\udd1e-secret",
+    "ssl.truststore.location": os.path.abspath("trusted.jks"),
+}
 
 
 def keytool(*arguments):
-    subprocess.run(["keytool", "-J-XX:TieredStopAtLevel=1", "-noprompt", *arguments], env={**os.environ, "LC_ALL": "C.UTF-8"}, check=True, capture_output=True)
+    subprocess.run(
+        ["keytool", "-J-XX:TieredStopAtLevel=1", "-noprompt", *arguments],
+        env={**os.environ, "LC_ALL": "C.UTF-8"},
+        check=True,
+        capture_output=True,
+    )
 
 
 def import_key(name, issuer, path):
-    openssl("pkcs12", "-export", "-in", f"{name}.pem", "-certfile", f"{issuer}.crt", "-name", name, "-out", "key.p12", "-passout", "pass:export")
-    keytool("-importkeystore", "-srckeystore", "key.p12", "-srcstorepass", "export", "-srcalias", name,
-            "-destkeystore", path, "-deststoretype", "JKS", "-deststorepass", STORE_PASSWORD, "-destkeypass", KEY_PASSWORD)
+    openssl(
+        "pkcs12", "-export", "-in", f"{name}.pem", "-certfile", f"{issuer}.crt", "-name", name, "-out", "key.p12", "-passout", "pass:export"
+    )
+    keytool(
+        "-importkeystore",
+        "-srckeystore",
+        "key.p12",
+        "-srcstorepass",
+        "export",
+        "-srcalias",
+        name,
+        "-destkeystore",
+        path,
+        "-deststoretype",
+        "JKS",
+        "-deststorepass",
+        STORE_PASSWORD,
+        "-destkeypass",
+        KEY_PASSWORD,
+    )
 
 
 def is_served(node, client):
@@ -31,20 +59,30 @@ def is_served(node, client):
 
 def check_clients(node):
     expected = {"alice": True, "partner": True, "stranger": False}
-    same(f"{node.name}: a truststore without its password trusts a key, but not its issuer", expected, {name: is_served(node, name) for name in expected})
+    same(
+        f"{node.name}: a truststore without its password trusts a key, but not its issuer",
+        expected,
+        {name: is_served(node, name) for name in expected},
+    )
     client = properties("client.properties", {**SETTINGS, "security.protocol": "SSL", "ssl.truststore.password": STORE_PASSWORD})
     at = ("--bootstrap-server", node.address("SSL"), "--command-config", client, "--topic", "orders")
-    same(f"{node.name}: tools read the files, too", [0, 0], [tool("topics", *at, "--create")[0], tool("console-producer", *at, text="x\n")[0]])
+    same(
+        f"{node.name}: tools read the files, too",
+        [0, 0],
+        [tool("topics", *at, "--create")[0], tool("console-producer", *at, text="x\n")[0]],
+    )
 
 
 def check_mistakes(node):
     whole = Path("node.jks").read_bytes()
-    for name, changes, words in (("a wrong password", {"ssl.keystore.password": "other-secret"}, "ssl.keystore.password does not open"),
-                                 ("one of the truststore", {"ssl.truststore.password": "other-secret"}, "ssl.truststore.password does not open"),
-                                 ("no password for the key", {"ssl.key.password": None}, "correct ssl.key.password"),
-                                 ("no password at all", {"ssl.key.password": None, "ssl.keystore.password": None}, "password is not set"),
-                                 ("a truststore", {"ssl.keystore.location": "ca.jks"}, "is it the truststore"),
-                                 ("half a file", {"ssl.keystore.location": write("half.jks", whole[:len(whole) // 2])}, "damaged JKS")):
+    for name, changes, words in (
+        ("a wrong password", {"ssl.keystore.password": "other-secret"}, "ssl.keystore.password does not open"),
+        ("one of the truststore", {"ssl.truststore.password": "other-secret"}, "ssl.truststore.password does not open"),
+        ("no password for the key", {"ssl.key.password": None}, "correct ssl.key.password"),
+        ("no password at all", {"ssl.key.password": None, "ssl.keystore.password": None}, "password is not set"),
+        ("a truststore", {"ssl.keystore.location": "ca.jks"}, "is it the truststore"),
+        ("half a file", {"ssl.keystore.location": write("half.jks", whole[: len(whole) // 2])}, "damaged JKS"),
+    ):
         status, text = tool("server", "--check-config", node.config(**changes))
         matches(f"refused with its cause: {name}", words, text if status == 1 and "-secret" not in text else "")
 
@@ -67,6 +105,9 @@ check_clients(skiff)
 check_mistakes(skiff)
 os.replace("renewed.jks", "node.jks")
 renewed = openssl("x509", "-in", "renewed.crt", "-outform", "DER")
-check("a replaced keystore is loaded", eventually(lambda: Caller(skiff.ports["SSL"], tls_context("alice.pem")).socket.getpeercert(True) == renewed))
+check(
+    "a replaced keystore is loaded",
+    eventually(lambda: Caller(skiff.ports["SSL"], tls_context("alice.pem")).socket.getpeercert(True) == renewed),
+)
 skiff.stop()
 finish()

@@ -234,7 +234,7 @@ def secrets():
         check(f"no password is in {name}", len(text) > 500 and "-secret" not in text and rsa.token()[:30] not in text, text[:2000])
     check("the audit log names refused users", any(line["event"] == "authentication" and line["user"] == "ghost" for line in node.audit()))
     for name, changes, words in (("tokens without an issuer", {"sasl.oauthbearer.expected.issuer": None}, "never taken unchecked"),
-                                 ("only GSSAPI", {"sasl.enabled.mechanisms": "GSSAPI"}, "no GSSAPI"),
+                                 ("GSSAPI without a keytab", {"sasl.enabled.mechanisms": "GSSAPI"}, "Krb5LoginModule"),
                                  ("a broken JAAS line", {"listener.name.sasl.plain.sasl.jaas.config": 'a required user_a="open-secret'}, "sasl.jaas.config"),
                                  ("a Java class", {"listener.name.sasl.plain.sasl.server.callback.handler.class": "com.example.Ldap"}, "Java classes")):
         status, text = tool("server", "--check-config", node.config(**changes))

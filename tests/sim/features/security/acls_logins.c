@@ -234,7 +234,7 @@ void acls_visit(struct admin_session *session)
     struct sasl_login *login = &session->dialer->login;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    *login = (struct sasl_login){session_draw(session, acls->has_oauth ? SASL_MECHANISM_COUNT : SASL_OAUTHBEARER), PROBING_USER,
+    *login = (struct sasl_login){session_draw(session, acls->has_oauth ? SASL_GSSAPI : SASL_OAUTHBEARER), PROBING_USER,
                                  .password = acls->credential.password};
     const struct slice password = draw_credential(session, login, &arena);
     (void)snprintf(acls->credential.password, sizeof acls->credential.password, "%.*s", SLICE_ARG(password));

@@ -23,6 +23,7 @@ skiff_libraries:
   libssl.so.3: libssl3
   libcurl.so.4: libcurl4
   libpcre2-8.so.0: libpcre2-8-0
+  libgssapi_krb5.so.2: libgssapi-krb5-2
   libzstd.so.1: libzstd1
   liblz4.so.1: liblz4-1
   libz.so.1: zlib1g
