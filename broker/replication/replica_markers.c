@@ -65,7 +65,7 @@ static void on_pending_markers(struct env_timer *timer, int64_t now_us)
         const struct replica *replica = replica_find(m, marker->key.topic_id, marker->key.partition);
         if (!replica || !partition_is_leader(&replica->partition)) continue;
         env_timer_set(m->env, timer, now_us + MARKERS_AGAIN_US);
-        if (plog_is_busy(replica->log)) continue;
+        if (plog_is_busy(replica->log) || plog_is_writing(replica->log)) continue;
         const struct producer *producer = producer_left_open(replica, marker);
         if (producer)
             append_pending_marker(replica, marker, producer);

@@ -43,8 +43,8 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
                      .isr_count = isr.count},
     };
     /* Without this a batch that waits for a move or a flush could be appended in a later leadership than the one that took it. */
-    bool loses_direct = plog_is_direct(replica->log) && now->leader != replica->manager->options.node_id;
-    if ((plog_is_frozen(replica->log) || loses_direct) && now->leader_epoch != replica->partition.leader_epoch)
+    bool is_led_elsewhere = now->leader != replica->manager->options.node_id;
+    if ((plog_is_frozen(replica->log) || is_led_elsewhere) && now->leader_epoch != replica->partition.leader_epoch)
         replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_feed(replica, &event);
     replica_fetcher_assign(replica);

@@ -77,6 +77,7 @@ struct read_check {
     int32_t bytes_max;
     uint64_t edition;
     struct check_job *job; /* NULL: it has ended */
+    struct plog_shared *shared;
     int64_t ended_us;
     struct batch_range range; /* empty: no result */
     bool is_used;

@@ -134,6 +134,7 @@ void plog_unref(struct plog *log)
     mem_free(log->segments);
     mem_free(log->snapshots);
     plog_free_journal(log);
+    plog_release_direct_file(log);
     plog_forget_delayed(log);
     plog_free_txns(log);
     tail_deinit(&log->tail);

@@ -45,8 +45,10 @@ struct plog_shared {
         int64_t flush_bytes_min; /* set by the owner, who must then flush after each append; 0: no append is direct */
         size_t held_bytes_max;   /* set by the owner */
         size_t held_bytes;
+        uint32_t held_files;
         int64_t written_bytes;
     } direct;
+    uint32_t running_checks; /* log_read_async.c */
     /* Optional, set by the owner: a log needs an inspection or a patch (damage.h). Comes from inside reads, so it must only take a note. */
     void (*on_suspect)(void *user, struct uuid topic_id, int32_t partition);
     void *suspect_user;

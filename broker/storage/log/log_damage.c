@@ -148,6 +148,7 @@ void segment_health_drop_checks(struct segment_health *health)
     for (struct read_check *check; (check = health->checks);) {
         health->checks = check->next;
         check->is_dropped = true;
+        check->shared->running_checks -= check->job != NULL;
         if (!check->job) mem_free(check);
     }
 }
@@ -211,7 +212,7 @@ static void on_care_pause(struct env_timer *timer, int64_t now_us)
 enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *segment, unsigned open_flags, struct plog_care *care)
 {
     ASSERT(care->done && !care->job);
-    segment_end_direct(segment);
+    if (segment->direct && !plog_is_write_stalled(log)) segment_end_direct(segment);
     if (segment->health.job) segment->health.job->segment = NULL;
     segment->health.job = care->job = job;
     job->env = log->shared->env;
@@ -220,7 +221,7 @@ enum err care_job_begin(struct care_job *job, struct plog *log, struct segment *
     job->segment = segment;
     job->op = (struct env_op){.done = on_care_op, .dropped = on_care_dropped};
     env_timer_init(&job->pause, on_care_pause);
-    enum err err = takes_care(log) ? care_job_open(job, ".log", open_flags, &job->file) : ERR_AGAIN;
+    enum err err = takes_care(log) && !segment->direct ? care_job_open(job, ".log", open_flags, &job->file) : ERR_AGAIN;
     if (err) care_job_free(job);
     return err;
 }

@@ -114,7 +114,7 @@ uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, 
     log->awaits_age = false;
     if (log->is_failed || log->is_deleted || plog_is_busy(log)) return 0;
     clock_trust_look(&log->shared->clock, now_ms, env_now_us(log->shared->env));
-    if (is_active_dead(log) && plog_roll(log) == ERR_IO) return 0;
+    if (is_active_dead(log) && !plog_is_write_stalled(log) && plog_roll(log) == ERR_IO) return 0;
     int64_t excess = retention_bytes >= 0 ? plog_size(log) - retention_bytes : -1;
     uint32_t count = 0;
     for (; count + 1 < log->segment_count; count++) {

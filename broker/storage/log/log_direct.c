@@ -13,6 +13,8 @@
 /* The pause after a lagging read grows each time that it was too short: 1, 4, 16, 64 and 256 s. */
 #define DIRECT_PAUSE_US    INT64_C(1000000)
 #define DIRECT_PAUSE_STEPS 5
+#define DIRECT_STALL_US    100000
+#define HELD_FILES_SHARE   4 /* of those that the file cache may have */
 #define HELD_FACTOR_MAX    4 /* batches in a buffer that is so many times larger are copied out of it */
 
 struct direct_append {
@@ -23,6 +25,7 @@ struct direct_append {
     size_t count, capacity;
     size_t held_bytes;
     struct env_file *writing; /* counted; NULL: no flush is writing the pieces */
+    int64_t writing_since_us;
     struct list readers;      /* that wait for that flush */
 };
 
@@ -57,6 +60,7 @@ static bool wants_direct(const struct plog *log, const struct segment *active, i
     const struct plog_shared *shared = log->shared;
     if (log->direct.large_flushes < (active->direct ? 1 : LARGE_FLUSHES_MIN)) return false;
     if (env_now_us(shared->env) < log->direct.paused_until_us || active->health.job || plog_is_writing(log)) return false;
+    if (!log->direct.holds_file && shared->direct.held_files > shared->files.files_max / HELD_FILES_SHARE) return false;
     return shared->direct.held_bytes + (size_t)bytes <= shared->direct.held_bytes_max;
 }
 
@@ -74,6 +78,8 @@ static bool begin_direct(struct plog *log, struct segment *active)
     list_init(&active->direct->readers);
     add_direct_piece(active->direct, env_piece_buf(block));
     plog_drop_fresh(log);
+    log->shared->direct.held_files += !log->direct.holds_file;
+    log->direct.holds_file = true;
     return true;
 }
 
@@ -115,6 +121,17 @@ bool plog_append_direct(struct plog *log, const struct slice *batches, struct bu
 bool plog_is_direct(const struct plog *log) { return plog_active(log)->direct != NULL; }
 bool plog_is_writing(const struct plog *log) { return plog_active(log)->direct && plog_active(log)->direct->writing; }
 
+bool plog_is_write_stalled(const struct plog *log)
+{
+    return plog_is_writing(log) && env_now_us(log->shared->env) - plog_active(log)->direct->writing_since_us > DIRECT_STALL_US;
+}
+
+void plog_release_direct_file(struct plog *log)
+{
+    log->shared->direct.held_files -= log->direct.holds_file;
+    log->direct.holds_file = false;
+}
+
 void plog_count_flush_size(struct plog *log)
 {
     struct direct_history *history = &log->direct;
@@ -125,11 +142,12 @@ void plog_count_flush_size(struct plog *log)
     history->unflushed_bytes = 0;
 }
 
-void plog_begin_direct_write(struct plog *log, struct env_file *file)
+void plog_begin_direct_write(struct plog *log)
 {
     struct direct_append *direct = plog_active(log)->direct;
     if (!direct || direct->count == 1) return;
-    direct->writing = env_file_ref(file);
+    direct->writing = env_file_ref(plog_active(log)->file);
+    direct->writing_since_us = env_now_us(log->shared->env);
     env_write_at_commit(log->shared->env, direct->writing, direct->pieces, direct->count, direct->position);
     log->direct.end = plog_end(log);
 }
@@ -157,7 +175,9 @@ static void leave_direct_write(struct segment *segment)
 
 void plog_finish_direct_write(struct plog *log, enum err err)
 {
-    if (log->segment_count == 0 || !plog_is_writing(log)) return;
+    if (!log->direct.holds_file || log->segment_count == 0) return;
+    if (!plog_is_direct(log) && log->unsynced.file_count == 0) plog_release_direct_file(log);
+    if (!plog_is_writing(log)) return;
     struct segment *active = plog_active(log);
     struct direct_append *direct = active->direct;
     struct buf *block = copy_last_bytes(direct, (size_t)active->size % ENV_BLOCK);
@@ -198,20 +218,19 @@ void segment_end_direct(struct segment *segment)
 {
     if (!segment->direct) return;
     struct plog *log = segment->direct->log;
-    struct env_file *file = NULL;
-    bool is_created = false, has_file = !log->is_failed && !log->is_deleted;
+    struct env_file *file = log->is_failed || log->is_deleted ? NULL : segment->file;
     if (segment->direct->writing) {
         env_mark(log->shared->env, "log: a direct write was cancelled");
-        if (has_file) env_cancel_write(segment->direct->writing);
+        if (file) env_cancel_write(segment->direct->writing);
         if (!MUTANT("cancelled_write_counts")) log->generation++; /* so that its flush does not count */
         leave_direct_write(segment);
     }
-    enum err err = has_file ? segment_open_to_append(segment, false, &is_created, &file) : ERR_OK;
-    if (file) err = write_to_page_cache(segment, file);
+    enum err err = file ? write_to_page_cache(segment, file) : ERR_OK;
     /* Recovery stops at padding, so its removal must be durable before any record in a later segment is. */
     if (file && !MUTANT("padding_cut_is_not_flushed")) file_set_add_file(&log->unsynced, file);
     segment->allocated = 0;
     segment_free_direct(segment);
+    segment_update_cache(segment);
     if (err) plog_fail(log, err);
 }
 
@@ -226,7 +245,7 @@ bool plog_end_idle_direct(struct plog *log)
     struct segment *active = plog_active(log);
     if (log->is_flushing || env_now_us(log->shared->env) - active->appended_us < DIRECT_IDLE_US) return false;
     plog_use_page_cache(log);
-    return log->direct.end > 0 && log->unsynced.file_count > 0;
+    return log->direct.holds_file;
 }
 
 /* ---- reading ---- */

@@ -10,9 +10,12 @@
 NODISCARD bool plog_append_direct(struct plog *log, const struct slice *batches, struct buf *const *bufs, size_t count, int64_t bytes);
 /* To be called when any flush begins. */
 void plog_count_flush_size(struct plog *log);
-/* To be called before the commit of `file`, the active segment's, and when the flush has ended. */
-void plog_begin_direct_write(struct plog *log, struct env_file *file);
+/* To be called before the commit of the log's files, and when the flush has ended. */
+void plog_begin_direct_write(struct plog *log);
 void plog_finish_direct_write(struct plog *log, enum err err);
+/* Whether a write takes so long that the disk may hang. Periodic work must not wait for it then. */
+bool plog_is_write_stalled(const struct plog *log);
+void plog_release_direct_file(struct plog *log);
 /* Afterwards the file has exactly the segment's batches. Waits for a write that is running. An error makes the log failed. */
 void segment_end_direct(struct segment *segment);
 /* The same, and they begin again only after another run of large flushes. */

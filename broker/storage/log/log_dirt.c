@@ -2,6 +2,7 @@
 #include "broker/storage/log/clean_internal.h"
 
 #include "broker/storage/log/damage.h"
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/checked.h"
 #include "common/mutant.h"
 
@@ -51,6 +52,7 @@ struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_po
     struct env *env = log->shared->env;
     struct plog_dirt dirt = {.dirty_end = plog_cleaned_end(log)};
     if (log->is_failed || plog_is_busy(log) || log->cleaning || log->clean_holds > 0 || plog_next_damaged(log, 0) >= 0) return dirt;
+    if (plog_is_write_stalled(log)) return dirt;
     if (plog_doubts_producers(log)) return dirt; /* they decide which batches must stay */
     clock_trust_look(&log->shared->clock, env_wall_ms(env), env_now_us(env));
     /* After a truncation or a start, a cleaned segment may be the active one. Its tombstones go only when it is closed again. */

@@ -2,6 +2,7 @@
 #include "broker/storage/log/log_export.h"
 
 #include "broker/storage/log/damage_internal.h"
+#include "broker/storage/log/log_direct_internal.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
@@ -39,7 +40,7 @@ void plog_close_when_due(struct plog *log, int64_t idle_ms)
 {
     struct env *env = log->shared->env;
     const struct segment *active = plog_active(log);
-    if (active->size == 0 || log->is_failed || plog_is_busy(log)) return;
+    if (active->size == 0 || log->is_failed || plog_is_busy(log) || plog_is_write_stalled(log)) return;
     clock_trust_look(&log->shared->clock, env_wall_ms(env), env_now_us(env));
     bool is_idle = idle_ms == 0 || (idle_ms > 0 && plog_segment_age_ms(log, active) > idle_ms);
     int64_t open_ms = clock_age_ms(active->created_us, env_now_us(env));

@@ -80,7 +80,6 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
     if (log->flushed_end == plog_end(log) && file_set_is_empty(&log->unsynced)) return false;
     swap_sets(&log->unsynced, &log->flushing);
     ASSERT(file_set_is_empty(&log->unsynced));
-    struct env_file *active_file = plog_active(log)->file; /* the file cache may close it next, but then `flushing` has it */
     enum err err = add_dirty_segments(log, &log->flushing);
     if (!err) err = add_metadata(log, &log->flushing);
     if (err) {
@@ -88,7 +87,7 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
         return false;
     }
     add_all(set, &log->flushing);
-    plog_begin_direct_write(log, active_file);
+    plog_begin_direct_write(log);
     plog_enter_flush(log, flush);
     return true;
 }

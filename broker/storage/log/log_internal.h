@@ -73,6 +73,7 @@ struct direct_history {
     int64_t paused_until_us;
     uint8_t large_flushes; /* of the recent ones, less the small ones */
     uint8_t pause_step;
+    bool holds_file; /* a descriptor, from the first direct append until the cut of the padding is flushed */
 };
 
 /* A node has thousands of logs, most of them idle. So the state of an operation is allocated only when the operation begins. */

@@ -9,6 +9,7 @@
 #define ASYNC_INDEX_INTERVALS 16 /* a shorter read costs the loop less than two wake-ups would: 64 KiB by default */
 #define ASYNC_BYTES_MIN_MAX   (INT64_C(256) << 10)
 #define SEGMENT_CHECKS_MAX    8
+#define CHECK_FILES_SHARE     8        /* of the descriptors that the file cache may have */
 #define CHECK_VALID_US        10000000 /* after that its pages may have been evicted and read again */
 
 /* What the thread works on. */
@@ -45,7 +46,10 @@ static void free_check_job(struct env_op *op)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
     job->check->job = NULL;
-    if (job->check->is_dropped) mem_free(job->check);
+    if (job->check->is_dropped)
+        mem_free(job->check);
+    else
+        job->check->shared->running_checks--;
     env_file_unref(job->walk.file);
     segment_index_deinit(&job->window.index);
     epoch_cache_deinit(&job->epochs);
@@ -122,10 +126,13 @@ static struct read_check *begin_read_check(struct plog *log, struct segment *seg
     bool is_created = false;
     int64_t bytes = min_i64(read->bytes_max, segment->size - segment_index_floor(&segment->index, relative_read_offset(segment, read)));
     if (bytes <= min_i64(ASYNC_INDEX_INTERVALS * log->config.index_interval_bytes, ASYNC_BYTES_MIN_MAX)) return NULL;
+    if (log->shared->running_checks > log->shared->files.files_max / CHECK_FILES_SHARE) return NULL;
     if (!make_room_for_check(&segment->health) || segment_open(segment, false, &is_created, &file) != ERR_OK) return NULL;
     struct read_check *check = mem_alloc(sizeof *check);
     *check = (struct read_check){
         .next = segment->health.checks, .offset = read->offset, .bytes_max = read->bytes_max, .edition = segment_edition(segment)};
+    check->shared = log->shared;
+    log->shared->running_checks++;
     check->job = start_check_job(log, segment, read, limit);
     check->job->check = segment->health.checks = check;
     return check;

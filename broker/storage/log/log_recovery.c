@@ -351,7 +351,7 @@ static enum err apply_segments(struct recovery *recovery)
         enum err err = !is_last && !segment->is_closed ? segment_close(segment, &log->unsynced) : ERR_OK;
         if (!err && log->unsynced.file_count >= UNSYNCED_MAX) err = commit_written_files(log);
         if (err) return err;
-        if (i >= recovery->first_scanned && segment->size > 0) segment_mark_dirty(segment, true);
+        if (i >= recovery->first_scanned && segment->size > 0) segment->is_dirty = segment->is_only_scanned = true;
         segment_close_file(segment);
     }
     if (log->segment_count == 0 || plog_active(log)->is_closed)

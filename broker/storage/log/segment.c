@@ -36,10 +36,12 @@ static void unload_index(struct segment *segment)
     segment_unload_aborts(segment);
 }
 
+static bool keeps_descriptor(const struct segment *segment) { return (segment->is_dirty && !segment->is_only_scanned) || segment->direct; }
+
 static void on_evict(struct file_cache_entry *entry)
 {
     struct segment *segment = CONTAINER_OF(entry, struct segment, cached);
-    ASSERT(!segment->is_dirty);
+    ASSERT(!keeps_descriptor(segment));
     file_cache_remove(&segment->shared->files, entry);
     close_file(segment);
     if (segment->is_closed) unload_index(segment);
@@ -85,7 +87,7 @@ void segment_update_cache(struct segment *segment)
 {
     struct file_cache *cache = &segment->shared->files;
     size_t index_bytes = segment->is_closed ? segment_index_bytes(&segment->index) + segment_aborts(segment).n : 0;
-    if (segment->is_dirty || (!segment->file && index_bytes == 0))
+    if (keeps_descriptor(segment) || (!segment->file && index_bytes == 0))
         file_cache_remove(cache, &segment->cached);
     else
         file_cache_use(cache, &segment->cached, segment->file != NULL, index_bytes);
@@ -148,6 +150,7 @@ uint64_t segment_edition(struct segment *segment)
 void segment_mark_dirty(struct segment *segment, bool is_dirty)
 {
     segment->is_dirty = is_dirty;
+    segment->is_only_scanned = false;
     segment_update_cache(segment);
 }
 

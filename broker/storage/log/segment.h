@@ -50,6 +50,7 @@ struct segment {
     bool is_closed;
     bool is_index_loaded;
     bool is_dirty; /* it has bytes that no commit covers */
+    bool is_only_scanned; /* an earlier process wrote those, so no descriptor need stay open for them */
     enum segment_index_state {
         SEGMENT_INDEX_WRITTEN,
         SEGMENT_INDEX_FLUSHING,
