@@ -228,6 +228,7 @@ void sessions_begin(struct controller_node *node, int64_t now_us);
 void sessions_end(struct controller_node *node);
 /* Does all dials and fences that are due, and sets the timer. */
 void sessions_update(struct controller_node *node, int64_t now_us);
+bool sessions_is_fencing(const struct controller_node *node, int32_t broker_id);
 /* Whether this broker shall leave its ISRs only after another one, which does not run. */
 bool sessions_must_leave_later(const struct controller_node *node, int32_t broker_id, int64_t now_us);
 void sessions_on_timer(struct env_timer *timer, int64_t now_us);

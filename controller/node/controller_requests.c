@@ -172,6 +172,7 @@ static void promise_request(const struct controller_node *node, const struct ope
     const Skiff__BrokerHeartbeatRequest *request = operation->message;
     int64_t confirmed_us = raft_node_confirmed_us(node->raft);
     if (response->is_fenced || request->want_shutdown || confirmed_us == INT64_MIN) return;
+    if (sessions_is_fencing(node, request->broker_id)) return; /* nobody will wait for the lease of a fenced broker */
     response->session_timeout_us = node->heartbeats.timeout_us;
     response->confirmed_ago_us = max_i64(operation->request->received_us - confirmed_us, 0);
     response->index = node->image.index;

@@ -72,6 +72,8 @@ static void fence_committed(struct operation *operation, int64_t now_us)
 
 static const struct operation_kind FENCE = {"fence broker", operation_lock_all_brokers, decide_fence, fence_committed, false};
 
+bool sessions_is_fencing(const struct controller_node *node, int32_t broker_id) { return operation_is_under_way(node, &FENCE, broker_id); }
+
 static bool is_running_voter(const struct controller_node *node, int32_t id, int64_t now_us)
 {
     size_t count = raft_node_peers_status(node->raft, NULL, 0);
@@ -100,7 +102,7 @@ static void fence_lost(struct controller_node *node, int64_t now_us)
 {
     uint32_t at = 0;
     for (int32_t id; (id = heartbeats_next_lost(&node->heartbeats, &node->image, &at, now_us)) != NO_BROKER;) {
-        if (operation_is_under_way(node, &FENCE, id) || sessions_must_leave_later(node, id, now_us)) continue;
+        if (sessions_is_fencing(node, id) || sessions_must_leave_later(node, id, now_us)) continue;
         struct operation *operation = operation_create(node, &FENCE, NULL, SIZE_MAX);
         operation->broker_id = id;
         operation_submit(operation);
