@@ -20,6 +20,7 @@ controller() { grep -h 'is the active controller, term' "$work"/[012]/log | sed 
 now_ms() { date +%s%3N; }
 
 for i in 0 1 2; do must "machine $i starts" start_machine $i; done
+must "all are unfenced" await 30 "$probe" ready 3 "$subnet".{1,2,3}:9092
 must "the cluster takes records" await 30 takes_records ""
 must "each node leads a partition" await 30 all_lead
 

@@ -299,6 +299,7 @@ START_TEST(o_whole_a_lost_store_is_given_up_only_by_switching_tiering_off_and_on
 {
     begin_tiered(1, (int32_t[]){0}, 1);
     produce_and_offload(10);
+    sim_run_for(f->sim, SIM_SECOND); /* or the power cut may bring back a local segment */
     sim_store_faults(f->sim)->refused = SIM_STORE_EVERYBODY;
     restart_asked_node();
     lose_objects(".");
