@@ -26,7 +26,7 @@ struct direct_append {
     size_t held_bytes;
     struct env_file *writing; /* counted; NULL: no flush is writing the pieces */
     int64_t writing_since_us;
-    struct list readers;      /* that wait for that flush */
+    struct list readers; /* that wait for that flush */
 };
 
 static const uint8_t padding_zeros[ENV_BLOCK];
