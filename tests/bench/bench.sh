@@ -60,7 +60,7 @@ leave() {
 
 # ---- the systems -----------------------------------------------------------------------------------------------------
 choose_system() { # NAME
-  system=$1 settings=(group.initial.rebalance.delay.ms=0)
+  system=$1 settings=(group.initial.rebalance.delay.ms=0 log.retention.ms=-1) # the records have old timestamps
   case $system in
     skiff-*) warm_s=1 server=${SKIFF_SERVER:-$tools/skiff} settings+=("log.flush.policy=${system#skiff-}") ;;
     kafka*) warm_s=8 server=$root/tests/compat/kafka-node.sh settings+=("offsets.topic.replication.factor=$2" leader.imbalance.check.interval.seconds=2) ;;

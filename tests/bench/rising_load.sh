@@ -48,7 +48,7 @@ measure_kafka_tools() {
 measure_rising_load() {
   local node
   choose_system "$system" 3
-  settings+=(log.retention.ms=-1 offsets.topic.num.partitions=1) # the records have old timestamps; one group commits
+  settings+=(offsets.topic.num.partitions=1) # one group commits
   start_nodes 3
   load first-ack "$address" first 3 "$started" >/dev/null
   "$tools/probe" --timeout-ms 60000 ready 3 "$address"

@@ -23,7 +23,7 @@ warm_share_groups() {
 measure_share_groups() {
   local members node
   choose_system "$system" 3
-  settings+=(group.share.max.size=1000 log.retention.ms=-1) # the records have old timestamps
+  settings+=(group.share.max.size=1000)
   share_groups=0
   start_nodes 3
   load first-ack "$address" first 3 "$started" >/dev/null

@@ -115,7 +115,7 @@ measure_sparse() { # NAME MEGABYTES
 
 measure_storage() {
   # The records have times of 2023. Heartbeats are frequent because a starting Kafka waits for the next one.
-  settings+=(log.retention.ms=-1 log.cleaner.backoff.ms=20 num.recovery.threads.per.data.dir=2 broker.heartbeat.interval.ms=500)
+  settings+=(log.cleaner.backoff.ms=20 num.recovery.threads.per.data.dir=2 broker.heartbeat.interval.ms=500)
   measure_recovery
   measure_cold_fetch
   measure_many_restarted

@@ -6,7 +6,7 @@ tier_store=$work/store
 choose_tier_settings() {
   local jar=$kafka_dir/plugin/kafka-storage-$kafka_version-test.jar
   settings+=(remote.log.storage.system.enable=true remote.log.manager.task.interval.ms=100 log.retention.check.interval.ms=100
-    log.initial.task.delay.ms=0 log.retention.ms=-1 log.segment.bytes=$((100 << 20)))
+    log.initial.task.delay.ms=0 log.segment.bytes=$((100 << 20)))
   [[ $system == kafka* ]] || { settings+=("remote.log.storage.url=file://$tier_store"); return; }
   [[ -e $jar ]] || mvn -q -B dependency:copy -Dartifact="org.apache.kafka:kafka-storage:$kafka_version:jar:test" -DoutputDirectory="${jar%/*}"
   settings+=("remote.log.storage.manager.class.path=$jar" "rsm.config.dir=$tier_store" remote.log.metadata.manager.listener.name=PLAINTEXT
