@@ -93,7 +93,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
-LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy compat oracle compat-clients compat-suites soak
+LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers compat oracle compat-clients compat-suites soak
 INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
 ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)

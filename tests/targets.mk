@@ -5,6 +5,7 @@
 #   CHECK_RUN_ASAN   scripts that run build/asan/skiff, or what ASAN_NEEDS names
 #   CHECK_C          programs in $(B), which are built with sanitizers
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
+#   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
 #   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
@@ -51,6 +52,10 @@ test-deploy: ## long: playbooks on hosts that it boots (root), packages, the run
 	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
 	@tests/run.py --name $@ -t 2400 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
+
+test-containers: ## long: the image in Docker, the chart on Kubernetes (root, micromamba)
+	@$(call PREPARE,long) image
+	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(CONTAINERS_RUN)
 
 # Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.
 compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1

@@ -16,7 +16,7 @@ DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mix
 DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
-LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN)
+LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
@@ -29,6 +29,7 @@ CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
 DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
+CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))
