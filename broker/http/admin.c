@@ -38,10 +38,10 @@ struct round {
 };
 
 struct page {
-    const char *path;
+    const char *path, *parameter; /* parameter NULL: it needs none */
     void (*make)(struct admin *admin, struct answer *answer);
 };
-#define PAGE_COUNT 3
+#define PAGE_COUNT 4
 
 struct admin {
     struct admin_options options;
@@ -56,6 +56,7 @@ struct admin {
     _Atomic size_t loop_count;
     atomic_bool runs[ADMIN_LOOPS_MAX];
     struct answer answers[PAGE_COUNT]; /* libmicrohttpd's thread */
+    bool was_in_sync;                  /* since the start; libmicrohttpd's thread */
 };
 
 static void say_http(struct answer *answer, unsigned status, const char *type, const char *text)
@@ -225,6 +226,32 @@ static void make_ready(struct admin *admin, struct answer *answer)
     round_end(&round);
 }
 
+/* NULL: the cluster can do without another node now. The round is complete. */
+static const char *why_not_in_sync(const struct round *round, char text[static REPORT_REASON_MAX])
+{
+    size_t lagging_count = 0;
+    for (size_t i = 0; i < round->count; i++) {
+        const struct report *report = question_report(round->questions[i]);
+        if (report->awaits_vote) return "this controller does not have its vote yet";
+        lagging_count += report->lagging_count;
+    }
+    (void)snprintf(text, REPORT_REASON_MAX, "replicas that have not caught up since the start: %zu", lagging_count);
+    return lagging_count > 0 ? text : NULL;
+}
+
+/* Later changes of the ISRs do not count. They may be another node's fault, and would take every node out of its service. */
+static void make_in_sync(struct admin *admin, struct answer *answer)
+{
+    struct round round;
+    char text[REPORT_REASON_MAX];
+    round_begin(admin, &round, false);
+    const char *reason = why_not_ready(&round);
+    if (!reason && !admin->was_in_sync) reason = why_not_in_sync(&round, text);
+    admin->was_in_sync |= !reason;
+    say_ready(answer, &round, reason);
+    round_end(&round);
+}
+
 static void describe_for_site(void *admin, struct page_order *order)
 {
     struct round round;
@@ -238,7 +265,8 @@ static void describe_for_site(void *admin, struct page_order *order)
     round_end(&round);
 }
 
-static const struct page pages[PAGE_COUNT] = {{"/metrics", make_metrics}, {"/health", make_health}, {"/ready", make_ready}};
+static const struct page pages[PAGE_COUNT] = {
+    {"/metrics", NULL, make_metrics}, {"/health", NULL, make_health}, {"/ready", "in-sync", make_in_sync}, {"/ready", NULL, make_ready}};
 
 /* ---- HTTP ---------------------------------------------------------------------------------------------------------- */
 
@@ -258,6 +286,13 @@ static enum MHD_Result send_page(struct admin *admin, struct MHD_Connection *con
     return http_respond(connection, answer->status, response, headers);
 }
 
+static bool is_request_for(const struct page *page, struct MHD_Connection *connection, const char *path)
+{
+    const char *name = page->parameter;
+    return strcmp(path, page->path) == 0 &&
+           (!name || microhttpd()->MHD_lookup_connection_value_n(connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), NULL, NULL));
+}
+
 /* Called when the head of a request has come. Only the site asks for more calls, by setting *request. */
 static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
                                        struct slice body, void **request)
@@ -266,7 +301,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
     if (*request) return site_continue(*request, body);
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     for (size_t i = 0; is_get && !site_is_closed(admin->site) && i < PAGE_COUNT; i++)
-        if (strcmp(path, pages[i].path) == 0) return send_page(admin, connection, i);
+        if (is_request_for(&pages[i], connection, path)) return send_page(admin, connection, i);
     return site_begin(admin->site, connection, method, path, request);
 }
 

@@ -3,7 +3,8 @@
  *   GET --> libmicrohttpd's thread --question--> broker's loop, controller's loop --> one page of text
  *
  * /health is 200 while the loops answer, which a stuck process does not. /ready is 200 if clients can be served, otherwise
- * 503 with the reason, as JSON that also names the controllers that do not answer.
+ * 503 with the reason, as JSON that also names the controllers that do not answer. /ready?in-sync also waits until the node has
+ * caught up once.
  *
  * Requests are served one after the other, and all requests within ADMIN_FRESH_MS get the same answer. So even a client that asks all the
  * time does not keep the loops from their work. A loop that does not answer costs ADMIN_PATIENCE_MS.

@@ -20,6 +20,8 @@ struct report {
     uint64_t limits_reached[BUDGET_COUNT]; /* begins with the counts of the loop's env */
     bool is_ready;
     char reason[REPORT_REASON_MAX]; /* why it is not ready */
+    size_t lagging_count;           /* replicas that have yet to join their ISR */
+    bool awaits_vote;               /* see raft_node_awaits_vote() */
     struct writer quorum;           /* out, unless metrics are wanted: members of a JSON object about the controllers; may be empty */
     struct page_outlook outlook;    /* out, together with `quorum` */
 };

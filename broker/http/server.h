@@ -26,6 +26,7 @@
     F(MHD_queue_response)                                                                                                                  \
     F(MHD_destroy_response)                                                                                                                \
     F(MHD_lookup_connection_value)                                                                                                         \
+    F(MHD_lookup_connection_value_n)                                                                                                       \
     F(MHD_get_connection_values_n)                                                                                                         \
     F(MHD_suspend_connection)                                                                                                              \
     F(MHD_resume_connection)                                                                                                               \

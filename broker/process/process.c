@@ -290,7 +290,8 @@ static bool controller_serves(void *controller, char reason[static SERVICE_REASO
 }
 static bool broker_serves(void *broker, char reason[static SERVICE_REASON_MAX])
 {
-    return broker_shard_is_ready(broker_node_shard(broker, 0), reason);
+    size_t lagging_count = 0;
+    return broker_shard_is_ready(broker_node_shard(broker, 0), reason, &lagging_count);
 }
 
 static int start_controller(struct process *process)
@@ -418,6 +419,7 @@ static void report_controller(void *user, struct report *report)
     if (process->rest) report->limits_reached[BUDGET_HTTP_CONNECTIONS] += rest_closed_connections(process->rest);
     if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
+    report->awaits_vote = process->is_controller && raft_node_awaits_vote(controller_node_raft(process->controller));
 }
 
 static int open_admin(struct process *process)

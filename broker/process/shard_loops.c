@@ -9,7 +9,7 @@
 static void report_shard(void *shard, struct report *report)
 {
     if (report->wants_metrics) broker_shard_measure(shard, &report->metrics);
-    report->is_ready = broker_shard_is_ready(shard, report->reason);
+    report->is_ready = broker_shard_is_ready(shard, report->reason, &report->lagging_count);
 }
 
 static void report_shard_lags(void *shard, struct report *report) { broker_shard_measure_lags(shard, &report->metrics); }

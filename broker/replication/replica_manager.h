@@ -423,6 +423,7 @@ struct replica_activity replica_manager_activity(const struct replica_manager *m
 /* idle: replicas that do not yet have the role that metadata gives them. offline: replicas in failed log directories. */
 struct replica_readiness {
     size_t idle_count, offline_count;
+    size_t lagging_count; /* outside the ISR of a partition that has a leader; not those that a reassignment adds */
 };
 struct replica_readiness replica_manager_readiness(const struct replica_manager *manager);
 

@@ -218,6 +218,9 @@ struct replica_readiness replica_manager_readiness(const struct replica_manager 
         enum partition_role role = replica->partition.role;
         readiness.offline_count += role == PARTITION_OFFLINE;
         readiness.idle_count += role == PARTITION_IDLE && now && now->leader != NO_LEADER;
+        if (!now || now->leader == NO_LEADER || node_ids_contain(image_isr(now), m->options.node_id)) continue;
+        const struct image_reassignment *move = image_reassignment_get(m->image, replica->target.topic_id, replica->target.partition);
+        readiness.lagging_count += !node_ids_contain(image_adding(move), m->options.node_id);
     }
     return readiness;
 }

@@ -473,7 +473,7 @@ bool broker_shard_is_active(const struct broker_shard *shard)
 struct replica_manager *broker_shard_replicas(const struct broker_shard *shard) { return shard->replicas; }
 const struct image *broker_shard_image(const struct broker_shard *shard) { return &shard->image; }
 
-bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static BROKER_REASON_MAX])
+bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static BROKER_REASON_MAX], size_t *lagging_count)
 {
     struct replica_readiness readiness = {0};
     const char *why = NULL;
@@ -486,6 +486,7 @@ bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static 
     (void)snprintf(reason, BROKER_REASON_MAX, "%s", why ? why : "");
     if (why) return false;
     readiness = replica_manager_readiness(shard->replicas);
+    *lagging_count = readiness.lagging_count;
     if (readiness.offline_count > 0)
         (void)snprintf(reason, BROKER_REASON_MAX, "%zu replicas are in log directories that failed", readiness.offline_count);
     else if (readiness.idle_count > 0)

@@ -9,9 +9,10 @@ struct image;
 struct metrics;
 struct replica_manager;
 
-/* Whether clients can be served and every replica has begun to lead or follow. If not, `reason` says why. */
+/* Whether clients can be served and every replica has begun to lead or follow. If not, `reason` says why. If so,
+ * *lagging_count is the number of replicas that have yet to join their ISR. */
 #define BROKER_REASON_MAX 160
-bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static BROKER_REASON_MAX]);
+bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static BROKER_REASON_MAX], size_t *lagging_count);
 /* Adds its metrics. The pages of a node's shards make one with metrics_merge(). With several shards they lack the lags of groups. */
 void broker_shard_measure(const struct broker_shard *shard, struct metrics *metrics);
 /* For each committed offset on the page whose partition has a replica here, adds the lag. */

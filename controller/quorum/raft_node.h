@@ -144,6 +144,8 @@ void raft_node_move_voter(struct raft_node *node, struct raft_member voter, cons
 /* NULL: not known, or no controller. Both are valid until the next event. */
 const struct raft_node_voter *raft_node_address(const struct raft_node *node, int32_t id);
 const struct raft_card *raft_node_card(const struct raft_node *node, struct raft_member member);
+/* Whether the quorum counts on this node, but cannot yet: the vote is that of a lost disk, or the voters are changing. */
+bool raft_node_awaits_vote(const struct raft_node *node);
 /* For DescribeQuorum. */
 void raft_node_status(const struct raft_node *node, struct raft_status *status);
 size_t raft_node_peers_status(const struct raft_node *node, struct raft_peer_status *peers, size_t capacity);

@@ -156,3 +156,9 @@ void raft_voters_log(const struct raft_node *node, const struct raft_entry *entr
     }
     log_line(env_logger(node->env), LOG_INFO, "raft", "voters: %s%s", text, membership.outgoing.count ? "; a change is in progress" : "");
 }
+
+bool raft_node_awaits_vote(const struct raft_node *node)
+{
+    return raft_voters_find(&raft_membership_now(node->raft)->current, node->config.node_id) &&
+           !(raft_is_voter(node->raft) && raft_membership_is_settled(node->raft));
+}
