@@ -1,16 +1,17 @@
 #!/bin/bash
 # Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo), `make check` (deps.sh tests)
-# or also the long targets (deps.sh long).
+# or also the long targets (deps.sh long). `make image` needs deps.sh image.
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
 build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev)
 demo=(procps)
-tests=(procps check kcat libsnappy1v5 dpkg-dev busybox curl iproute2 python3 zsh openssl)
+image=(busybox tini ca-certificates g++ libsnappy-dev libunistring-dev libsasl2-modules-gssapi-mit)
+tests=(procps check kcat "${image[@]}" dpkg-dev curl iproute2 python3 zsh openssl)
 long=(clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
 # An optional package or linter that cannot be had is only reported: the tests that need it say so.
 optional=()
 optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv)
-optional_long=(spin valgrind jq lintian ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 xfsprogs btrfs-progs util-linux-extra)
+optional_long=(spin valgrind jq lintian debootstrap ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 xfsprogs btrfs-progs util-linux-extra)
 command -v npm >/dev/null || optional_tests+=(npm)
 command -v javac >/dev/null || optional_long+=(default-jdk-headless)
 command -v mvn >/dev/null || optional_long+=(maven)
@@ -21,9 +22,10 @@ node_linters=(eslint@9.39.2 @eslint/js@9.39.2 globals@16.5.0 typescript@5.9.3 @t
 case ${1:-build} in
   build) want=("${build[@]}") ;;
   demo) want=("${build[@]}" "${demo[@]}") ;;
+  image) want=("${build[@]}" "${image[@]}") ;;
   tests) want=("${build[@]}" "${tests[@]}") optional=("${optional_tests[@]}") ;;
   long) want=("${build[@]}" "${tests[@]}" "${long[@]}") optional=("${optional_tests[@]}" "${optional_long[@]}") ;;
-  *) echo "usage: $0 [build|demo|tests|long]" >&2; exit 2 ;;
+  *) echo "usage: $0 [build|demo|image|tests|long]" >&2; exit 2 ;;
 esac
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

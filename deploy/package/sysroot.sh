@@ -6,8 +6,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 sysroot=$PWD/build/sysroot-$1
 state=$sysroot/apt
-mapfile -t packages < <(grep '^build=' deploy/deps.sh | grep -oE '[a-z0-9-]+-dev')
-packages+=(check libsnappy1v5)
+mapfile -t packages < <(grep -E '^(build|image)=' deploy/deps.sh | grep -oE '\bz?lib[a-z0-9-]+')
+packages+=(check bash busybox tini)
 [[ ! -e $sysroot/shlibs || $(<"$sysroot/packages") != "${packages[*]}" ]] || exit 0
 
 rm -rf "$sysroot"

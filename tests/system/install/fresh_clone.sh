@@ -11,8 +11,7 @@ done
 must "make image in the clone" quiet_make -C "$work/source" image
 prints_nothing "git sees no new file" git -C "$work/source" status --short
 mv "$work/source/build/"{dist,release-profile} "$work"
-bytes=$(tar -xOf "$work"/dist/*-image-*.tar skiff.tar | wc -c)
-check "with the optimized program, the image is at most 15.5 MB above its base: $bytes bytes" test "$bytes" -gt 0 -a "$bytes" -le 15500000
+check_image_size "$work"/dist/*-image-*.tar
 rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id
 tar -C "$work/source" --strip-components=1 -xf "$work"/dist/*-source.tar.gz
 mkdir "$work/source/build" && mv "$work/release-profile" "$work/source/build"

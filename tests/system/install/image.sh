@@ -8,14 +8,9 @@ fi
 busybox ip link set lo up
 
 export PGO=off # a profile would take minutes; fresh_clone.sh and testcontainers.sh have that image
-# The usual image comes last, because it stays in build/dist.
-must "make image CONSOLE=1 TLS=1" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
-tar -xOf "$(built "skiff-*-image-$arch.tar")" skiff.tar >"$work/console.tar"
-must "make image, without a network" quiet_make -C "$root" --old-file build/release/skiff image CONSOLE=0
+must "make image, without a network" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
-bytes=$(stat -c %s "$work/skiff.tar")
-check "at most 15 MB above its base: $bytes bytes" test "$bytes" -le 15000000
-check "CONSOLE=0 adds no librdkafka" lacks librdkafka tar -tf "$work/skiff.tar"
+check_image_size "$(built "skiff-*-image-$arch.tar")"
 
 fresh_container() {
   rm -rf "$work/root" && mkdir "$work/root"
@@ -44,24 +39,31 @@ check "SIGTERM reaches the node" stop_node
 start "it starts again, with HTTP" KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 /etc/kafka/docker/run
 check "with its records" has_records 127.0.0.1:9092
 is_read_inside() (enter /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server localhost:9092 --include '.*' --from-beginning --max-messages 1)
-tar -C "$work/root" --skip-old-files -xf "$work/console.tar"
-check "which the console consumer reads, with CONSOLE=1" is_read_inside
+check "which the console consumer reads" is_read_inside
 is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
 check "a health check can ask /ready" await 60 is_ready
+status_of() { (enter "$@" >/dev/null); echo $?; }
+same "or nc, or cub" '0 0 1 0 1' "$(status_of nc -z localhost 9092) $(status_of nc localhost 9092 -vzw1) $(status_of nc -z localhost 9093) $(
+  status_of cub kafka-ready -b localhost:9092 1 30) $(status_of cub kafka-ready 2 0 -b localhost:9092)"
 stop_node
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost \
   -keyout "$work/root/node.pem" -out "$work/root/node.crt" 2>/dev/null
 cat "$work/root/node.crt" >>"$work/root/node.pem" && chmod a+r "$work/root/node.pem"
 printf 'security.protocol=SSL\nssl.truststore.location=%s\n' "$work/root/node.crt" >"$work/tls.properties"
-start "with TLS=1 it starts with a TLS listener" KAFKA_LISTENERS=SSL://localhost:9095 KAFKA_INTER_BROKER_LISTENER_NAME=SSL \
+start "it starts with a TLS listener" KAFKA_LISTENERS=SSL://localhost:9095 KAFKA_INTER_BROKER_LISTENER_NAME=SSL \
   KAFKA_SSL_KEYSTORE_LOCATION=/node.pem KAFKA_SSL_TRUSTSTORE_LOCATION=/node.crt /etc/kafka/docker/run
 check "which serves" "$root/build/release/skiff" topics --list --bootstrap-server localhost:9095 --command-config "$work/tls.properties"
 stop_node
 refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nShT-eMCtK--X86sw
 refused "any other text as its id" 'not of mine' CLUSTER_ID=mine
 refused "a wrong value" 'num.partitions=many' KAFKA_NUM_PARTITIONS=many
+start "a node with data starts with an unknown variable" KAFKA_NUM_PARTITION=2 /etc/kafka/docker/run
+stop_node
 
 fresh_container
+refused "an unknown variable" 'no setting for KAFKA_OFFSETS_RETENTION_MINUTE ' KAFKA_OFFSETS_RETENTION_MINUTE=2
+refused "a missing password file" 'KEY_CREDENTIALS: /etc/kafka/secrets/pw is not a file' KAFKA_SSL_KEY_CREDENTIALS=pw
+refused "Bitnami's default password" 'needs KAFKA_CLIENT_PASSWORDS' KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092
 kraft=(CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk KAFKA_NODE_ID=7 'KAFKA_LISTENERS=PLAINTEXT://:9093,CONTROLLER://:9094' KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER
   KAFKA_CONTROLLER_QUORUM_VOTERS=7@localhost:9094 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093)
 start "Confluent's script starts it" "${kraft[@]}" /etc/confluent/docker/run
@@ -79,8 +81,20 @@ for host in localhost kafka1; do # as Testcontainers, and as a compose file
   stop_node
 done
 
-printf 'broker.id = 3\nlog.dir=/tmp/data' >"$work/root/mnt/shared/config/server.properties"
-same "a mounted file, then variables; none of the JVM or of Kubernetes" \
-  $'broker.id = 3\nlog.dir=/tmp/data\na.b_c-d=x=y z\nlisteners=PLAINTEXT://:1' \
-  "$(enter $'KAFKA_A_B__C___D=x=y\nz' KAFKA_LISTENERS=PLAINTEXT://:1 KAFKA_HEAP_OPTS=-Xmx1g KAFKA_PORT=tcp://localhost:9092 \
-    KAFKA_SERVICE_HOST=localhost KAFKA_PORT_9092_TCP_PROTO=tcp /etc/kafka/docker/print-config)"
+printf '\xef\xbb\xbfbroker.id = 3\r\nlog.dir=/tmp/data' >"$work/root/mnt/shared/config/server.properties"
+printf 'a\\b$c\r\n' >"$work/root/etc/kafka/secrets/pw"
+# shellcheck disable=SC2016 # a password
+same "a mounted file, then variables; none of the JVM or of Kubernetes" 'skiff: these variables have no effect here: KAFKA_JMX_PORT KAFKA_MINE
+broker.id = 3
+log.dir=/tmp/data
+
+a.b_c-d=x=y z
+advertised.listeners=A_B://[::1]:1,C://kafka:2
+e-f.g=1
+listener.name.a_b.scram-sha-256.sasl.jaas.config=j
+listeners=A_B://0.0.0.0:1,C://0.0.0.0:2
+ssl.key.password=a\\b$c' \
+  "$(enter $'KAFKA_A_B__C___D=x=y\nz' 'KAFKA_ADVERTISED_LISTENERS=A_B://[::1]:1,C://kafka:2' KAFKA_E-f.g=1 KAFKA_CFG_E___F_G=2 \
+    KAFKA_LISTENER_NAME_A_B_SCRAM_SHA_256_SASL_JAAS_CONFIG=j KAFKA_SSL_KEY_CREDENTIALS=pw KAFKA_MINE=1 SKIFF_IGNORE_VARIABLES=KAFKA_MINE \
+    KAFKA_JMX_PORT=1 KAFKA_HEAP_OPTS=-Xmx1g KAFKA_PORT=tcp://localhost:9092 KAFKA_SERVICE_HOST=localhost KAFKA_PORT_9092_TCP_PROTO=tcp \
+    /etc/kafka/docker/print-config)"

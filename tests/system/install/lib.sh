@@ -11,6 +11,14 @@ quiet_make() { MAKEFLAGS='' make --silent --no-print-directory MODE=release "$@"
 # shellcheck disable=SC2016 # for the inner shell
 build_with() { MAKEFLAGS='' env -C "$1" argument="${3:-}" bash -ec 'make() { command make -s MODE=release ${argument:+"$argument"} "$@"; }; '"$2"; }
 
+# The whole archive, uncompressed. The limit is for Debian 12, the Dockerfile's base: later libraries are larger.
+check_image_size() { # ARCHIVE
+  local bytes limit_mb=40
+  bytes=$(stat -c %s "$1")
+  ! grep -qs '^12\.' /etc/debian_version || limit_mb=30
+  check "the image is under $limit_mb MB: $bytes bytes" test "$bytes" -lt $((limit_mb * 1000000))
+}
+
 # ADDRESS [host]: with kcat on this machine, or on the host. The node loads snappy on first use, so a missing library shows here.
 records() { seq -f 'record %g' 100; }
 produce() { records | "${@:2}" timeout 60 kcat -b "$1" -P -t kept -z snappy; }

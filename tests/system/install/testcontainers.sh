@@ -49,7 +49,7 @@ if ! reason=$(tar -xOf "$image" base.tar | host 'podman import -q - base && podm
 fi
 host "install -D /dev/stdin build/dist/${image##*/}" <"$image"
 
-must "the manual's commands load and start it" host "set -e; docker() { podman \"\$@\"; }; $(page_block docs/operate/containers.md 'docker run')"
+must "the manual's commands load and start it" host "set -e; docker() { podman \"\$@\"; }; $(page_block docs/operate/containers.md 'docker load')"
 must "podman serves its API" host 'podman tag skiff skiff:7.6.0 && systemctl start podman.socket'
 must "the node has started" await 60 host 'podman logs skiff 2>&1 | grep "Kafka Server started"'
 check "it takes records" produce localhost:9092 host

@@ -1,0 +1,81 @@
+# shellcheck shell=bash disable=SC2154
+# The steps of a start, for the scripts of all three families of images.
+set -euo pipefail
+shopt -s inherit_errexit
+# Process 1 must reap what health checks leave behind, and would ignore SIGTERM until the node has recovered its logs.
+if ((BASHPID == 1)) && command -v tini >/dev/null; then exec tini -- "$0" "$@"; fi
+for part in settings variables volumes tls logins zookeeper; do
+  # shellcheck source=/dev/null
+  . "${BASH_SOURCE[0]%/*}/$part.sh"
+done
+usual_config=/opt/kafka/config/server.properties
+
+configure_listeners() {
+  if has advertised.listeners && ! has port host.name; then
+    has listeners || put listeners "$(echo "${settings[advertised.listeners]}" | sed -E 's|://[^,]*:|://0.0.0.0:|g')"
+  elif ! has {,advertised.}{listeners,port,host.name} && ! is_bitnami; then
+    put advertised.listeners PLAINTEXT://localhost:9092
+  fi
+  is_bitnami || return 0
+  [[ ,$(words_of listeners) != *,CONTROLLER:* ]] || default controller.listener.names CONTROLLER
+  [[ ,$(words_of listeners) != *,INTERNAL:* ]] || has security.inter.broker.protocol || default inter.broker.listener.name INTERNAL
+}
+
+configure_identity() {
+  local stored
+  stored=$(stored_node_id)
+  has node.id || [[ ${settings[broker.id]:--1} != -1 ]] || put node.id "${stored:-1}"
+  [[ ${KAFKA_INITIAL_CONTROLLERS:-} ]] || return 0
+  put controller.quorum.bootstrap.servers "$(echo "$KAFKA_INITIAL_CONTROLLERS" | sed -E 's/[0-9]+@([^,]*):[^,:]{22}/\1/g')"
+}
+
+# A mounted file, then the variables, which count more, then defaults for what both leave open. Changes nothing.
+collect_settings() {
+  local mounted
+  mounted=$(first_existing {/mnt/shared/config,/bitnami/kafka/config}/server.properties)
+  [[ $mounted || $(mount_of "$usual_config") != "$usual_config" ]] || mounted=$usual_config
+  [[ -z $mounted ]] || read_mounted_config "$mounted"
+  read_variables
+  configure_listeners
+  restore_listener_names
+  configure_log_dirs
+  configure_identity
+  configure_tls
+  configure_logins
+}
+
+# /dev/shm is writable for any user, also with a read-only root.
+config_path() { if is_ours_to_write "$1"; then echo "$1"; else echo "/dev/shm/skiff-$HOSTNAME.properties"; fi; } # USUAL_PATH
+
+write_config() { # FILE
+  collect_settings
+  check_variables
+  check_log_dirs
+  configure_zookeeper
+  (umask 027 && print_settings >"$1")
+}
+
+# Bitnami's variables only name a new cluster, while CLUSTER_ID must also fit an existing one.
+format_storage() { # CONFIG
+  local id=${CLUSTER_ID:-}
+  has_data || id=${id:-${KAFKA_KRAFT_CLUSTER_ID:-${KAFKA_CLUSTER_ID:-}}}
+  [[ -z $id ]] || kafka-storage format --ignore-formatted --cluster-id="$id" -c "$1"
+}
+
+# Bitnami's config folder also has the mounted files, and the settings for its tools.
+fill_bitnami_folder() {
+  local file folder=${usual_config%/*}
+  for file in "$folder"/{producer,consumer}.properties; do
+    if is_bitnami && is_ours_to_write "$file"; then rm -f "$file" && print_client_settings >"$file"; fi
+  done
+  for file in /bitnami/kafka/config/*; do
+    if [[ -e $file && $file != */server.properties ]] && is_ours_to_write "$folder/${file##*/}"; then ln -sfn "$file" "$folder"; fi
+  done
+}
+
+run_bitnami_init_scripts() {
+  local script
+  for script in /docker-entrypoint-initdb.d/*.sh; do
+    [[ ! -e $script ]] || bash "$script" || refuse "$script failed with status $?"
+  done
+}

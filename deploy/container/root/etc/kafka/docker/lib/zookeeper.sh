@@ -1,0 +1,79 @@
+# shellcheck shell=bash disable=SC2154
+# For compose files with a ZooKeeper container. Skiff's nodes meet at the address in zookeeper.connect, which must be a broker's.
+# So the first broker writes "ID HOST" into one znode, and all take that host. Messages are in hex, since bash cannot hold zero bytes.
+zookeeper_wait_s=60 name_wait_s=10
+
+zk_string() { printf %08x "${#1}" && printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
+zk_read() { timeout 5 dd bs=1 count="$1" <&3 | od -An -v -tx1 | tr -d ' \n'; }
+from_hex() { echo "$1" | xxd -r -p; }
+
+zk_exchange() { # MESSAGE: prints the response
+  local size
+  from_hex "$(printf %08x $((${#1} / 2)))$1" >&3 && size=$(zk_read 4) && [[ $size == 0000???? ]] && zk_read $((16#$size))
+}
+
+# One request in a session of its own. Prints the response's body, and fails if it has an error code.
+zk_call() ( # HOST[:PORT] OPCODE PATH REST
+  address=$1:2181 port=${address#*:}
+  exec 3<>"/dev/tcp/${address%%:*}/${port%%:*}" || exit
+  zk_exchange "$(printf %024x%08x%016x%08x%034x 0 10000 0 16 0)" >/dev/null || exit # a new session, with a timeout of 10 s
+  response=$(zk_exchange "$(printf %08x%08x 1 "$2")$(zk_string "$3")$4") || exit
+  zk_exchange 00000002fffffff5 >/dev/null # closeSession
+  [[ ${response:24:8} == 00000000 ]] && echo "${response:32}"
+) 2>/dev/null
+
+# Each takes ADDRESS PATH [TEXT].
+zk_create() { zk_call "$1" 1 "$2" "$(zk_string "$3")000000010000001f$(zk_string world)$(zk_string anyone)00000000" >/dev/null; }
+zk_set() { zk_call "$1" 5 "$2" "$(zk_string "$3")ffffffff" >/dev/null; }
+zk_get() {
+  local body
+  body=$(zk_call "$1" 4 "$2" 00) && from_hex "${body:8:2*16#${body:0:8}}"
+}
+
+# Connecting a UDP socket sends nothing.
+resolves() { (: <>"/dev/udp/$1/2181") 2>/dev/null; }
+
+# Sets `first_host`, or else fails and sets `obstacle`.
+find_first_broker() { # ADDRESS CHROOT NODE_ID
+  local znode=/skiff${2//\//-} own="$3 $HOSTNAME" entry
+  obstacle="Kafka brokers still use the ZooKeeper at $1, and Skiff cannot join them"
+  ! zk_get "$1" "$2/controller" >/dev/null || return 1
+  obstacle="no ZooKeeper answers at $1 without TLS and SASL"
+  if zk_create "$1" "$znode" "$own"; then entry=$own; else entry=$(zk_get "$1" "$znode") || return 1; fi
+  first_host=${entry#* }
+  if [[ ${entry%% *} != "$3" ]]; then
+    obstacle="the first broker, ${entry%% *} on $first_host, is not running"
+    resolves "$first_host"
+  elif [[ $first_host != "$HOSTNAME" ]]; then
+    ! resolves "$first_host" || refuse "the broker on $first_host has the id $3, too: give each its own KAFKA_BROKER_ID"
+    first_host=$HOSTNAME
+    zk_set "$1" "$znode" "$own"
+  fi
+}
+
+looks_like_only_broker() { # NODE_ID
+  [[ $1 == [01] && $(words_of offsets.topic.replication.factor)$(words_of default.replication.factor) =~ ^1*$ ]]
+}
+
+configure_zookeeper() {
+  local connect=${settings[zookeeper.connect]:-} id chroot='' addresses address host first_host obstacle
+  connect=${connect// /} host=${connect%%[:,/]*} id=${settings[node.id]:-${settings[broker.id]}}
+  [[ ${host,,} =~ zoo|zk && $host != "$HOSTNAME" ]] || return 0
+  [[ -z $(words_of process.roles)$(words_of controller.quorum.voters)$(words_of controller.quorum.bootstrap.servers) ]] || return 0
+  [[ $connect != */?* ]] || chroot=/${connect#*/}
+  IFS=, read -ra addresses <<<"${connect%%/*}"
+  note "asking the ZooKeeper at $connect for the first broker"
+  while ((SECONDS < name_wait_s)) || { ((SECONDS < zookeeper_wait_s)) && resolves "$host"; }; do
+    for address in "${addresses[@]}"; do
+      if find_first_broker "$address" "${chroot%/}" "$id"; then put zookeeper.connect "$first_host:2181" && return; fi
+    done
+    sleep 0.5
+  done
+  if ! resolves "$host" && looks_like_only_broker "$id"; then
+    note "WARNING: there is no host $host, so this broker is a cluster of its own. Others join with KAFKA_ZOOKEEPER_CONNECT=$HOSTNAME:2181"
+    put zookeeper.connect "$HOSTNAME:2181"
+  else
+    note "$obstacle. To do without ZooKeeper, set KAFKA_ZOOKEEPER_CONNECT=FIRST-BROKER:2181 on all brokers"
+    if has_data && [[ ${first_host:-} ]]; then put zookeeper.connect "$first_host:2181"; fi
+  fi
+}
