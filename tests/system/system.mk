@@ -16,6 +16,7 @@ DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mix
 DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
+CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
 LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
