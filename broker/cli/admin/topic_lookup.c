@@ -98,7 +98,9 @@ static const char *translate_pattern_escape(struct arena *arena, char escaped, b
     if (escaped == 'd') return is_in_class ? "0-9" : "[0-9]";
     if (escaped == 'w') return is_in_class ? WORD_CHARACTERS : "[" WORD_CHARACTERS "]";
     if (!ispunct((unsigned char)escaped)) return NULL;
-    return TEXT_OF(arena, is_in_class ? "[.%c.]" : "[[.%c.]]", escaped);
+    /* A POSIX class has no escapes, and musl's has no [.-.]. No topic has a comma, a backslash, a bracket or a caret in its name. */
+    if (escaped == '-') return is_in_class ? ",--" : "-";
+    return TEXT_OF(arena, is_in_class ? "%c" : "[%c]", strchr("[]^", escaped) ? '\\' : escaped);
 }
 
 /* What POSIX would read differently is refused: a pattern may choose the topics to delete.

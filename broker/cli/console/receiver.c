@@ -49,7 +49,7 @@ static bool compile_topic_pattern(struct receiver *receiver)
         at += strncmp(at, "(?:", 3) == 0 ? 2 : piece.n - 1;
         if (slice_equal_str(piece, "\\d")) piece = slice_str(is_in_class ? "0-9" : "[0-9]");
         if (slice_equal_str(piece, "\\w") && is_in_class) piece = SLICE_LITERAL("[:alnum:]_");
-        if (slice_equal_str(piece, "\\-") && is_in_class) piece = SLICE_LITERAL("[.-.]");
+        if (slice_equal_str(piece, "\\-") && is_in_class) piece = SLICE_LITERAL(",--"); /* a range: musl has no [.-.] */
         writer_bytes(&posix, piece);
     }
     int error = regcomp(&receiver->expression, CONSOLE_TEXT(receiver->console, "^(%.*s)$", SLICE_ARG(writer_slice(&posix))),
