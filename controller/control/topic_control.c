@@ -13,6 +13,8 @@
 #include "controller/metadata/quota.h"
 #include "controller/metadata/topic_rules.h"
 
+#include <ctype.h>
+
 /* A new topic, or new partitions of an existing one. */
 struct growth {
     struct control *control;
@@ -24,13 +26,18 @@ struct growth {
 
 /* ---- names ----------------------------------------------------------------------------------------------------------- */
 
-/* "a.b" and "a_b" would be one name in metrics. Only names with either character can collide, so most are never compared. */
-static bool may_collide(struct slice name) { return name.n > 0 && (memchr(name.p, '.', name.n) || memchr(name.p, '_', name.n)); }
+/* "a.b" and "a_b" would be one name in metrics. Only names with either character can collide, so most are never compared.
+ * Where the file system ignores case, "Orders" and "orders" would also have the same directories. */
+static bool may_collide(const struct control *control, struct slice name)
+{
+    return name.n > 0 && (control->settings->ignores_case || memchr(name.p, '.', name.n) || memchr(name.p, '_', name.n));
+}
 
 static struct slice metric_name(struct control *control, struct slice name)
 {
     uint8_t *copy = arena_alloc(control->arena, name.n);
     for (size_t i = 0; i < name.n; i++) copy[i] = name.p[i] == '.' ? '_' : name.p[i];
+    for (size_t i = 0; control->settings->ignores_case && i < name.n; i++) copy[i] = (uint8_t)tolower(copy[i]);
     return slice_make(copy, name.n);
 }
 
@@ -40,21 +47,21 @@ static void note_metric_names(struct control *control, const struct create_topic
 {
     int32_t i = 0;
     struct image_topic *topic = NULL;
-    while (i < request->topics_count && !may_collide(request->topics[i].name)) i++;
+    while (i < request->topics_count && !may_collide(control, request->topics[i].name)) i++;
     if (i == request->topics_count) return;
     for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
         struct slice name = slice_make(topic->name, topic->name_size);
-        if (!may_collide(name)) continue;
+        if (!may_collide(control, name)) continue;
         struct slice key = metric_name(control, name);
-        if (!map_get(taken, key)) map_put(taken, key, topic);
+        if (!map_get(taken, key)) map_put(taken, key, topic->name);
     }
 }
 
 static struct refusal check_collision(struct control *control, const struct map *taken, struct slice name)
 {
-    const struct image_topic *topic = may_collide(name) ? map_get(taken, metric_name(control, name)) : NULL;
-    if (!topic) return NOT_REFUSED;
-    return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Topic '%.*s' collides with existing topic: %s", SLICE_ARG(name), topic->name);
+    const char *other = may_collide(control, name) ? map_get(taken, metric_name(control, name)) : NULL;
+    if (!other) return NOT_REFUSED;
+    return REFUSE(control, INVALID_TOPIC_EXCEPTION, "Topic '%.*s' collides with existing topic: %s", SLICE_ARG(name), other);
 }
 
 struct refusal topic_check_name_is_free(struct control *control, struct slice name)
@@ -242,6 +249,8 @@ static struct refusal create_one(struct creation *creation, const struct create_
     refusal = topic->assignments_count ? create_by_hand(&growth, topic) : create_automatically(&growth, topic);
     if (!is_refused(refusal)) refusal = count_partitions(control, growth.count);
     if (is_refused(refusal)) return refusal;
+    if (control->settings->ignores_case)
+        map_put(&creation->taken, metric_name(control, topic->name), arena_text(control->arena, topic->name));
     add_configs(control, topic);
     if (topic->assignments_count) note_pin_topic(control, topic->name);
     result->topic_id = growth.topic_id;

@@ -81,6 +81,21 @@ START_TEST(refuses_what_kafka_refuses)
 }
 END_TEST
 
+START_TEST(names_collide_by_case_only_where_files_do)
+{
+    ck_assert_int_eq(meta_create_topic(&meta, "Orders", 1, 1, 1), KAFKA_NONE);
+    ck_assert_int_eq(meta_create_topic(&meta, "ORDERS", 1, 1, 1), KAFKA_NONE);
+    meta.settings.ignores_case = true;
+    const char *names[] = {"orders", "Users", "users"};
+    struct create_topics_request_topics topics[3];
+    struct create_topics_response response = {0};
+    for (int i = 0; i < 3; i++)
+        topics[i] = (struct create_topics_request_topics){.name = slice_str(names[i]), .num_partitions = 1, .replication_factor = 1};
+    topic_create(&meta.control, &(struct create_topics_request){.topics = topics, .topics_count = 3}, &response);
+    for (int i = 0; i < 3; i++) ck_assert_int_eq(response.topics[i].error_code, i == 1 ? KAFKA_NONE : KAFKA_INVALID_TOPIC_EXCEPTION);
+}
+END_TEST
+
 /* The topics are gone through once for all the names. */
 START_TEST(many_names_are_held_against_many_topics_at_once)
 {
@@ -493,6 +508,7 @@ int main(void)
     const struct test tests[] = {
         TEST(creates_with_defaults_and_says_what_it_made),
         TEST(refuses_what_kafka_refuses),
+        TEST(names_collide_by_case_only_where_files_do),
         TEST(many_names_are_held_against_many_topics_at_once),
         TEST(assignment_by_hand_is_checked),
         TEST(wrong_config_creates_nothing),
