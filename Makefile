@@ -24,7 +24,7 @@ SHELL  := /bin/bash
 
 # Goals that only build use all cores, unless -j says otherwise. Goals that test run one at a time: tests/run.py fills the cores itself.
 # Make 4.3 shows the -j of a parent make only in the environment.
-BUILD_GOALS := all analyze unit sim check-build install dist deb image build/%
+BUILD_GOALS := all analyze unit sim check-build install dist deb image static build/%
 ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(shell nproc)
 endif
@@ -40,6 +40,14 @@ $(if $(wildcard $(SYSROOT)/shlibs),,$(error The libraries for $(CROSS) are missi
 override CC := $(TOOL_PREFIX)gcc --sysroot=$(SYSROOT)
 AR     := $(TOOL_PREFIX)ar
 B      := $(B)-$(CROSS)
+endif
+
+# STATIC_TARGET is given by deploy/static.mk, which has built a compiler script and the libraries for it.
+ifneq ($(STATIC_TARGET),)
+B      := build/static-$(STATIC_TARGET)
+override CC := $(B)/libraries/bin/cc
+override AR := $(B)/libraries/bin/ar
+LEFT_OUT := broker/main.c common/library.c common/io/kerberos.c common/io/kerberos_credentials.c
 endif
 
 # ---- compilers and flags (docs/internals/contributing.md) -----------------------------------------------------------------------------
@@ -93,7 +101,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
-LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers compat oracle compat-clients compat-suites soak
+LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static compat oracle compat-clients compat-suites soak
 INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
 ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
@@ -123,7 +131,8 @@ folder = $(eval $(call FOLDER,$(strip $1),$2,$3))
 $(call folder, common,                                pure hot,)
 $(call folder, common/crypto,                         pure,         common)
 $(call folder, common/config,                         pure cold,    common)
-$(call folder, common/store,                          system,       common/crypto)
+$(call folder, common/os,                             system,       common)
+$(call folder, common/store,                          system,       common/crypto common/os)
 $(call folder, common/io,                             system,       common/store)
 $(call folder, proto,                                 pure hot,     common)
 $(call folder, proto/records,                         pure hot,     proto)
@@ -184,9 +193,9 @@ FLAGS_system := -D_GNU_SOURCE
 FLAGS_small := $(if $(filter release,$(MODE)),-Os)
 FLAGS_cold := $(FLAGS_small) $(if $(filter asan tsan,$(MODE)),-O0)
 FLAGS_OF = $(foreach trait,$(TRAITS_$1),$(FLAGS_$(trait))) $(if $(filter hot,$(TRAITS_$1)),,$(BY_CALLS)) -Ibuild/inc/$(subst /,.,$1)
-SOURCES := $(filter-out proto/kmsgc%,$(sort $(wildcard $(FOLDERS:=/*.c))))
+SOURCES := $(filter-out proto/kmsgc% $(LEFT_OUT),$(sort $(wildcard $(FOLDERS:=/*.c))))
 # The objects of some sources or patterns; the archives of a folder and of all that it may use.
-objects = $(patsubst %.c,$(B)/%.o,$(sort $(wildcard $1)))
+objects = $(patsubst %.c,$(B)/%.o,$(filter-out $(LEFT_OUT),$(sort $(wildcard $1))))
 archives = $(SEES_$1:%=$(B)/%.a)
 
 # ---- generated sources: build/gen ------------------------------------------------------------------------------------

@@ -29,6 +29,7 @@ static inline uint64_t load64(const uint8_t *p)
 #endif
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <immintrin.h>
 
 /* A CRC instruction takes three cycles, and one can begin in each cycle. So three streams at a time keep the processor busy. */
@@ -37,7 +38,7 @@ static inline uint64_t load64(const uint8_t *p)
 #define OVER_ONE_STREAM  0x170076fa
 #define OVER_TWO_STREAMS 0xa51b6135
 
-__attribute__((target("sse4.2,pclmul"))) static uint64_t three_streams(uint64_t state, const uint8_t *p)
+__attribute__((target("sse4.2,crc32,pclmul"))) static uint64_t three_streams(uint64_t state, const uint8_t *p)
 {
     uint64_t second = 0, third = 0;
     for (size_t i = 0; i < STREAM_BYTES; i += 8) {
@@ -50,7 +51,7 @@ __attribute__((target("sse4.2,pclmul"))) static uint64_t three_streams(uint64_t 
     return _mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(moved)) ^ third;
 }
 
-__attribute__((target("sse4.2,pclmul"))) static uint32_t extend_sse42(uint32_t crc, struct slice bytes)
+__attribute__((target("sse4.2,crc32,pclmul"))) static uint32_t extend_sse42(uint32_t crc, struct slice bytes)
 {
     uint64_t state = ~crc;
     const uint8_t *p = bytes.p;
@@ -86,17 +87,30 @@ __attribute__((target("avx512f,vpclmulqdq"))) static uint32_t extend_by_folding(
     return extend_sse42(extend_sse42(UINT32_MAX, slice_make(last, sizeof last)), slice_make(bytes.p + at, bytes.n - at));
 }
 
+#define AVX512_REGISTERS 0xe6 /* the bits of XCR0 which say that the kernel saves them */
+static bool has_sse42, has_folding;
+
+/* __builtin_cpu_supports() would need libgcc, which the static program lacks. */
+__attribute__((constructor, target("xsave"))) static void detect_crc_instructions(void)
+{
+    unsigned a = 0, b = 0, c = 0, d = 0;
+    has_sse42 = __get_cpuid(1, &a, &b, &c, &d) && c & bit_SSE4_2 && c & bit_PCLMUL;
+    if (!has_sse42 || !(c & bit_OSXSAVE) || (_xgetbv(0) & AVX512_REGISTERS) != AVX512_REGISTERS) return;
+    has_folding = __get_cpuid_count(7, 0, &a, &b, &c, &d) && b & bit_AVX512F && c & bit_VPCLMULQDQ;
+}
+
 uint32_t crc32c_extend(uint32_t crc, struct slice bytes)
 {
-    if (bytes.n >= 2 * FOLD_BYTES && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq"))
-        return extend_by_folding(crc, bytes);
-    bool is_fast = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
-    return is_fast ? extend_sse42(crc, bytes) : crc32c_extend_portable(crc, bytes);
+    if (bytes.n >= 2 * FOLD_BYTES && has_folding) return extend_by_folding(crc, bytes);
+    return has_sse42 ? extend_sse42(crc, bytes) : crc32c_extend_portable(crc, bytes);
 }
 #elif defined(__aarch64__) && defined(__AARCH64EL__)
+#ifdef __ARM_FEATURE_CRC32
+#define HAS_CRC32 true
+#else
 #include <sys/auxv.h>
-
-#define HAS_CRC32 (1UL << 7) /* HWCAP_CRC32 of <asm/hwcap.h>: optional in ARMv8.0, always there since 8.1 */
+#define HAS_CRC32 (getauxval(AT_HWCAP) & 1UL << 7) /* HWCAP_CRC32 of <asm/hwcap.h>: optional in ARMv8.0, always there since 8.1 */
+#endif
 
 /* The instructions by name: compilers disagree about when <arm_acle.h> declares their functions. */
 static uint32_t extend_armv8(uint32_t crc, struct slice bytes)
@@ -111,7 +125,7 @@ static uint32_t extend_armv8(uint32_t crc, struct slice bytes)
 
 uint32_t crc32c_extend(uint32_t crc, struct slice bytes)
 {
-    return getauxval(AT_HWCAP) & HAS_CRC32 ? extend_armv8(crc, bytes) : crc32c_extend_portable(crc, bytes);
+    return HAS_CRC32 ? extend_armv8(crc, bytes) : crc32c_extend_portable(crc, bytes);
 }
 #else
 uint32_t crc32c_extend(uint32_t crc, struct slice bytes) { return crc32c_extend_portable(crc, bytes); }

@@ -4,7 +4,8 @@
  *   struct zlib { FUNCTIONS(LIBRARY_POINTER) };
  *   LIBRARY_DEFINE(static, load_zlib, struct zlib, "libz.so.1", FUNCTIONS)
  *
- * load_zlib() then returns the functions, or NULL if the library is not installed or lacks one of them. */
+ * load_zlib() then returns the functions, or NULL if the library is not installed or lacks one of them. The static program
+ * (SKIFF_STATIC) has them linked in, and lacks library.c. */
 #ifndef SKIFF_COMMON_LIBRARY_H
 #define SKIFF_COMMON_LIBRARY_H
 
@@ -22,6 +23,15 @@ const char *library_open(const char *file, const char *const *names, void *funct
 
 #define LIBRARY_POINTER(name) __typeof__(name) *name; // NOLINT(bugprone-macro-parentheses)
 #define LIBRARY_NAME(name)    #name,
+#define LIBRARY_ADDRESS(name) name,
+#ifdef SKIFF_STATIC
+#define LIBRARY_DEFINE(linkage, loader, type, file_, LIST)                                                                                 \
+    linkage const type *loader(void)                                                                                                       \
+    {                                                                                                                                      \
+        static const type functions = {LIST(LIBRARY_ADDRESS)};                                                                             \
+        return &functions;                                                                                                                 \
+    }
+#else
 #define LIBRARY_DEFINE(linkage, loader, type, file_, LIST)                                                                                 \
     linkage const type *loader(void)                                                                                                       \
     {                                                                                                                                      \
@@ -30,5 +40,6 @@ const char *library_open(const char *file, const char *const *names, void *funct
         static struct library library = {.file = (file_), .names = names, .functions = &functions};                                        \
         return library_load(&library);                                                                                                     \
     }
+#endif
 
 #endif

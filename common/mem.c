@@ -4,10 +4,15 @@
 #include "common/checked.h"
 #include "common/mem_cache.h"
 
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#ifdef __APPLE__
+#include <malloc/malloc.h>
+#define malloc_usable_size malloc_size
+#else
+#include <malloc.h>
+#endif
 
 #define OWN_MAPPING_FROM (4 << 20) /* larger than a usual fetch response: such a block goes back to the system when it is freed */
 #define FREE_AT_END_MAX  (2 << 20) /* free memory that is kept at the end of the heap: a fetch response or two */
@@ -20,8 +25,10 @@ static NORETURN void out_of_memory(size_t size)
 
 void mem_keep_freed(void)
 {
+#ifdef __GLIBC__
     (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_FROM);
     (void)mallopt(M_TRIM_THRESHOLD, FREE_AT_END_MAX);
+#endif
 }
 
 _Thread_local struct mem_cache mem_cache;
@@ -44,7 +51,9 @@ void mem_cache_assert_absent(const struct mem_cached_block *block, size_t size_c
 void mem_give_back(void)
 {
     mem_cache_flush();
+#ifdef __GLIBC__
     (void)malloc_trim(0);
+#endif
 }
 
 static void *allocated(void *pointer, size_t size)

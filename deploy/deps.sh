@@ -1,13 +1,14 @@
 #!/bin/bash
 # Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo), `make check` (deps.sh tests)
-# or also the long targets (deps.sh long). `make image` needs deps.sh image.
+# or also the long targets (deps.sh long). `make image` needs deps.sh image, and `make static` deps.sh static.
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
 build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev)
 demo=(procps)
 image=(busybox tini ca-certificates g++ libsnappy-dev libunistring-dev libsasl2-modules-gssapi-mit)
 tests=(procps check kcat "${image[@]}" dpkg-dev curl iproute2 python3 zsh openssl)
-long=(clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
+static=(cmake perl python3-venv xz-utils)
+long=("${static[@]}" clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
 # An optional package or linter that cannot be had is only reported: the tests that need it say so.
 optional=()
 optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv)
@@ -23,9 +24,10 @@ case ${1:-build} in
   build) want=("${build[@]}") ;;
   demo) want=("${build[@]}" "${demo[@]}") ;;
   image) want=("${build[@]}" "${image[@]}") ;;
+  static) want=("${build[@]}" "${static[@]}") ;;
   tests) want=("${build[@]}" "${tests[@]}") optional=("${optional_tests[@]}") ;;
   long) want=("${build[@]}" "${tests[@]}" "${long[@]}") optional=("${optional_tests[@]}" "${optional_long[@]}") ;;
-  *) echo "usage: $0 [build|demo|image|tests|long]" >&2; exit 2 ;;
+  *) echo "usage: $0 [build|demo|image|static|tests|long]" >&2; exit 2 ;;
 esac
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

@@ -6,6 +6,7 @@
 #   CHECK_C          programs in $(B), which are built with sanitizers
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
 #   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
+#   STATIC_RUN                             scripts of test-static, which find build/static-{amd64,arm64}/skiff
 #   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
@@ -56,6 +57,10 @@ test-deploy: ## long: playbooks on hosts that it boots (root), packages, the run
 test-containers: ## long: the image in Docker, the chart on Kubernetes (root, micromamba)
 	@$(call PREPARE,long) image
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(CONTAINERS_RUN)
+
+test-static: ## long: the static program in bare roots and with all clients, and the build for macOS (root)
+	@$(call PREPARE,long) static
+	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(STATIC_RUN)
 
 # Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.
 compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1

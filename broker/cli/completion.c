@@ -3,6 +3,7 @@
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "common/os/os.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
@@ -49,7 +50,7 @@ static struct names lines_of_command(struct arena *arena, const char *command, c
         (void)close(ends[0]);
         (void)alarm(PATIENCE_S);
         if (dup2(ends[1], STDOUT_FILENO) >= 0)
-            (void)execl("/proc/self/exe", "skiff", command, option, servers ? "--bootstrap-server" : NULL, servers, (char *)NULL);
+            (void)execl(os_program_path(), "skiff", command, option, servers ? "--bootstrap-server" : NULL, servers, (char *)NULL);
         _exit(CLI_FAILED);
     }
     (void)close(ends[1]);

@@ -9,11 +9,11 @@
 #include "broker/process/service_manager.h"
 #include "common/array.h"
 #include "common/logger.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -61,7 +61,7 @@ static int become_daemon(struct launch *launch)
     if (setsid() < 0 || !freopen("/dev/null", "r", stdin) || !freopen(launch->log_path, "a", stdout) ||
         !freopen(launch->log_path, "a", stderr))
         return cli_failed(launch->command, "cannot detach from the terminal: %s", strerror(errno));
-    (void)syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0);
+    os_close_from(STDERR_FILENO + 1);
     return become_node(launch);
 }
 

@@ -4,6 +4,7 @@
 #include "broker/client/secret_sources.h"
 #include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
+#include "common/io/kerberos.h"
 #include "common/str.h"
 
 #include <time.h>
@@ -74,6 +75,12 @@ static const char *take_bearer_login(const struct client_settings *settings, con
     return credentials_renew();
 }
 
+static const char *check_kerberos_library(void)
+{
+    char reason[KERBEROS_REASON_MAX];
+    return IO_KERBEROS_OPS.check(&(struct kerberos_options){0}, reason) ? NULL : ARENA_TEXT(&texts, "%s", reason);
+}
+
 static const char *take_client_login(const struct client_settings *settings)
 {
     const char *name = settings->find(settings->user, "sasl.mechanism"), *text = find_client_setting(settings, CONFIG_SASL_JAAS_CONFIG);
@@ -92,7 +99,7 @@ static const char *take_client_login(const struct client_settings *settings)
     if (!wrong)
         wrong = mechanism == SASL_GSSAPI ? dialer_set_kerberos(&dialer, entries, service) : dialer_set_login(&dialer, mechanism, entries);
     current.login = dialer.login;
-    return wrong;
+    return wrong || mechanism != SASL_GSSAPI ? wrong : check_kerberos_library();
 }
 
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user)

@@ -1,5 +1,7 @@
 #include "broker/client/local_brokers.h"
 
+#include "common/os/os.h"
+
 #include <netdb.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -17,7 +19,7 @@ static int bind_announcement(const char *prefix, const char *host, uint16_t port
     if (!*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) host = "localhost";
     size_t room = sizeof address.sun_path - 1;
     size_t size = (size_t)snprintf(address.sun_path + 1, room, strchr(host, ':') ? "%s[%s]:%u" : "%s%s:%u", prefix, host, port);
-    int fd = size < room ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+    int fd = size < room ? os_socket(AF_UNIX, SOCK_STREAM, OS_BLOCKING) : -1;
     if (fd < 0 || bind(fd, (struct sockaddr *)&address, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + size)) == 0) return fd;
     (void)close(fd);
     return -1;
@@ -51,7 +53,7 @@ bool local_brokers_is_here(const char *host)
     bool is_here = false;
     if (getaddrinfo(*host ? host : "localhost", NULL, &hints, &found) != 0) return false;
     for (const struct addrinfo *at = found; at && !is_here; at = at->ai_next) {
-        int fd = socket(at->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        int fd = os_socket(at->ai_family, SOCK_DGRAM, OS_BLOCKING);
         if (fd < 0) continue;
         is_here = bind(fd, at->ai_addr, at->ai_addrlen) == 0;
         (void)close(fd);

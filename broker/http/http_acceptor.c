@@ -1,11 +1,11 @@
 #include "broker/http/http_acceptor.h"
 
 #include "common/mem.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -14,9 +14,9 @@
 struct http_acceptor {
     struct MHD_Daemon *daemon;
     pthread_t thread;
-    int stop_fd;
-    size_t poll_count;
-    struct pollfd polls[]; /* stop_fd, then the sockets */
+    int stop_fd; /* one end of a socket pair */
+    nfds_t poll_count;
+    struct pollfd polls[]; /* the other end, then the sockets */
 };
 
 /* Returns false if the connection stays in the system's queue, as it does when the process is out of descriptors. */
@@ -24,7 +24,7 @@ static bool accept_http_connection(const struct http_acceptor *acceptor, int lis
 {
     struct sockaddr_storage peer;
     socklen_t size = sizeof peer;
-    int fd = accept4(listening_fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    int fd = os_accept(listening_fd, (struct sockaddr *)&peer, &size);
     if (fd < 0) return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
     /* The daemon applies its connection limits, and closes a socket that it refuses. */
     (void)microhttpd()->MHD_add_connection(acceptor->daemon, fd, (struct sockaddr *)&peer, size);
@@ -46,16 +46,17 @@ static void *run_http_acceptor(void *user)
 
 struct http_acceptor *http_acceptor_create(struct MHD_Daemon *daemon, const int *fds, size_t count)
 {
-    int stop_fd = eventfd(0, EFD_CLOEXEC);
-    if (stop_fd < 0) return NULL;
+    int ends[2];
+    if (os_socket_pair(ends) != 0) return NULL;
     struct http_acceptor *acceptor = mem_alloc(sizeof *acceptor + (count + 1) * sizeof *acceptor->polls);
     acceptor->daemon = daemon;
-    acceptor->stop_fd = stop_fd;
-    acceptor->poll_count = count + 1;
-    acceptor->polls[0] = (struct pollfd){.fd = stop_fd, .events = POLLIN};
+    acceptor->stop_fd = ends[1];
+    acceptor->poll_count = (nfds_t)count + 1;
+    acceptor->polls[0] = (struct pollfd){.fd = ends[0], .events = POLLIN};
     for (size_t i = 0; i < count; i++) acceptor->polls[i + 1] = (struct pollfd){.fd = fds[i], .events = POLLIN};
     if (pthread_create(&acceptor->thread, NULL, run_http_acceptor, acceptor) == 0) return acceptor;
-    (void)close(stop_fd);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
     mem_free(acceptor);
     return NULL;
 }
@@ -63,8 +64,9 @@ struct http_acceptor *http_acceptor_create(struct MHD_Daemon *daemon, const int 
 void http_acceptor_destroy(struct http_acceptor *acceptor)
 {
     if (!acceptor) return;
-    (void)eventfd_write(acceptor->stop_fd, 1);
+    (void)shutdown(acceptor->stop_fd, SHUT_WR);
     (void)pthread_join(acceptor->thread, NULL);
     (void)close(acceptor->stop_fd);
+    (void)close(acceptor->polls[0].fd);
     mem_free(acceptor);
 }

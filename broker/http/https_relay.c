@@ -2,6 +2,7 @@
 
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 #include "controller/security/node_security.h"
 
@@ -40,7 +41,7 @@ static void connect_relayed_pair(struct relayed_pair *pair)
 {
     struct https_relay *relay = pair->relay;
     int ends[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
+    if (os_socket_pair(ends) != 0) {
         env_stream_close(io_env(relay->io), pair->outer);
         forget_relayed_pair(pair);
         return;

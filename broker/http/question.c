@@ -3,13 +3,13 @@
 #include "common/assert.h"
 #include "common/mem.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <time.h>
+#include <uv.h>
 
 struct question_gate {
     pthread_mutex_t mutex;
-    pthread_cond_t changed;
+    uv_cond_t changed;
     uint32_t references; /* under the mutex */
     bool is_closed;
 };
@@ -41,12 +41,8 @@ static void must(int failed) { ASSERT(!failed); }
 struct question_gate *gate_create(void)
 {
     struct question_gate *gate = mem_alloc(sizeof *gate);
-    pthread_condattr_t monotonic;
     must(pthread_mutex_init(&gate->mutex, NULL));
-    must(pthread_condattr_init(&monotonic));
-    must(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC));
-    must(pthread_cond_init(&gate->changed, &monotonic));
-    must(pthread_condattr_destroy(&monotonic));
+    must(uv_cond_init(&gate->changed));
     gate->references = 1;
     return gate;
 }
@@ -148,15 +144,11 @@ static bool are_over(struct question *const *questions, size_t count)
 void questions_await(struct question_gate *gate, struct question **questions, size_t count, int64_t timeout_ms)
 {
     struct list dropped; /* questions whose loop has ended: freed here */
-    struct timespec until;
+    uint64_t now_ns = uv_hrtime(), until_ns = now_ns + (uint64_t)timeout_ms * 1000000;
     list_init(&dropped);
-    must(clock_gettime(CLOCK_MONOTONIC, &until));
-    until.tv_sec += timeout_ms / 1000;
-    until.tv_nsec += timeout_ms % 1000 * 1000000;
-    if (until.tv_nsec >= 1000000000) until.tv_sec++, until.tv_nsec -= 1000000000;
     lock_question(gate);
-    while (!gate->is_closed && !are_over(questions, count))
-        if (pthread_cond_timedwait(&gate->changed, &gate->mutex, &until) == ETIMEDOUT) break;
+    for (; now_ns < until_ns && !gate->is_closed && !are_over(questions, count); now_ns = uv_hrtime())
+        (void)uv_cond_timedwait(&gate->changed, &gate->mutex, until_ns - now_ns);
     for (size_t i = 0; i < count; i++) {
         struct question *question = questions[i];
         if (question->is_answered) continue;

@@ -124,12 +124,13 @@ enum MHD_Result http_respond(struct MHD_Connection *connection, unsigned status,
 
 bool http_server_start(struct http_server *server, int socket)
 {
+    size_t stack_bytes = server->stack_bytes ? server->stack_bytes : (size_t)8 << 20; /* macOS would give too little for schemas */
     unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
     list_init(&server->by_use);
     server->daemon = microhttpd()->MHD_start_daemon(
         flags, 0, NULL, NULL, on_http_access, server, MHD_OPTION_CONNECTION_LIMIT, http_server_hard_limit(server),
         MHD_OPTION_NOTIFY_CONNECTION, on_http_connection, server, MHD_OPTION_CONNECTION_MEMORY_LIMIT, server->connection_bytes,
-        MHD_OPTION_CONNECTION_TIMEOUT, server->timeout_s, MHD_OPTION_THREAD_STACK_SIZE, server->stack_bytes, MHD_OPTION_URI_LOG_CALLBACK,
+        MHD_OPTION_CONNECTION_TIMEOUT, server->timeout_s, MHD_OPTION_THREAD_STACK_SIZE, stack_bytes, MHD_OPTION_URI_LOG_CALLBACK,
         server->on_target, server->user, MHD_OPTION_NOTIFY_COMPLETED, server->on_completed, server->user,
         socket < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_END);
     return server->daemon != NULL;

@@ -41,7 +41,7 @@ const struct microhttpd *microhttpd(void);
 struct http_server {
     const char *setting;                  /* names the port in the log */
     size_t connections_max;               /* half of it for one address */
-    size_t connection_bytes, stack_bytes; /* stack_bytes 0: the system's default */
+    size_t connection_bytes, stack_bytes; /* stack_bytes 0: 8 MiB */
     unsigned timeout_s;
     /* Optional. Gets the target as it was sent, and returns the first value of *request. */
     void *(*on_target)(void *user, const char *target, struct MHD_Connection *connection);

@@ -8,11 +8,11 @@
 #include "common/config/review.h"
 #include "common/json.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 
 #include <pthread.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define VISITS_MAX     12 /* far fewer than the connections of one address, so that monitoring finds a free one */
@@ -157,8 +157,8 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
     site->visits++;
     *visit = (struct visit){.site = site, .connection = connection, .order = site->order, .began_ms = admin_now_ms()};
     visit->order.route = (uint32_t)route;
-    visit->order_file = memfd_create("order", MFD_CLOEXEC);
-    visit->answer_file = memfd_create("answer", MFD_CLOEXEC);
+    visit->order_file = os_anonymous_file("order");
+    visit->answer_file = os_anonymous_file("answer");
     if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
         fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
     if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);

@@ -1,6 +1,7 @@
 #include "broker/http/web_files.h"
 
 #include "common/array.h"
+#include "common/os/os.h"
 
 #include <string.h>
 
@@ -15,10 +16,7 @@
     X(web_lists, "/web/lists.js", "lists.js", "text/javascript")                                                                           \
     X(web_records, "/web/records.js", "records.js", "text/javascript")
 
-/* The assembler reads each file and puts a NUL behind it. */
-#define EMBED(symbol, path, file, type)                                                                                                    \
-    __asm__(".pushsection .rodata\n" #symbol ":\n.incbin \"broker/http/web/" file "\"\n.byte 0\n.popsection");                            \
-    extern char(symbol)[] __attribute__((visibility("hidden")));
+#define EMBED(symbol, path, file, type) OS_EMBED(symbol, "broker/http/web/" file);
 WEB_FILES(EMBED)
 
 #define LIST(symbol, path, file, type) {(path), type "; charset=utf-8", (symbol)},

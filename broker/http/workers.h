@@ -5,8 +5,8 @@
 #include <stdbool.h>
 
 struct workers {
-    int turns; /* an eventfd that counts the workers that may still start */
-    int stop;  /* an eventfd that is readable once the node stops */
+    int turns[2]; /* a pipe with a byte for each worker that may still start */
+    int stop[2];  /* a pipe that is readable once the node stops */
 };
 enum worker_end {
     WORKER_ANSWERED,

@@ -5,15 +5,14 @@
 #include "broker/server/broker_options.h"
 #include "broker/storage/disks/shard_layout.h"
 #include "common/checked.h"
+#include "common/os/os.h"
 #include "common/str.h"
 
-#include <sched.h>
 #include <stdlib.h>
 
 #define DEFAULT_SHARDS_MAX 8
 #define MEMORY_PER_SHARD   (INT64_C(256) << 20)
 #define DISK_PER_SHARD     (INT64_C(2) << 30)
-#define CORES_MAX          8192 /* Linux supports no more */
 
 uint32_t default_shards_for(struct node_resources resources)
 {
@@ -27,15 +26,13 @@ uint32_t default_shards_for(struct node_resources resources)
 int64_t usable_cores(void)
 {
     const char *given = getenv("SKIFF_CORES");
-    cpu_set_t allowed[CORES_MAX / CPU_SETSIZE];
     int64_t cores = 1;
     if (given && *given) {
-        if (str_parse_i64(slice_str(given), &cores) && cores >= 1 && cores <= CORES_MAX) return cores;
-        (void)refuse_start("SKIFF_CORES=%.40s: give a number from 1 to %d, or unset it", given, CORES_MAX);
+        if (str_parse_i64(slice_str(given), &cores) && cores >= 1 && cores <= OS_CORES_MAX) return cores;
+        (void)refuse_start("SKIFF_CORES=%.40s: give a number from 1 to %d, or unset it", given, OS_CORES_MAX);
         return 0;
     }
-    if (sched_getaffinity(0, sizeof allowed, allowed) == 0) cores = CPU_COUNT_S(sizeof allowed, allowed);
-    return lower_limit(cores, cgroup_core_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT));
+    return lower_limit(os_core_count(), cgroup_core_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT));
 }
 
 static int64_t smallest_disk_bytes(struct env *env, const struct log_dir_names *dirs)

@@ -1,10 +1,13 @@
 #include "broker/process/dial.h"
 
+#include "common/os/os.h"
+
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #define CONNECT_TIMEOUT_US 500000
@@ -14,7 +17,7 @@
 static int dial_one_address(const struct addrinfo *address)
 {
     struct timeval to_connect = {.tv_usec = CONNECT_TIMEOUT_US}, to_answer = {.tv_sec = ANSWER_TIMEOUT_S};
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = os_socket(address->ai_family, SOCK_STREAM, OS_BLOCKING);
     if (fd < 0) return -EAFNOSUPPORT;
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &to_connect, sizeof to_connect);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &to_answer, sizeof to_answer);

@@ -1,15 +1,16 @@
 #include "broker/process/node_status.h"
 
+#include "common/os/os.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define STATUS_NAME "skiff-node-status"
 
-int node_status_create(void) { return memfd_create(STATUS_NAME, MFD_CLOEXEC); }
+int node_status_create(void) { return os_anonymous_file(STATUS_NAME); }
 
 int node_status_open(int pid)
 {

@@ -1,6 +1,7 @@
 #include "broker/process/own_address.h"
 
 #include "common/limits.h"
+#include "common/os/os.h"
 
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -13,9 +14,9 @@
 /* Whether the address is this machine's: no other can be bound. */
 static bool can_bind(const struct addrinfo *address)
 {
-    int on = 1, fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = os_socket(address->ai_family, SOCK_STREAM, OS_BLOCKING);
     if (fd < 0) return false;
-    (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
+    os_defer_port(fd);
     bool is_own = bind(fd, address->ai_addr, address->ai_addrlen) == 0;
     (void)close(fd);
     return is_own;

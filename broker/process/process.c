@@ -43,6 +43,7 @@
 #include "common/config/review.h"
 #include "common/io/io.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 #include "common/version.h"
 #include "controller/node/controller_node.h"
@@ -189,10 +190,9 @@ static int resolve_listeners(struct process *process)
 static uint32_t raise_file_limit(void)
 {
     struct rlimit limit;
+    os_raise_file_limit();
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 512;
-    limit.rlim_cur = limit.rlim_max;
-    (void)setrlimit(RLIMIT_NOFILE, &limit);
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > 1000000) return 500000;
+    if (limit.rlim_cur > 1000000) return 500000;
     return (uint32_t)(limit.rlim_cur / 2);
 }
 
@@ -256,6 +256,7 @@ static struct controller_node_config *controller_config(struct process *process)
     const struct config *config = &process->config;
     struct controller_node_config *c = mem_alloc(sizeof *c);
     controller_node_configure(c, config, &process->listeners);
+    c->settings.ignores_case = OS_IGNORES_CASE;
     c->limits = broker_server_limits(config);
     c->audit = process->audit;
     c->defaults.cluster_name = process->dirs.given_cluster_name;

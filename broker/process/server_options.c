@@ -4,6 +4,7 @@
 #include "broker/process/parent_watch.h"
 #include "broker/process/refuse.h"
 #include "broker/process/secrets.h"
+#include "common/os/os.h"
 #include "common/str.h"
 
 #include <errno.h>
@@ -26,10 +27,10 @@ static uint16_t reserve_free_port(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
-    int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = os_socket(AF_INET, SOCK_STREAM, OS_BLOCKING);
     if (fd < 0) return 0;
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 && bind(fd, (struct sockaddr *)&address, size) == 0 &&
-        getsockname(fd, (struct sockaddr *)&address, &size) == 0)
+    if (bind(fd, (struct sockaddr *)&address, size) == 0 && getsockname(fd, (struct sockaddr *)&address, &size) == 0 &&
+        os_share_port(fd) == 0)
         return ntohs(address.sin_port);
     (void)close(fd);
     return 0;

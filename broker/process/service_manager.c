@@ -5,6 +5,7 @@
 #include "common/io/io.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 
 #include <errno.h>
@@ -177,7 +178,7 @@ static bool open_notify_socket(struct service_manager *manager, const char *name
     memcpy(manager->address.sun_path, name, size + 1);
     if (name[0] == '@') manager->address.sun_path[0] = '\0';
     manager->address_size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size);
-    manager->socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    manager->socket = os_socket(AF_UNIX, SOCK_DGRAM, OS_BLOCKING);
     return manager->socket >= 0;
 }
 

@@ -4,6 +4,8 @@
  * every address that was tried refused. */
 #include "common/io/io_internal.h"
 
+#include "common/os/os.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
@@ -16,12 +18,11 @@
 
 void io_tune_socket(int fd)
 {
-    static const char algorithm[] = "cubic";
     int on = 1;
     /* Errors are ignored: a socket works without any of these options. */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, algorithm, sizeof algorithm - 1);
+    os_prefer_cubic(fd);
 }
 
 /* ---- one address --------------------------------------------------------------------------------------------------- */
@@ -50,7 +51,7 @@ static void note_failure(struct io_stream *stream, int error_number)
 /* Begins to connect. Returns false if that failed at once. */
 static bool try_connect_address(struct io_stream *stream, const struct sockaddr_storage *address)
 {
-    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = os_socket(address->ss_family, SOCK_STREAM, OS_NONBLOCKING);
     if (fd < 0) {
         note_failure(stream, errno);
         return false;

@@ -2,10 +2,10 @@
  * kernel pins and passes to the disk in one piece. */
 #include "common/checked.h"
 #include "common/io/direct_write_internal.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -39,7 +39,7 @@ static void *take_direct_buffer(struct direct_buffers *buffers)
     if (mapping) return mapping;
     mapping = mmap(NULL, MAPPING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     ASSERT(mapping != MAP_FAILED);
-    (void)madvise(mapping, MAPPING_BYTES, MADV_HUGEPAGE);
+    os_prefer_huge_pages(mapping, MAPPING_BYTES);
     return mapping;
 }
 
@@ -139,26 +139,19 @@ static size_t fill_direct_buffer(struct direct_write *write, size_t *next, uint8
     return size + padding;
 }
 
-int io_reopen_direct(int fd, int mode)
-{
-    char path[32];
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return open(path, mode | O_DIRECT | O_CLOEXEC);
-}
-
 /* The page cache takes the bytes if there is no direct descriptor, or the disk has larger sectors. Their space is reserved, so a short
  * write is an error. */
 static enum err write_blocks(int direct, int buffered, struct slice bytes, int64_t position)
 {
-    ssize_t written = direct >= 0 ? TEMP_FAILURE_RETRY(pwrite(direct, bytes.p, bytes.n, position)) : -1;
-    if (direct < 0 || (written < 0 && errno == EINVAL)) written = TEMP_FAILURE_RETRY(pwrite(buffered, bytes.p, bytes.n, position));
+    ssize_t written = direct >= 0 ? OS_RETRY(pwrite(direct, bytes.p, bytes.n, position)) : -1;
+    if (direct < 0 || (written < 0 && errno == EINVAL)) written = OS_RETRY(pwrite(buffered, bytes.p, bytes.n, position));
     return written == (ssize_t)bytes.n ? ERR_OK : ERR_IO;
 }
 
 /* O_DIRECT needs a descriptor of its own, because readers use the file's. */
 static enum err write_direct_pieces(struct direct_write *write)
 {
-    int direct = io_reopen_direct(write->file->fd, O_WRONLY);
+    int direct = os_reopen_direct(write->file->fd, O_WRONLY);
     uint8_t *mapping = take_direct_buffer(write->buffers), *buffer = mapping + (0 - (uintptr_t)mapping) % HUGE_PAGE_BYTES;
     enum err err = ERR_OK;
     for (size_t next = 0; !err && next < write->count;) {

@@ -13,7 +13,4 @@ void direct_write_destroy(struct direct_write *write);
 /* No write may be running. */
 void direct_buffers_destroy(struct io *io);
 
-/* A second descriptor of the file, with O_DIRECT; or -1. Any thread. */
-int io_reopen_direct(int fd, int mode);
-
 #endif

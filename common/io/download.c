@@ -1,10 +1,10 @@
 /* env_download(), with libcurl, in a lane of its own. */
 #include "common/io/tls_internal.h"
+#include "common/os/os.h"
 #include "common/store/curl_library.h"
 #include "common/writer.h"
 
 #include <strings.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define DOWNLOAD_TIMEOUT_MS 10000L
@@ -78,7 +78,7 @@ static bool set_download_trust(const struct libcurl *lib, CURL *curl, char *trus
 #if CURL_AT_LEAST_VERSION(7, 77, 0)
     if ((lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK) return true;
 #endif
-    *fd = memfd_create("truststore", MFD_CLOEXEC);
+    *fd = os_anonymous_file("truststore");
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", *fd);
     return *fd >= 0 && write(*fd, blob.data, blob.len) == (ssize_t)blob.len &&
            (lib->curl_easy_setopt)(curl, CURLOPT_CAINFO, path) == CURLE_OK;

@@ -1,19 +1,17 @@
 /* File calls that are answered at once. */
-#include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
 #include "common/io/page_cache_internal.h"
+#include "common/os/os.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -45,10 +43,10 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     if (flags & ENV_OPEN_CREATE) mode |= O_CREAT;
     if (flags & ENV_OPEN_TRUNCATE) mode |= O_TRUNC;
     if (flags & ENV_OPEN_DIRECT) mode |= O_DSYNC;
-    int fd = (int)TEMP_FAILURE_RETRY(open(path, mode | O_CLOEXEC, FILE_MODE));
+    int fd = (int)OS_RETRY(open(path, mode | O_CLOEXEC, FILE_MODE));
     if (fd < 0) return err_of_errno(errno);
     /* Some file systems refuse this. O_DSYNC alone is as safe, and a little slower. */
-    if (flags & ENV_OPEN_DIRECT) (void)fcntl(fd, F_SETFL, O_DIRECT);
+    if (flags & ENV_OPEN_DIRECT) os_set_direct(fd, true);
     struct io_file *file = mem_alloc(sizeof *file);
     file->file.ops = io_ops();
     atomic_init(&file->file.references, 1);
@@ -59,13 +57,7 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
 }
 
 /* A disk whose sectors are larger than ENV_BLOCK answers direct reads and writes with EINVAL. This leaves O_DSYNC as it is. */
-static void end_direct_io(int fd) { (void)fcntl(fd, F_SETFL, 0); }
-
-static bool is_on_file_system(int fd, uint32_t magic)
-{
-    struct statfs status;
-    return fstatfs(fd, &status) == 0 && (uint32_t)status.f_type == magic;
-}
+static void end_direct_io(int fd) { os_set_direct(fd, false); }
 
 void io_file_close(struct env_file *handle)
 {
@@ -86,7 +78,7 @@ enum err io_file_changed_ms(struct env_file *file, int64_t *changed_ms)
 {
     struct stat status;
     if (fstat(io_fd(file), &status) != 0) return err_of_errno(errno);
-    *changed_ms = (int64_t)status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
+    *changed_ms = (int64_t)OS_MODIFIED(status).tv_sec * 1000 + OS_MODIFIED(status).tv_nsec / 1000000;
     return ERR_OK;
 }
 
@@ -95,10 +87,10 @@ enum err io_file_changed_ms(struct env_file *file, int64_t *changed_ms)
 /* Writes at least something; *written says how much. */
 static enum err write_some(int fd, const struct iovec *parts, int count, int64_t position, size_t *written)
 {
-    ssize_t result = TEMP_FAILURE_RETRY(pwritev(fd, parts, count, position));
+    ssize_t result = OS_RETRY(pwritev(fd, parts, count, position));
     if (result < 0 && errno == EINVAL) {
         end_direct_io(fd);
-        result = TEMP_FAILURE_RETRY(pwritev(fd, parts, count, position));
+        result = OS_RETRY(pwritev(fd, parts, count, position));
     }
     if (result < 0) return err_of_errno(errno);
     *written = (size_t)result;
@@ -132,15 +124,15 @@ enum err io_file_pwritev(struct env *env, struct env_file *file, const struct sl
 enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size)
 {
     (void)env;
-    return TEMP_FAILURE_RETRY(ftruncate(io_fd(file), size)) == 0 ? ERR_OK : err_of_errno(errno);
+    return OS_RETRY(ftruncate(io_fd(file), size)) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size)
 {
     (void)env;
     /* Btrfs does not compress what is written into reserved space. So a file that grows gets none, unlike one that is reserved whole. */
-    if (position > 0 && is_on_file_system(io_fd(file), BTRFS_SUPER_MAGIC)) return ERR_OK;
-    if (TEMP_FAILURE_RETRY(fallocate(io_fd(file), FALLOC_FL_KEEP_SIZE, position, size)) == 0) return ERR_OK;
+    if (position > 0 && os_file_system_of(io_fd(file)) == OS_FS_BTRFS) return ERR_OK;
+    if (OS_RETRY(os_allocate(io_fd(file), position, size)) == 0) return ERR_OK;
     return errno == EOPNOTSUPP || errno == ENOSYS ? ERR_OK : err_of_errno(errno);
 }
 
@@ -148,9 +140,8 @@ enum err io_file_allocate(struct env *env, struct env_file *file, int64_t positi
  * cannot reserve space. */
 bool io_file_can_write_direct(struct env_file *file)
 {
-    int fd = io_fd(file);
-    if (!is_on_file_system(fd, EXT4_SUPER_MAGIC) && !is_on_file_system(fd, XFS_SUPER_MAGIC)) return false;
-    return fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0;
+    enum os_file_system type = os_file_system_of(io_fd(file));
+    return (type == OS_FS_EXT || type == OS_FS_XFS) && os_allocate(io_fd(file), 0, 1) == 0;
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
@@ -163,17 +154,16 @@ static enum err end_or_cold(int fd, int64_t position)
     return position < status.st_size ? ERR_AGAIN : ERR_OK;
 }
 
-/* ERR_INVALID: the file system refuses the flags. */
-static enum err read_file_all(int fd, void *into, size_t size, int64_t position, int flags, size_t *got)
+/* ERR_INVALID: the file system cannot tell what is cached. */
+static enum err read_file_all(int fd, void *into, size_t size, int64_t position, bool is_cached_only, size_t *got)
 {
     *got = 0;
     while (*got < size) {
-        struct iovec part = {(uint8_t *)into + *got, size - *got};
-        ssize_t result = preadv2(fd, &part, 1, position + (int64_t)*got, flags);
-        if (result == 0) return flags != 0 ? end_or_cold(fd, position + (int64_t)*got) : ERR_OK;
+        ssize_t result = os_pread(fd, (uint8_t *)into + *got, size - *got, position + (int64_t)*got, is_cached_only);
+        if (result == 0) return is_cached_only ? end_or_cold(fd, position + (int64_t)*got) : ERR_OK;
         if (result > 0)
             *got += (size_t)result;
-        else if (flags != 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
+        else if (is_cached_only && (errno == EOPNOTSUPP || errno == ENOSYS))
             return ERR_INVALID;
         else if (errno != EINTR)
             return err_of_errno(errno);
@@ -185,22 +175,22 @@ enum err io_file_pread_now(struct env *env, struct env_file *handle, void *into,
 {
     struct io_file *file = CONTAINER_OF(handle, struct io_file, file);
     if (file->cache_probe == CACHE_PROBE_NOWAIT) {
-        enum err err = read_file_all(file->fd, into, size, position, RWF_NOWAIT, got);
+        enum err err = read_file_all(file->fd, into, size, position, true, got);
         if (err != ERR_INVALID) return err;
-        file->cache_probe = is_on_file_system(file->fd, TMPFS_MAGIC) ? CACHE_PROBE_NONE : CACHE_PROBE_MINCORE;
+        file->cache_probe = os_file_system_of(file->fd) == OS_FS_TMPFS ? CACHE_PROBE_NONE : CACHE_PROBE_MINCORE;
     }
     *got = 0;
     if (file->cache_probe == CACHE_PROBE_MINCORE && page_cache_lacks(io_of(env), file->fd, position, size)) return ERR_AGAIN;
-    return read_file_all(file->fd, into, size, position, 0, got);
+    return read_file_all(file->fd, into, size, position, false, got);
 }
 
 enum err io_file_pread_wait(struct env *env, struct env_file *handle, void *into, size_t size, int64_t position, size_t *got)
 {
     struct io_file *file = CONTAINER_OF(handle, struct io_file, file);
-    enum err err = read_file_all(file->fd, into, size, position, 0, got);
+    enum err err = read_file_all(file->fd, into, size, position, false, got);
     if (err == ERR_INVALID && *got % ENV_BLOCK == 0) {
         end_direct_io(file->fd);
-        err = read_file_all(file->fd, into, size, position, 0, got);
+        err = read_file_all(file->fd, into, size, position, false, got);
     }
     if (env && !err && file->cache_probe == CACHE_PROBE_MINCORE) page_cache_expect(io_of(env), file->fd, position, *got);
     return err;
@@ -318,7 +308,7 @@ void io_file_release_locks(struct io *io)
 
 /* ---- making durable ------------------------------------------------------------------------------------------------ */
 
-enum err io_sync_file(int fd) { return TEMP_FAILURE_RETRY(fdatasync(fd)) == 0 ? ERR_OK : ERR_IO; }
+enum err io_sync_file(int fd) { return OS_RETRY(os_sync_data(fd)) == 0 ? ERR_OK : ERR_IO; }
 
 /* Linux caches files in folios, and keeps one that begins before the range to drop. The largest is a huge page. */
 static int64_t folio_bytes_max(void)
@@ -331,8 +321,7 @@ enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t posi
 {
     (void)env;
     enum err err = io_sync_file(io_fd(file)); /* first, because dirty pages cannot be dropped */
-    /* This fails only for descriptors that are not files. */
-    if (err == ERR_OK) (void)posix_fadvise(io_fd(file), position - position % folio_bytes_max(), 0, POSIX_FADV_DONTNEED);
+    if (err == ERR_OK) os_drop_cache(io_fd(file), position - position % folio_bytes_max());
     return err;
 }
 
@@ -342,7 +331,7 @@ static enum err compare_with_sectors(int direct, struct slice bytes, int64_t pos
     size_t before = (size_t)position % sector, size = (before + bytes.n + sector - 1) / sector * sector;
     struct buf *buf = buf_create(size + sector);
     uint8_t *first = buf->data + (0 - (uintptr_t)buf->data) % sector;
-    ssize_t got = TEMP_FAILURE_RETRY(pread(direct, first, size, position - (int64_t)before));
+    ssize_t got = OS_RETRY(pread(direct, first, size, position - (int64_t)before));
     enum err err = got < 0 ? err_of_errno(errno) : ERR_OK;
     if (!err && (got < (ssize_t)(before + bytes.n) || memcmp(first + before, bytes.p, bytes.n) != 0)) err = ERR_CORRUPT;
     buf_unref(buf);
@@ -351,7 +340,7 @@ static enum err compare_with_sectors(int direct, struct slice bytes, int64_t pos
 
 bool io_medium_has(int fd, struct slice bytes, int64_t position)
 {
-    int direct = io_reopen_direct(fd, O_RDONLY);
+    int direct = os_reopen_direct(fd, O_RDONLY);
     if (direct < 0) return false;
     enum err err = ERR_INVALID;
     for (size_t sector = ENV_BLOCK; err == ERR_INVALID && sector <= SECTOR_MAX; sector *= 2)
@@ -377,7 +366,7 @@ enum err io_sync_directory(const char *path)
     int fd = open_directory(path);
     /* The directory was removed or renamed meanwhile. A commit of its parent makes that durable. */
     if (fd < 0) return errno == ENOENT ? ERR_OK : err_of_errno(errno);
-    enum err err = TEMP_FAILURE_RETRY(fsync(fd)) == 0 ? ERR_OK : ERR_IO;
+    enum err err = OS_RETRY(os_sync(fd)) == 0 ? ERR_OK : ERR_IO;
     close(fd);
     return err;
 }

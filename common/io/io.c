@@ -4,8 +4,8 @@
 #include "common/io/io_internal.h"
 #include "common/io/kerberos.h"
 #include "common/mem_cache.h"
+#include "common/os/os.h"
 
-#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -41,7 +41,7 @@
 static int64_t clock_us(void)
 {
     struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
+    clock_gettime(OS_CLOCK_WITH_SUSPEND, &now);
     return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
@@ -231,8 +231,8 @@ static uint64_t random64(struct env *env)
     static _Thread_local size_t left;
     (void)env;
     if (left == 0) {
-        ssize_t got = getrandom(words, sizeof words, 0);
-        ASSERT(got == (ssize_t)sizeof words); /* up to 256 bytes are never interrupted */
+        int failed = getentropy(words, sizeof words);
+        ASSERT(!failed);
         left = ARRAY_COUNT(words);
     }
     return words[--left];
@@ -377,7 +377,7 @@ void io_stop(struct io *io)
 static void thread_main(void *arg)
 {
     struct io *io = arg;
-    pthread_setname_np(pthread_self(), io->thread_name);
+    os_name_thread(io->thread_name);
     io_run(io);
 }
 

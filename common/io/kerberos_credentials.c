@@ -3,12 +3,12 @@
 #include "common/array.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define GSSAPI_MISSING "MIT Kerberos is not installed (Debian package libgssapi-krb5-2)"
@@ -87,7 +87,7 @@ static char replay_cache[64] = "dfl:";
 /* In memory, as Java's is. The library's default needs /var/tmp, which a read-only container lacks. */
 static void create_replay_cache(void)
 {
-    int fd = access("/proc/self/fd", X_OK) == 0 ? memfd_create("kerberos-replays", MFD_CLOEXEC) : -1;
+    int fd = access("/proc/self/fd", X_OK) == 0 ? os_anonymous_file("kerberos-replays") : -1;
     if (fd >= 0) (void)snprintf(replay_cache, sizeof replay_cache, "file2:/proc/self/fd/%d", fd);
 }
 

@@ -1,6 +1,7 @@
 /* Threads that wait for the system so that the loop need not. The mutex guards the queue. */
 #include "common/array.h"
 #include "common/io/io_internal.h"
+#include "common/os/os.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -11,7 +12,7 @@ static void lane_thread(void *arg)
     sigset_t all;
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, NULL);
-    pthread_setname_np(pthread_self(), lane->name);
+    os_name_thread(lane->name);
     uv_mutex_lock(&lane->mutex);
     for (;;) {
         while (list_is_empty(&lane->jobs) && !lane->is_stopping) {

@@ -2,6 +2,7 @@
 #include "common/checked.h"
 #include "common/io/direct_write_internal.h"
 #include "common/io/io_internal.h"
+#include "common/os/os.h"
 
 /* ---- cold reads ---------------------------------------------------------------------------------------------------- */
 
@@ -149,6 +150,7 @@ static void run_write(struct lane_job *job)
 {
     struct write_job *write = CONTAINER_OF(job, struct write_job, job);
     write->err = io_file_pwritev(NULL, write->file, &write->bytes, 1, write->position);
+    if (!OS_DSYNC_IS_DURABLE && write->err == ERR_OK) write->err = io_sync_file(io_fd(write->file));
 }
 
 static void run_rewrite(struct lane_job *job)

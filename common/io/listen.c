@@ -2,6 +2,7 @@
 #include "common/io/io_internal.h"
 #include "common/io/listen_sockets.h"
 #include "common/log_limit.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -48,7 +49,7 @@ static void turn_one_away(struct io_listener *listener, int listening_fd)
     struct io *io = listener->io;
     log_lack_of_descriptors(listener);
     if (io->spare_fd >= 0) close(io->spare_fd);
-    int fd = accept4(listening_fd, NULL, NULL, SOCK_CLOEXEC);
+    int fd = os_accept(listening_fd, NULL, NULL);
     if (fd >= 0) close(fd);
     io->spare_fd = open_spare();
 }
@@ -78,7 +79,7 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
     for (int i = 0; i < ACCEPTS_PER_TURN && !listener->is_closed && !listener->is_paused; i++) {
         struct sockaddr_storage peer = {0};
         socklen_t size = sizeof peer;
-        int fd = accept4(listening_fd, (struct sockaddr *)&peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = os_accept(listening_fd, (struct sockaddr *)&peer, &size);
         if (fd >= 0)
             on_accepted(listener, fd, (const struct sockaddr *)&peer);
         else if (errno == EMFILE || errno == ENFILE)

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/io/io_internal.h"
+#include "common/os/os.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -82,7 +83,7 @@ static int add_listen_socket(struct listen_sockets *sockets, const struct listen
     socklen_t size = is_v4 ? sizeof address.v4 : sizeof address.v6;
     int on = 1;
     int is_v6_only = plan->count > 1; /* alone, "::" takes IPv4, too; beside IPv4 sockets that would be a conflict with ourselves */
-    int fd = socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = os_socket(address.any.sa_family, SOCK_STREAM, OS_NONBLOCKING);
     if (fd < 0) return errno;
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (!is_v4) (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &is_v6_only, sizeof is_v6_only);

@@ -15,7 +15,7 @@ static bool lacks_some_page(int fd, int64_t start, size_t size, size_t page)
     bool lacks = false;
     void *mapping = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, start);
     if (mapping == MAP_FAILED) return false;
-    if (mincore(mapping, size, states) == 0)
+    if (mincore(mapping, size, (void *)states) == 0)
         for (size_t i = 0; i * page < size; i++) lacks |= !(states[i] & 1);
     (void)munmap(mapping, size);
     return lacks;

@@ -1,6 +1,8 @@
 /* Work for which the loop waits, at the start and the end of a process. Its threads end with it. */
 #include "common/io/io_internal.h"
 
+#include "common/os/os.h"
+
 #include <unistd.h>
 
 #define MANY_FLUSHES  64 /* a commit of fewer files and directories takes them one after the other */
@@ -64,7 +66,7 @@ enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t f
     struct waited_commit commit = {
         .files = files, .directories = directories, .file_count = file_count, .count = file_count + directory_count};
     (void)env;
-    if (file_count >= MANY_FLUSHES) (void)syncfs(io_fd(files[0]));
+    if (file_count >= MANY_FLUSHES) (void)os_sync_file_system(io_fd(files[0]));
     io_parallel(commit.count >= MANY_FLUSHES ? FLUSH_THREADS : 1, flush_next_parts, &commit);
     return commit.err;
 }

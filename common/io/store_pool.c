@@ -6,6 +6,7 @@
  * A thread touches the loop only to hand back a job that is not cancelled, and it holds the mutex from that check to the handing back. So
  * the loop may go away once all jobs are cancelled. */
 #include "common/io/io_internal.h"
+#include "common/os/os.h"
 #include "common/store/backend.h"
 
 #include <pthread.h>
@@ -118,7 +119,7 @@ static void *store_thread(void *arg)
     sigset_t all;
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, NULL);
-    pthread_setname_np(pthread_self(), queue == &pool->awaited ? "store-read" : "store-copy");
+    os_name_thread(queue == &pool->awaited ? "store-read" : "store-copy");
     uv_mutex_lock(&pool->mutex);
     for (struct store_job *job; (job = await_store_job(queue));) {
         uv_mutex_unlock(&pool->mutex);

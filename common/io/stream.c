@@ -3,11 +3,11 @@
  * connection has no buffer. */
 #include "common/checked.h"
 #include "common/io/io_internal.h"
+#include "common/os/os.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -331,29 +331,27 @@ static ssize_t send_bufs(struct io_stream *stream)
         if (!piece->buf) break;
         parts[count] = (struct iovec){piece->buf->data + piece->position, (size_t)piece->length};
     }
-    struct msghdr message = {.msg_iov = parts, .msg_iovlen = count};
+    struct msghdr message = {.msg_iov = parts, .msg_iovlen = (uint16_t)count};
     /* More follows at once: let the kernel fill the packet. */
-    int flags = MSG_NOSIGNAL | (count < stream->count ? MSG_MORE : 0);
+    int flags = MSG_NOSIGNAL | (count < stream->count ? OS_MSG_MORE : 0);
     return count == 1 ? send(stream->fd, parts[0].iov_base, parts[0].iov_len, flags) : sendmsg(stream->fd, &message, flags);
 }
 
 static ssize_t send_file(struct io_stream *stream)
 {
     const struct env_piece *piece = first_piece(stream);
-    off_t position = piece->position;
     size_t size = piece->length < WRITE_BYTES_PER_TURN ? (size_t)piece->length : WRITE_BYTES_PER_TURN;
-    return sendfile(stream->fd, io_fd(piece->file), &position, size);
+    return os_sendfile(stream->fd, io_fd(piece->file), piece->position, size);
 }
 
 /* A file range of the answer could not be read. The peer only sees that the connection breaks, and will ask for the same again, so log the
  * reason. */
 static void say_unreadable(struct io_stream *stream, const char *why)
 {
-    char link[32], path[PATH_BYTES_MAX] = "";
-    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", io_fd(first_piece(stream)->file));
-    ssize_t n = readlink(link, path, sizeof path - 1);
+    char path[PATH_BYTES_MAX];
+    bool has_path = os_path_of(io_fd(first_piece(stream)->file), path);
     log_line(env_logger(&stream->io->env), LOG_ERROR, "io", "%s cannot be read at %lld (%s): the response to %s is aborted",
-             n > 0 ? path : "a file", (long long)first_piece(stream)->position, why, stream->peer);
+             has_path ? path : "a file", (long long)first_piece(stream)->position, why, stream->peer);
 }
 
 /* Moves the front of the queue into the loop's buffer, which no read uses now. Like pread() if the first piece cannot be read. */

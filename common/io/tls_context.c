@@ -3,6 +3,7 @@
 #include "common/array.h"
 #include "common/io/tls_internal.h"
 #include "common/map.h"
+#include "common/os/os.h"
 #include "common/str.h"
 
 #include <sys/stat.h>
@@ -207,7 +208,7 @@ static uint64_t stamp_tls_files(const struct tls_options *options)
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
         struct stat status;
         if (!paths[i] || stat(paths[i], &status) != 0) continue;
-        int64_t facts[] = {(int64_t)status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+        int64_t facts[] = {(int64_t)status.st_ino, status.st_size, OS_CHANGED(status).tv_sec, OS_CHANGED(status).tv_nsec};
         stamp = map_hash(stamp, slice_make(facts, sizeof facts));
     }
     return stamp;

@@ -8,6 +8,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 #include <strings.h>
 
 #define CONTAINER_HOST   "169.254.170.2"
@@ -23,18 +24,19 @@ bool aws_are_usable(const struct aws_credentials *credentials)
 /* 2026-01-31T12:00:00Z, also with a fraction or an offset such as +02:00. Returns 0 for another text. */
 static int64_t parse_expiry_s(const char *text)
 {
-    struct tm parts = {0}, zone = {0};
+    struct tm parts = {0};
+    int hours = 0, minutes = 0;
     const char *rest = text ? strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) : NULL;
     if (!rest) return 0;
-    return timegm(&parts) - (strptime(rest + strspn(rest, ".0123456789"), "%z", &zone) ? zone.tm_gmtoff : 0);
+    const char *zone = rest + strspn(rest, ".0123456789"); /* musl's strptime() has no %z */
+    if (*zone == '+' || *zone == '-') (void)sscanf(zone + 1, strchr(zone, ':') ? "%2d:%2d" : "%2d%2d", &hours, &minutes);
+    return timegm(&parts) - (int64_t)(hours * 60 + minutes) * (*zone == '-' ? -60 : 60);
 }
 
 static enum err read_token_file(struct aws_search *search, const char *path, const char **token)
 {
-    char words[128];
     struct slice text = aws_read_file(search->arena, path, AWS_TEXT_MAX);
-    if (slice_is_null(text))
-        return store_fail(search->reason, ERR_LOGIN, "cannot read the token in %s: %s", path, strerror_r(errno, words, sizeof words));
+    if (slice_is_null(text)) return store_fail(search->reason, ERR_LOGIN, "cannot read the token in %s: %s", path, strerror(errno));
     *token = AWS_FORMAT(search->arena, "%.*s", SLICE_ARG(str_trim(text)));
     return ERR_OK;
 }
@@ -140,8 +142,9 @@ static enum err search_web_identity(struct aws_search *search)
 static bool is_container_agent(struct arena *arena, struct slice host)
 {
     static const char *const AGENTS[] = {"localhost", "[::1]", CONTAINER_HOST, "169.254.170.23", "[fd00:ec2::23]"};
-    const uint8_t *colon = host.n > 0 && host.p[host.n - 1] != ']' ? memrchr(host.p, ':', host.n) : NULL;
-    if (colon) host.n = (size_t)(colon - host.p);
+    size_t port_at = host.n > 0 && host.p[host.n - 1] != ']' ? host.n : 0;
+    while (port_at > 0 && host.p[port_at - 1] != ':') port_at--;
+    if (port_at > 0) host.n = port_at - 1;
     for (size_t i = 0; i < ARRAY_COUNT(AGENTS); i++)
         if (slice_equal_str(host, AGENTS[i])) return true;
     uint8_t address[4];

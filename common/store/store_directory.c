@@ -9,6 +9,7 @@
 #include "common/limits.h"
 #include "common/map.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/store/backend.h"
 #include "common/str.h"
 #include "common/writer.h"
@@ -62,19 +63,16 @@ static bool is_absent(int error_number) { return error_number == ENOENT || error
 static enum err fail_with_errno(const struct visit *visit, const char *action)
 {
     struct store_call *call = &visit->task->call;
-    char text[128];
     enum err err = err_of_errno(errno);
     if (err != ERR_NO_SPACE && err != ERR_DENIED) err = ERR_IO;
-    return store_fail(call->reason, err, "cannot %s %s/%s: %s", action, visit->store->path, call->key,
-                      strerror_r(errno, text, sizeof text));
+    return store_fail(call->reason, err, "cannot %s %s/%s: %s", action, visit->store->path, call->key, strerror(errno));
 }
 
 static enum err fail_without_root(const struct visit *visit)
 {
-    char text[128];
     return store_fail(visit->task->call.reason, errno == EACCES ? ERR_DENIED : ERR_IO,
                       "cannot open the store's directory %s: %s. Mount its file system, or create it for the user that runs Skiff",
-                      visit->store->path, strerror_r(errno, text, sizeof text));
+                      visit->store->path, strerror(errno));
 }
 
 static void close_keeping_errno(int fd)
@@ -112,7 +110,7 @@ static bool flush_directory_at(int root, const char *path)
 {
     int fd = openat(root, path, OPEN_DIRECTORY);
     if (fd < 0) return is_absent(errno);
-    bool is_flushed = fsync(fd) == 0 || errno == EINVAL; /* SMB has no such call: its server changes names at once */
+    bool is_flushed = os_sync(fd) == 0 || errno == EINVAL; /* SMB has no such call: its server changes names at once */
     close_keeping_errno(fd);
     return is_flushed;
 }
@@ -167,7 +165,7 @@ static bool write_to_draft(int draft, const uint8_t *bytes, size_t size)
  * logs, too. An error that is reported here is not reported again by fsync(). */
 static bool write_back_draft(int draft)
 {
-    return sync_file_range(draft, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0 || errno == ENOSYS || errno == EOPNOTSUPP;
+    return os_write_back(draft) == 0 || errno == ENOSYS || errno == EOPNOTSUPP;
 }
 
 static enum err fill_draft(const struct visit *visit, int draft)
@@ -181,9 +179,9 @@ static enum err fill_draft(const struct visit *visit, int draft)
         if (!err && task->body_read % WRITE_BACK_BYTES == 0 && !write_back_draft(draft)) err = fail_with_errno(visit, "write");
     }
     buf_unref(piece);
-    if (!err && fsync(draft) != 0) err = fail_with_errno(visit, "flush");
+    if (!err && os_sync(draft) != 0) err = fail_with_errno(visit, "flush");
     /* The page cache is better spent on the local logs. */
-    if (!err) (void)posix_fadvise(draft, 0, 0, POSIX_FADV_DONTNEED);
+    if (!err) os_drop_cache(draft, 0);
     return err;
 }
 
@@ -248,7 +246,7 @@ static enum err put_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     char name[32];
     uint64_t token = 0;
-    if (getrandom(&token, sizeof token, 0) < 0) return fail_with_errno(visit, "name");
+    if (getentropy(&token, sizeof token) < 0) return fail_with_errno(visit, "name");
     (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
     int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0660);
     if (draft < 0) return fail_with_errno(visit, "create");
@@ -299,7 +297,7 @@ static enum err read_object_file(const struct visit *visit, int fd)
     store_make_room(visit->task, (size_t)call->size);
     struct buf *window = buf_create(min_size((size_t)call->size, READ_BYTES) + 3 * ENV_BLOCK);
     /* The broker has its own cache of what it reads here. The page cache would cost CPU, and push out the local logs. */
-    (void)fcntl(fd, F_SETFL, O_DIRECT);
+    os_set_direct(fd, true);
     enum err err = ERR_OK;
     while (!err && call->bytes->size < (size_t)call->size) err = read_next_blocks(visit, fd, env_first_block(window));
     buf_unref(window);

@@ -11,6 +11,9 @@
 #define ZLIB_CONST /* next_in points to const */
 #include <zlib.h>
 #include <zstd.h>
+#ifdef SKIFF_STATIC
+#include <snappy-c.h>
+#endif
 
 static const char *const names[] = {"none", "gzip", "snappy", "lz4", "zstd"};
 #define COUNT ARRAY_COUNT(names)
@@ -92,19 +95,24 @@ static enum err zstd(struct slice in, int32_t level, struct writer *out)
 /* Once loaded, the library stays in the process, so later calls are cheap. */
 enum err snappy_load(struct snappy *snappy)
 {
+#ifdef SKIFF_STATIC
+    *snappy = (struct snappy){snappy_compress, snappy_uncompress, snappy_uncompressed_length, snappy_max_compressed_length};
+    return ERR_OK;
+#else
     /* In the order of struct snappy. */
     static const char *const functions[] = {"snappy_compress", "snappy_uncompress", "snappy_uncompressed_length",
                                             "snappy_max_compressed_length", NULL};
     return library_open("libsnappy.so.1", functions, snappy) ? ERR_NOT_FOUND : ERR_OK;
+#endif
 }
 
-static enum err snappy_compress(struct slice in, struct writer *out)
+static enum err compress_with_snappy(struct slice in, struct writer *out)
 {
     struct snappy snappy = {0};
     enum err err = snappy_load(&snappy);
     if (err) return err;
     size_t bound = snappy.max_compressed_length(in.n), size = bound;
-    int status = snappy.compress((const char *)in.p, in.n, (char *)writer_reserve(out, bound), &size);
+    unsigned status = snappy.compress((const char *)in.p, in.n, (char *)writer_reserve(out, bound), &size);
     ASSERT(status == 0);
     out->buf->size -= bound - size;
     return ERR_OK;
@@ -121,7 +129,7 @@ enum err compression_compress_at(enum compression type, int32_t level, struct sl
     switch (type) {
     case COMPRESSION_NONE: writer_bytes(out, in); return ERR_OK;
     case COMPRESSION_GZIP: return gzip(in, level, out);
-    case COMPRESSION_SNAPPY: return snappy_compress(in, out);
+    case COMPRESSION_SNAPPY: return compress_with_snappy(in, out);
     case COMPRESSION_LZ4: return lz4(in, level, out);
     case COMPRESSION_ZSTD: return zstd(in, level, out);
     }

@@ -9,9 +9,9 @@
 
 /* The functions of snappy-c.h; status 0 is success. */
 struct snappy {
-    int (*compress)(const char *in, size_t in_size, char *out, size_t *out_size);
-    int (*uncompress)(const char *in, size_t in_size, char *out, size_t *out_size);
-    int (*uncompressed_length)(const char *in, size_t in_size, size_t *size);
+    unsigned (*compress)(const char *in, size_t in_size, char *out, size_t *out_size);
+    unsigned (*uncompress)(const char *in, size_t in_size, char *out, size_t *out_size);
+    unsigned (*uncompressed_length)(const char *in, size_t in_size, size_t *size);
     size_t (*max_compressed_length)(size_t size);
 };
 

@@ -9,6 +9,7 @@ ALL_CLIENTS := $(patsubst tests/compat/clients/%/run,%,$(sort $(wildcard tests/c
 CLIENTS ?= $(ALL_CLIENTS)
 CLIENT_LIST := $(subst $(comma), ,$(CLIENTS))
 CLIENTS_RUN += $(CLIENT_LIST:%='tests/compat/clients/matrix.sh --system skiff --only %')
+STATIC_RUN += $(CLIENT_LIST:%='$(ON_STATIC) COMPAT_RESULTS=build/compat/static tests/compat/clients/matrix.sh --system skiff --only %')
 # All clients take more than half an hour on Kafka, where only a change of a client or a case can change a result. So by default Kafka gets
 # the oldest, the newest and the most used one, or those that were named.
 KAFKA_LIST := $(if $(filter file,$(origin CLIENTS)),java-2.1 java-4 librdkafka,$(CLIENT_LIST))

@@ -4,7 +4,7 @@
 set -u
 impure=${1// /|}
 shift
-banned='uv_.*|SSL_.*|RAND_.*|open|open64|openat|creat|read|write|pread|pwrite|pread64|pwrite64|pwritev|preadv|readv|writev|close|fsync|fdatasync|sync|sendfile|sendfile64|'
+banned='os_.*|uv_.*|SSL_.*|RAND_.*|open|open64|openat|creat|read|write|pread|pwrite|pread64|pwrite64|pwritev|preadv|readv|writev|close|fsync|fdatasync|sync|sendfile|sendfile64|'
 banned+='fopen|fopen64|fread|fwrite|fclose|unlink|rename|mkdir|rmdir|opendir|ftruncate|truncate|fallocate|posix_fallocate|socket|connect|accept|bind|listen|send|recv|sendto|recvfrom|poll|select|epoll_.*|'
 banned+='clock_gettime|gettimeofday|time|clock|nanosleep|usleep|sleep|rand|srand|random|srandom|getrandom|getentropy|pthread_.*|fork|exec.*|kill|signal|sigaction|getenv|system'
 bad=0

@@ -1,6 +1,7 @@
 # Sourced by the tests with real processes: TAP, a cluster of its own for each, waiting on conditions, cleaning up.
 #
 # The cluster is Skiff's release build; SKIFF_SERVER=tests/compat/kafka-node.sh runs the same scenario on Apache Kafka.
+# SKIFF_BUILD=static-amd64 takes the program from that folder of build/.
 # What a scenario leaves (configs, logs, data) stays in build/integration/NAME when it fails; tests/run.py adds a suffix for each run.
 set -uo pipefail
 
@@ -9,7 +10,8 @@ scenario=$(basename "$0" .sh)
 work=$root/build/integration/$scenario${TEST_SUFFIX-}
 tools=$root/build/release
 probe=$tools/probe
-skiff=${SKIFF_SERVER:-$tools/skiff}
+built_skiff=$root/build/${SKIFF_BUILD:-release}/skiff
+skiff=${SKIFF_SERVER:-$built_skiff}
 client_program=$tools/failover-client
 . "$root/deploy/demo/steer.sh"
 . "$root/deploy/free-ports.sh"

@@ -7,7 +7,7 @@ test_folder=$(realpath "$(dirname "$0")")
 
 # The nodes have sanitizers where `make check` has built such a program.
 run_python_test() { # [ARGUMENT...]
-  local server=${SKIFF_SERVER:-$root/build/asan/skiff}
+  local server=${SKIFF_SERVER:-$root/build/${SKIFF_BUILD:-asan}/skiff}
   [[ -x $server ]] || server=$skiff
-  python3 "$test_folder/$scenario.py" "$work" "$server" "$tools/skiff" "$@" || failures=1
+  python3 "$test_folder/$scenario.py" "$work" "$server" "$built_skiff" "$@" || failures=1
 }

@@ -17,7 +17,8 @@ DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replicati
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
-LISTED := $(CHECK_RUN_ASAN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
+STATIC_RUN += $(call system,static/*)
+LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
@@ -31,6 +32,9 @@ DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
 CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
+# These reach each library of the static program.
+STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
+                dashboard/routes verify/verdict process/supervised tier/restore_s3))
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))

@@ -4,6 +4,7 @@
 #include "common/crc32c.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -107,7 +108,7 @@ bool archive_file_add(struct job *job, struct archive_file *out, const struct re
 
 bool archive_file_sync(struct job *job, struct archive_file *out)
 {
-    return (fflush(out->file) == 0 && fsync(fileno(out->file)) == 0) || archive_fail(job, "write", out->path);
+    return (fflush(out->file) == 0 && os_sync(fileno(out->file)) == 0) || archive_fail(job, "write", out->path);
 }
 
 void archive_file_deinit(struct archive_file *out)
@@ -121,7 +122,7 @@ void archive_file_deinit(struct archive_file *out)
 static bool sync_archive_directory(struct job *job, char *path)
 {
     int descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = (descriptor >= 0 && fsync(descriptor) == 0) || archive_fail(job, "flush", path);
+    bool ok = (descriptor >= 0 && os_sync(descriptor) == 0) || archive_fail(job, "flush", path);
     if (descriptor >= 0) (void)close(descriptor);
     mem_free(path);
     return ok;

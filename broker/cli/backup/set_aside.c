@@ -8,6 +8,7 @@
 #include "broker/cli/backup/set_aside_files.h"
 #include "broker/storage/log/log_aside.h"
 #include "common/map.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -157,7 +158,7 @@ static bool save_aside_progress(struct job *job, const struct aside_restore *r)
 {
     char text[ASIDE_PROGRESS_SIZE + 1];
     (void)snprintf(text, sizeof text, "%020lld\n", (long long)r->done_end);
-    if (pwrite(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) == ASIDE_PROGRESS_SIZE && fsync(r->progress_fd) == 0) return true;
+    if (pwrite(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) == ASIDE_PROGRESS_SIZE && os_sync(r->progress_fd) == 0) return true;
     return job_fail(job, "cannot note the progress in %s: %s", job->options->directory, strerror(errno));
 }
 

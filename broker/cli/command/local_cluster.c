@@ -1,6 +1,7 @@
 #include "broker/cli/command/local_cluster.h"
 
 #include "broker/client/client.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +10,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -39,7 +39,7 @@ static void run_cleanup_process(const char *directory, int fd)
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
     (void)setsid();
-    (void)prctl(PR_SET_NAME, "cluster-cleanup"); /* survives `killall -9 skiff` */
+    os_name_thread("cluster-cleanup"); /* survives `killall -9 skiff` */
     if (read(fd, &byte, 1) == 0) (void)nftw(directory, remove_visited_path, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS);
     _exit(0);
 }
@@ -73,10 +73,9 @@ static const char *make_cluster_directory(struct local_cluster *cluster)
 static bool reserve_local_port(struct local_port *port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    port->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    port->fd = os_socket(AF_INET, SOCK_STREAM, OS_BLOCKING);
     if (port->fd < 0 || bind(port->fd, (struct sockaddr *)&address, sizeof address) != 0 ||
-        setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
-        getsockname(port->fd, (struct sockaddr *)&address, &(socklen_t){sizeof address}) != 0)
+        getsockname(port->fd, (struct sockaddr *)&address, &(socklen_t){sizeof address}) != 0 || os_share_port(port->fd) != 0)
         return false;
     port->number = ntohs(address.sin_port);
     return true;
@@ -108,9 +107,9 @@ static void exec_local_node(const struct local_node *node, pid_t parent)
     (void)setsid(); /* Ctrl-C is for the caller alone */
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent && log >= 0 && dup2(log, STDOUT_FILENO) >= 0 &&
-        dup2(log, STDERR_FILENO) >= 0)
-        (void)execl("/proc/self/exe", "skiff", "server", "--config", node->config_path, (char *)NULL);
+    os_die_with_parent();
+    if (getppid() == parent && log >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0)
+        (void)execl(os_program_path(), "skiff", "server", "--config", node->config_path, (char *)NULL);
     _exit(STATUS_EXEC_FAILED);
 }
 

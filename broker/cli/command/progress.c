@@ -8,9 +8,10 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
+#define SECOND_NS     1000000000
 #define FILE_PERIOD_S 10
 #define ERASE_LINE    "\r\033[K"
 
@@ -20,7 +21,7 @@ struct progress {
     pthread_t thread;
     bool has_thread;
     pthread_mutex_t mutex;
-    pthread_cond_t ended;
+    uv_cond_t ended;
     bool is_ended; /* under the mutex */
 };
 
@@ -42,10 +43,7 @@ static void *run_progress_thread(void *user)
     int seconds = 0;
     (void)pthread_mutex_lock(&progress->mutex);
     while (!progress->is_ended) {
-        struct timespec next;
-        (void)clock_gettime(CLOCK_MONOTONIC, &next);
-        next.tv_sec++;
-        if (pthread_cond_clockwait(&progress->ended, &progress->mutex, CLOCK_MONOTONIC, &next) == 0) continue;
+        if (uv_cond_timedwait(&progress->ended, &progress->mutex, SECOND_NS) == 0) continue;
         if (++seconds % FILE_PERIOD_S == 0 || is_terminal) draw_progress_line(progress, seconds, is_terminal);
     }
     (void)pthread_mutex_unlock(&progress->mutex);
@@ -62,7 +60,7 @@ struct progress *progress_begin(const char *format, ...)
     (void)vsnprintf(progress->text, sizeof progress->text, format, arguments);
     va_end(arguments);
     (void)pthread_mutex_init(&progress->mutex, NULL);
-    (void)pthread_cond_init(&progress->ended, NULL);
+    (void)uv_cond_init(&progress->ended);
     /* The thread inherits the mask: signals must interrupt the command, not the drawing. */
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);

@@ -5,15 +5,15 @@
 #include "common/base64.h"
 #include "common/io/io.h"
 #include "common/io/kerberos.h"
+#include "common/os/os.h"
 
 #include <openssl/x509_vfy.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 /* From a text, librdkafka before 2.8 sends only the first certificate. The file lives as long as the process. NULL: there is no /proc. */
 static const char *put_chain_into_file(struct console *console, const char *chain)
 {
-    int fd = memfd_create("certificates", MFD_CLOEXEC);
+    int fd = os_anonymous_file("certificates");
     const char *path = CONSOLE_TEXT(console, "/proc/self/fd/%d", fd);
     return fd >= 0 && write(fd, chain, strlen(chain)) == (ssize_t)strlen(chain) && access(path, R_OK) == 0 ? path : NULL;
 }

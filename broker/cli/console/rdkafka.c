@@ -6,6 +6,13 @@
 
 const char *rdkafka_load(struct rdkafka *rd)
 {
+#ifdef SKIFF_STATIC
+#define RDKAFKA(name) rd->name = rd_kafka_##name;
+#include "broker/cli/console/rdkafka.def"
+    RDKAFKA(message_leader_epoch)
+#undef RDKAFKA
+    return NULL;
+#else
     static const char *const required[] = {
 #define RDKAFKA(name) "rd_kafka_" #name,
 #include "broker/cli/console/rdkafka.def"
@@ -14,4 +21,5 @@ const char *rdkafka_load(struct rdkafka *rd)
     static const char *const optional[] = {"rd_kafka_message_leader_epoch", NULL};
     (void)library_open(RDKAFKA_FILE, optional, &rd->message_leader_epoch);
     return library_open(RDKAFKA_FILE, required, rd);
+#endif
 }

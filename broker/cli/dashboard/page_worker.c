@@ -3,6 +3,7 @@
 #include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/reader.h"
 #include "common/str.h"
 
@@ -10,7 +11,6 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -83,8 +83,8 @@ static bool check_page_parameters(struct page_job *job, const struct worker_rout
 
 static void limit_worker(void)
 {
-    (void)prctl(PR_SET_NAME, "skiff-http");
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    os_name_thread("skiff-http");
+    os_die_with_parent();
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){OUTPUT_BYTES_MAX, OUTPUT_BYTES_MAX});
 #ifndef SKIFF_VERIFY /* sanitizers reserve terabytes */

@@ -4,6 +4,7 @@
 #include "common/io/io.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -63,7 +64,7 @@ enum err folder_sync_all(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return err_of_errno(errno);
-    enum err err = syncfs(fd) == 0 ? ERR_OK : err_of_errno(errno);
+    enum err err = os_sync_file_system(fd) == 0 ? ERR_OK : err_of_errno(errno);
     close(fd);
     return err;
 }

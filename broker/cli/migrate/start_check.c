@@ -4,6 +4,7 @@
 #include "broker/process/server_options.h"
 #include "common/config/review.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 #include "controller/security/node_security.h"
 
@@ -39,7 +40,7 @@ static bool passes_server_checks(struct migration *migration, struct config *con
 static const char *catch_start_error(struct migration *migration, struct config *config)
 {
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) return strerror(errno);
+    if (os_pipe(ends) != 0) return strerror(errno);
     int kept = dup(STDERR_FILENO);
     if (kept >= 0) (void)dup2(ends[1], STDERR_FILENO);
     bool is_good = passes_server_checks(migration, config);

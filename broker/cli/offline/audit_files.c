@@ -2,6 +2,7 @@
 #include "broker/cli/offline/audit_internal.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/os.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -152,14 +153,14 @@ static int fill_like_model(int fd, const char *model, struct slice bytes)
         if (written < 0) return errno;
         at += (size_t)written;
     }
-    return fsync(fd) != 0 ? errno : 0;
+    return os_sync(fd) != 0 ? errno : 0;
 }
 
 static int commit_audited_directory(const char *directory)
 {
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return errno;
-    int error = fsync(fd) != 0 ? errno : 0;
+    int error = os_sync(fd) != 0 ? errno : 0;
     (void)close(fd);
     return error;
 }

@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -179,7 +180,7 @@ void audit_segment(struct audit_partition *partition, const char *path, int64_t 
         return;
     }
     /* The page cache may have good bytes where the disk has bad ones. A running node needs its cache. */
-    if (!partition->is_in_use) (void)posix_fadvise(segment.fd, 0, 0, POSIX_FADV_DONTNEED);
+    if (!partition->is_in_use) os_drop_cache(segment.fd, 0);
     struct audit_indexes indexes;
     audit_indexes_init(&indexes, partition, base_offset, next_base >= 0);
     segment.window = mem_alloc((size_t)min_i64(segment.size, WINDOW_BYTES));

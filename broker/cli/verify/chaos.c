@@ -2,6 +2,7 @@
 
 #include "broker/cli/verify/report.h"
 #include "common/array.h"
+#include "common/os/os.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -39,7 +40,7 @@ static const char *set_disk_full(struct chaos *chaos, int32_t id, bool is_full)
     struct rlimit limit = {0};
     (void)getrlimit(RLIMIT_FSIZE, &limit);
     if (is_full) limit.rlim_cur = 0;
-    if (prlimit(chaos->cluster.nodes[id].pid, RLIMIT_FSIZE, &limit, NULL) == 0) return NULL;
+    if (os_limit_file_size(chaos->cluster.nodes[id].pid, &limit) == 0) return NULL;
     return ARENA_TEXT(&chaos->cluster.arena, "cannot set the file size limit of node %d: %s", id, strerror(errno));
 }
 

@@ -6,6 +6,7 @@
 #include "broker/cli/verify/report.h"
 #include "broker/cli/verify/workloads.h"
 #include "common/checked.h"
+#include "common/os/os.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -22,6 +23,7 @@ struct verify_run {
         struct verifier *v;
         void (*work)(struct verifier *v, int32_t index);
         int32_t index;
+        _Atomic bool has_ended;
     } threads[CLIENT_THREADS_MAX];
     size_t thread_count;
     sigset_t stop_signals;
@@ -34,8 +36,9 @@ struct verify_run {
 
 static void *run_client_thread(void *user)
 {
-    const struct client_thread *thread = user;
+    struct client_thread *thread = user;
     while (thread->v->phase != VERIFY_ENDED) thread->work(thread->v, thread->index);
+    thread->has_ended = true;
     return NULL;
 }
 
@@ -50,15 +53,14 @@ static bool start_client_threads(struct verify_run *run, void (*work)(struct ver
     return true;
 }
 
-/* librdkafka can block for minutes while the cluster is down. This polls, because the thread sanitizer does not know
- * pthread_clockjoin_np(), and pthread_timedjoin_np() follows the wall clock. */
+/* librdkafka can block for minutes while the cluster is down. This polls, because POSIX has no join with a timeout. */
 static void join_client_threads(struct verify_run *run)
 {
     int64_t deadline_ms = verifier_now_ms() + CLIENTS_STOP_MS;
     verifier_set_phase(run->v, VERIFY_ENDED);
     while (run->thread_count > 0 && verifier_now_ms() < deadline_ms) {
-        if (pthread_tryjoin_np(run->threads[run->thread_count - 1].thread, NULL) == 0)
-            run->thread_count--;
+        if (run->threads[run->thread_count - 1].has_ended)
+            (void)pthread_join(run->threads[--run->thread_count].thread, NULL);
         else
             (void)usleep(JOIN_POLL_US);
     }
@@ -68,7 +70,7 @@ static void join_client_threads(struct verify_run *run)
 static bool tick_run(struct verify_run *run)
 {
     struct verifier *v = run->v;
-    bool is_signalled = sigtimedwait(&run->stop_signals, NULL, &(struct timespec){.tv_nsec = VERIFY_POLL_MS * 1000000L}) > 0;
+    bool is_signalled = os_await_signal(&run->stop_signals, VERIFY_POLL_MS);
     size_t shown = run->totals.finding_count;
     int64_t second = (verifier_now_ms() - v->began_ms) / 1000;
     run->totals = verifier_totals(v);

@@ -51,11 +51,8 @@ void verifier_set_phase(struct verifier *v, enum verify_phase phase)
 
 void verifier_sleep(struct verifier *v, int64_t ms)
 {
-    int64_t until_ms = verifier_now_ms() + ms;
     (void)verifier_lock(v);
-    if (v->phase != VERIFY_ENDED)
-        (void)pthread_cond_clockwait(&v->phase_changed, &v->mutex, CLOCK_MONOTONIC,
-                                     &(struct timespec){until_ms / 1000, until_ms % 1000 * 1000000});
+    if (v->phase != VERIFY_ENDED && ms > 0) (void)uv_cond_timedwait(&v->phase_changed, &v->mutex, (uint64_t)ms * 1000000);
     verifier_unlock(v);
 }
 

@@ -7,6 +7,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <uv.h>
 
 #define VERIFY_PARTITIONS_MAX 256
 #define VERIFY_PRODUCERS_MAX  8
@@ -38,7 +39,7 @@ struct verifier {
     atomic_bool is_committing; /* members take turns, so that their commits ascend */
 
     pthread_mutex_t mutex; /* for all below */
-    pthread_cond_t phase_changed;
+    uv_cond_t phase_changed;
     struct judge judge;
     char last_error[CONSOLE_ERROR_MAX];
     char refusal[CONSOLE_ERROR_MAX]; /* the first error that no retry repairs */

@@ -90,7 +90,8 @@ static int start_verifier(struct verifier *v, struct cli_texts topic_config)
 
 int command_verify(int argc, char **argv)
 {
-    struct verifier v = {.mutex = PTHREAD_MUTEX_INITIALIZER, .phase_changed = PTHREAD_COND_INITIALIZER};
+    struct verifier v = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+    (void)uv_cond_init(&v.phase_changed);
     struct console *console = &v.console;
     struct verify_options *to = &v.options;
     struct cli_texts topic_config = {0};

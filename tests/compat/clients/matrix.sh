@@ -116,7 +116,7 @@ start_system() { # SYSTEM
       { not_ok "start three nodes of Apache Kafka"; exit 1; }
     bootstrap=$(cluster bootstrap)
   else
-    skiff=$root/build/release/skiff
+    skiff=$built_skiff
     start_cluster 3 --registry 0 "${settings[@]}" --set group.initial.rebalance.delay.ms=0
     REGISTRY=$(cluster registry)
     export REGISTRY

@@ -1,7 +1,7 @@
 # Sourced: runs `skiff verify` beside the script. Each run has a name, and prints to $work/NAME.
 # shellcheck shell=bash
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
-verifier=${SKIFF_VERIFIER:-$tools/skiff} # to try a build with sanitizers
+verifier=${SKIFF_VERIFIER:-$built_skiff} # to try a build with sanitizers
 declare -A pids
 
 start_quick_cluster() {
