@@ -134,6 +134,15 @@ def run_tsc(tool: str, files: list[str]) -> str:
     return "".join(text for text in findings if not (place := re.match(r"(.+?)\(\d+,\d+\): ", text)) or place[1] in files)
 
 
+def run_hadolint(tool: str, files: list[str]) -> str:
+    return findings_of(tool, "--no-color", "--ignore=DL3008", *files)  # Debian's mirrors keep no old versions to pin
+
+
+def run_yamllint(tool: str, files: list[str]) -> str:
+    rules = "{extends: default, rules: {document-start: disable, line-length: {max: 140}}}"
+    return findings_of(tool, "--strict", "--format=parsable", "--config-data", rules, *files)
+
+
 def report(tool: str | Path, run: Callable[[str, list[str]], str], files: list[str]) -> bool:
     name = Path(tool).name
     if not shutil.which(tool):
@@ -154,6 +163,7 @@ def main() -> int:
         return 0
     languages = {path: language_of(path) for path in list_new_files(base)}
     c, shell, python, js = ([path for path in languages if languages[path] == wanted] for wanted in ("c", "shell", "python", "js"))
+    yaml = [path for path in languages if path.endswith((".yaml", ".yml")) and "/templates/" not in path]
     passed = [
         report("clang-format-19", run_clang_format, c),
         report("clang-tidy-19", run_clang_tidy, c),
@@ -162,6 +172,8 @@ def main() -> int:
         report(LINTERS / "python/bin/mypy", run_mypy, list(filter(needs_types, python))),
         report(NODE_MODULES / ".bin/eslint", run_eslint, js),
         report(NODE_MODULES / ".bin/tsc", run_tsc, list(filter(needs_types, js))),
+        report(LINTERS / "python/bin/hadolint", run_hadolint, [path for path in languages if Path(path).name == "Dockerfile"]),
+        report(LINTERS / "python/bin/yamllint", run_yamllint, yaml),
     ]
     print(f"1..{len(passed)}")
     return 0 if all(passed) else 1

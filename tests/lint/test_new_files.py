@@ -29,6 +29,8 @@ FAULTS = [
     ("mypy", "tests/support/runner/untyped.py", UNTYPED_PYTHON, "no-untyped-def"),
     ("eslint", "tests/undefined.js", "nowhere();\n", "no-undef"),
     ("eslint", "tests/node-script", "#!/usr/bin/env node\nlet unused;\n", "no-unused-vars"),
+    ("hadolint", "Dockerfile", "FROM debian\n", "DL3006"),
+    ("yamllint", "deploy/twice.yaml", "a: 1\na: 2\n", "key-duplicates"),
     ("tsc", "broker/untyped.js", UNTYPED_JS, "TS7006"),
 ]
 CLEAN = {
@@ -144,7 +146,8 @@ def test_skips():
     write("build/bin/.keep", "")
     os.symlink(shutil.which("git"), "build/bin/git")
     _, output = lint(PATH=os.path.abspath("build/bin"), XDG_CACHE_HOME=os.path.abspath("build/bin"))
-    check("a linter that is missing is a skip", output.count("# SKIP") == output.count("ok - ") == 7, output)
+    linters = {fault[0] for fault in FAULTS}
+    check("a linter that is missing is a skip", output.count("# SKIP") == output.count("ok - ") == len(linters), output)
     sh('git clone -q --depth 1 "file://$PWD" build/shallow')
     os.chdir("build/shallow")
     _, output = lint()
