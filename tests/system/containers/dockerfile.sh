@@ -13,7 +13,7 @@ export DOCKER_BUILDKIT=1
 
 config_of() { docker inspect -f '{{with .Config}}{{.User}} {{.WorkingDir}} {{.Env}} {{.Cmd}} {{.ExposedPorts}} {{.Volumes}}{{end}}' "$1"; }
 modes_of() { docker run --rm "$1" stat -c '%n %a %u:%g' /tmp /bitnami/kafka /var/lib/kafka/data /etc/confluent/docker/ensure; }
-check_size_of() { docker save -o image.tar "$1" && check_image_size image.tar; }
+check_size_of() { docker save -o image.tar "$1:latest" && check_image_size image.tar; }
 
 docker tag skiff of-make && docker rmi skiff >/dev/null
 must "a base image" docker import - debian:12-slim < <(tar -C "$parts/debian" -c .)

@@ -30,11 +30,26 @@ is_refused() { ! kcat -b localhost:9092 -L -m 2; }
 round_trip() { produce localhost:9092 && has_records localhost:9092; }
 survives_down() { compose down && comes_up && await 60 has_records localhost:9092; }
 
+has_vote() { # SERVICE
+  local directory
+  directory=$(compose logs "$1" | grep -oP 'node \d+, directory \K[\w-]+') && shows "(voter|leader) .* $directory" "$skiff" quorum status
+}
+
+survives_lost_volumes() { # one after the other
+  local service
+  for service in $(compose config --services); do
+    await 60 "$skiff" health && compose down -v "$service" && comes_up && await 60 has_records localhost:9092 || return
+    await 60 has_vote "$service" || return
+  done
+  await 60 "$skiff" health
+}
+
 run_case() { # NAME
   use_client client
   check "$1: is healthy" comes_up && check "$1: takes and returns records" round_trip || return
   [[ -z $(field logs) ]] || check "$1: logs \"$(field logs)\"" shows "$(field logs)" compose logs
   ! grep -q '^volumes:' "$file" || check "$1: has them in new containers" survives_down
+  [[ $(field brokers) != 3 ]] || check "$1: and after each broker has lost its volume" survives_lost_volumes
   [[ -z $(field refused) ]] || { use_client refused && check "$1: refuses a client with $(field refused)" is_refused; }
 }
 

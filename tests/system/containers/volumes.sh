@@ -26,6 +26,8 @@ refused "a mistyped file, of which Docker makes a folder" 'is not a file' -v "$w
 check "that user's container takes the folder" keeps_records -v "$work/folder:/bitnami/kafka" --user 1001
 refused "a second container on it" 'in use by another process' -v "$work/folder:/bitnami/kafka" --user 1001
 docker rm -fv kafka >/dev/null
+mkdir -p with-zookeeper/orders-0 && printf '%s\n' version=0 broker.id=1 cluster.id=4L6g3nShT-eMCtK--X86sw >with-zookeeper/meta.properties
+refused "the directory of a Kafka with ZooKeeper" 'KRaft first' -v "$work/with-zookeeper:/var/lib/kafka/data" --user 0
 
 printf '%s\n' node.id=0 process.roles=broker,controller listeners=PLAINTEXT://:9092,CONTROLLER://:9093 \
   controller.listener.names=CONTROLLER advertised.listeners=PLAINTEXT://localhost:9092 controller.quorum.voters=0@localhost:9093 >kafka.properties

@@ -57,6 +57,8 @@ check_log_dirs() {
   [[ -w $dir ]] || has metadata.log.dir ||
     refuse "user $UID cannot write to $dir, which belongs to user $(stat -c %u "$dir"):" \
       "mount a writable volume there, change its owner, or run the container as that user"
+  ! grep -qsx version=0 "${log_dirs[0]}/meta.properties" ||
+    refuse "${log_dirs[0]} has the data of a Kafka with ZooKeeper: use a new volume, or move it to KRaft first (docs/operate/migrate.md)"
   for dir in "${usual_dirs[@]}"; do
     ! is_on_volume "$dir" || { advice="there is one at $(mount_of "$dir"), which KAFKA_LOG_DIRS=$dir would use" && break; }
   done

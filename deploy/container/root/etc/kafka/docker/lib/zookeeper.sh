@@ -25,17 +25,27 @@ zk_call() ( # HOST[:PORT] OPCODE PATH REST
 # Each takes ADDRESS PATH [TEXT].
 zk_create() { zk_call "$1" 1 "$2" "$(zk_string "$3")000000010000001f$(zk_string world)$(zk_string anyone)00000000" >/dev/null; }
 zk_set() { zk_call "$1" 5 "$2" "$(zk_string "$3")ffffffff" >/dev/null; }
+zk_delete() { zk_call "$1" 2 "$2" ffffffff >/dev/null; }
 zk_get() {
   local body
   body=$(zk_call "$1" 4 "$2" 00) && from_hex "${body:8:2*16#${body:0:8}}"
 }
 
-# Connecting a UDP socket sends nothing.
-resolves() { (: <>"/dev/udp/$1/2181") 2>/dev/null; }
+zk_children() { # ADDRESS PATH
+  local body at size
+  body=$(zk_call "$1" 8 "$2" 00) || return
+  for ((at = 8; at < ${#body}; at += 8 + size)); do
+    size=$((2 * 16#${body:at:8}))
+    from_hex "${body:at+8:size}0a"
+  done
+}
+
+# Connecting a UDP socket sends nothing. Docker passes the name of a removed container on to a DNS server, which may not answer.
+resolves() { RES_OPTIONS='timeout:1 attempts:2' bash -c ': <>"/dev/udp/$0/2181"' "$1" 2>/dev/null; }
 
 # Sets `first_host`, or else fails and sets `obstacle`.
-find_first_broker() { # ADDRESS CHROOT NODE_ID
-  local znode=/skiff${2//\//-} own="$3 $HOSTNAME" entry
+find_first_broker() { # ADDRESS CHROOT NODE_ID ZNODE
+  local znode=$4 own="$3 $HOSTNAME" entry
   obstacle="Kafka brokers still use the ZooKeeper at $1, and Skiff cannot join them"
   ! zk_get "$1" "$2/controller" >/dev/null || return 1
   obstacle="no ZooKeeper answers at $1 without TLS and SASL"
@@ -51,21 +61,35 @@ find_first_broker() { # ADDRESS CHROOT NODE_ID
   fi
 }
 
+# Prints zookeeper.connect. With other running brokers in it, a first one that has lost its volume joins them and founds no second cluster.
+register_broker() { # ADDRESS ZNODE
+  local host hosts=("$first_host" "$HOSTNAME")
+  zk_create "$1" "$2/$HOSTNAME" '' || true # it is there after a restart
+  for host in $(zk_children "$1" "$2"); do
+    [[ " ${hosts[*]} " != *" $host "* ]] || continue
+    if resolves "$host"; then hosts+=("$host"); else zk_delete "$1" "$2/$host" || true; fi
+  done
+  printf '%s:2181\n' "${hosts[@]:0:5}" | uniq | paste -sd,
+}
+
 looks_like_only_broker() { # NODE_ID
   [[ $1 == [01] && $(words_of offsets.topic.replication.factor)$(words_of default.replication.factor) =~ ^1*$ ]]
 }
 
 configure_zookeeper() {
-  local connect=${settings[zookeeper.connect]:-} id chroot='' addresses address host first_host obstacle
+  local connect=${settings[zookeeper.connect]:-} id chroot='' znode addresses address host first_host obstacle
   connect=${connect// /} host=${connect%%[:,/]*} id=${settings[node.id]:-${settings[broker.id]}}
   [[ ${host,,} =~ zoo|zk && $host != "$HOSTNAME" ]] || return 0
   [[ -z $(words_of process.roles)$(words_of controller.quorum.voters)$(words_of controller.quorum.bootstrap.servers) ]] || return 0
   [[ $connect != */?* ]] || chroot=/${connect#*/}
+  chroot=${chroot%/} znode=/skiff${chroot//\//-}
   IFS=, read -ra addresses <<<"${connect%%/*}"
   note "asking the ZooKeeper at $connect for the first broker"
   while ((SECONDS < name_wait_s)) || { ((SECONDS < zookeeper_wait_s)) && resolves "$host"; }; do
     for address in "${addresses[@]}"; do
-      if find_first_broker "$address" "${chroot%/}" "$id"; then put zookeeper.connect "$first_host:2181" && return; fi
+      find_first_broker "$address" "$chroot" "$id" "$znode" || continue
+      put zookeeper.connect "$(register_broker "$address" "$znode")"
+      return
     done
     sleep 0.5
   done
