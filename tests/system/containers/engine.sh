@@ -46,7 +46,7 @@ isolate_machine() (
 )
 
 start_engine() {
-  local usr=$parts/deb/usr libraries
+  local usr=$parts/deb/usr gateway=172.17.0.1 libraries
   libraries=$(echo "$usr"/lib/*-linux-gnu)
   unset "${!DOCKER_@}" {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
   export PATH=$work/bin:$usr/bin:$usr/sbin:$PATH DOCKER_CONFIG=$work/client
@@ -54,10 +54,11 @@ start_engine() {
   mkdir -p "$work/bin" "$DOCKER_CONFIG/cli-plugins"
   ln -s "$usr/sbin/xtables-nft-multi" "$work/bin/iptables"
   ln -s "$parts/compose/bin/docker-compose" "$DOCKER_CONFIG/cli-plugins"
-  LD_LIBRARY_PATH=$libraries XTABLES_LIBDIR=$libraries/xtables dockerd --data-root "$work/docker" --dns 127.0.0.1 \
+  LD_LIBRARY_PATH=$libraries XTABLES_LIBDIR=$libraries/xtables dockerd --data-root "$work/docker" --bip "$gateway/16" --dns "$gateway" \
     --default-ulimit "nofile=$(ulimit -Hn)" >"$work/dockerd.log" 2>&1 &
   engine_pid=$!
-  await 120 docker version || unexpected "$(<"$work/dockerd.log")"
+  await 120 docker version || unexpected "$(<"$work/dockerd.log")" || return
+  python3 "$here/no_such_name.py" "$gateway" &
 }
 
 stop_engine() { # keeps the exit status
