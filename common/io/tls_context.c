@@ -6,6 +6,7 @@
 #include "common/os/os.h"
 #include "common/str.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -201,16 +202,22 @@ static void replace_tls_context(struct env_tls *tls, SSL_CTX *context)
 /* ---- files that change ---- */
 
 /* Follows links: Kubernetes and certbot replace a file by turning one. */
+static uint64_t stamp_tls_file(uint64_t stamp, const char *location, const char *suffix)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    if (!location) return stamp;
+    (void)snprintf(path, sizeof path, "%s%s", location, suffix);
+    if (stat(path, &status) != 0 || S_ISDIR(status.st_mode)) return stamp;
+    int64_t facts[] = {(int64_t)status.st_ino, status.st_size, OS_CHANGED(status).tv_sec, OS_CHANGED(status).tv_nsec};
+    return map_hash(stamp, slice_make(facts, sizeof facts));
+}
+
 static uint64_t stamp_tls_files(const struct tls_options *options)
 {
-    const char *paths[] = {options->texts[TLS_KEYSTORE_LOCATION], options->texts[TLS_TRUSTSTORE_LOCATION]};
-    uint64_t stamp = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
-        struct stat status;
-        if (!paths[i] || stat(paths[i], &status) != 0) continue;
-        int64_t facts[] = {(int64_t)status.st_ino, status.st_size, OS_CHANGED(status).tv_sec, OS_CHANGED(status).tv_nsec};
-        stamp = map_hash(stamp, slice_make(facts, sizeof facts));
-    }
+    static const char *const suffixes[] = {"", TLS_DIRECTORY_KEY, TLS_DIRECTORY_CHAIN};
+    uint64_t stamp = stamp_tls_file(0, options->texts[TLS_TRUSTSTORE_LOCATION], "");
+    for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++) stamp = stamp_tls_file(stamp, options->texts[TLS_KEYSTORE_LOCATION], suffixes[i]);
     return stamp;
 }
 

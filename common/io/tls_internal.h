@@ -56,6 +56,9 @@ struct tls_store {
     EVP_PKEY *key;               /* NULL in a truststore */
     OPENSSL_STACK *certificates; /* with a key: its own first, then each one's issuer. Empty: the options name no such store. */
 };
+/* The files of a keystore that is a directory, as in a TLS secret of Kubernetes. */
+#define TLS_DIRECTORY_KEY   "/tls.key"
+#define TLS_DIRECTORY_CHAIN "/tls.crt"
 /* Call tls_store_deinit() also after a failure. */
 NODISCARD bool tls_store_read_own(const struct tls_options *options, struct tls_store *store, char reason[static TLS_REASON_MAX]);
 NODISCARD bool tls_store_read_trusted(const struct tls_options *options, struct tls_store *store, char reason[static TLS_REASON_MAX]);

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -228,6 +229,25 @@ static bool read_tls_store_file(struct store_reading *reading, const char *path)
     return is_read;
 }
 
+static bool read_keystore_part(struct store_reading *reading, const char *directory, bool is_key)
+{
+    const char *name = is_key ? TLS_DIRECTORY_KEY : TLS_DIRECTORY_CHAIN;
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s%s", directory, name);
+    (void)snprintf(reading->where, sizeof reading->where, "ssl.keystore.location is a directory, and %s%s", directory, name);
+    struct buf *bytes = load_store_file(reading, path);
+    bool is_read = bytes && read_pem_text(reading, buf_slice(bytes), is_key, !is_key);
+    buf_unref(bytes);
+    return is_read;
+}
+
+static bool read_keystore_path(struct store_reading *reading, const char *path)
+{
+    struct stat status;
+    if (stat(path, &status) != 0 || !S_ISDIR(status.st_mode)) return read_tls_store_file(reading, path);
+    return read_keystore_part(reading, path, true) && read_keystore_part(reading, path, false);
+}
+
 static bool read_store_value(struct store_reading *reading, const char *setting, const char *text, bool is_key)
 {
     (void)snprintf(reading->where, sizeof reading->where, "%s", setting);
@@ -258,7 +278,7 @@ static bool read_own_store(struct store_reading *reading, const char *const *tex
     const char *path = texts[TLS_KEYSTORE_LOCATION], *key = texts[TLS_KEYSTORE_KEY], *chain = texts[TLS_KEYSTORE_CERTIFICATE_CHAIN];
     if (path && (key || chain)) return tls_refuse(reading->reason, "set ssl.keystore.location or ssl.keystore.key, not both");
     if (!key != !chain) return tls_refuse(reading->reason, "ssl.keystore.key and ssl.keystore.certificate.chain belong together: set both");
-    if (path) return read_tls_store_file(reading, path) && order_own_chain(reading);
+    if (path) return read_keystore_path(reading, path) && order_own_chain(reading);
     return !key || (read_store_value(reading, "ssl.keystore.key", key, true) &&
                     read_store_value(reading, "ssl.keystore.certificate.chain", chain, false) && order_own_chain(reading));
 }

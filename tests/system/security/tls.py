@@ -258,6 +258,20 @@ def reloading(node):
     check("the password is neither described nor logged", "ssl.keystore.password=null" in described and PASSWORD not in described + node.log(), described)
 
 
+def keystore_directory():
+    os.mkdir("secret")
+    node = Node("directory", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "secret"})
+    write("secret/tls.key", read("node.key"))
+    matches("a keystore directory needs both files", "secret/tls.crt cannot be read", tool("server", "--check-config", node.config())[1])
+    write("secret/tls.crt", read("node.crt"))
+    first = serial(node.start().ports["SSL"])
+    write("secret/tls.crt", read("renewed.crt"))
+    check("a new certificate waits for its key", eventually(lambda: "no certificate that belongs" in node.log()))
+    write("secret/tls.key", read("renewed.key"))
+    check("and is then taken", eventually(lambda: serial(node.ports["SSL"]) != first))
+    node.stop()
+
+
 def resident_kb(node):
     return int(read(f"/proc/{node.process.pid}/status").split("VmRSS:")[1].split()[0])
 
@@ -321,6 +335,7 @@ if sys.argv[4:] == ["kernel"]:
 stop_with_close_notify(main)
 if not sys.argv[4:]:
     stores()
+    keystore_directory()
     flood()
     wrong_host()
 finish()
