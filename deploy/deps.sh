@@ -12,7 +12,7 @@ long=("${static[@]}" clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
 # An optional package or linter that cannot be had is only reported: the tests that need it say so.
 optional=()
 optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv)
-optional_long=(spin valgrind jq lintian debootstrap ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 xfsprogs btrfs-progs util-linux-extra)
+optional_long=(spin valgrind jq nftables lintian debootstrap ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 xfsprogs btrfs-progs util-linux-extra)
 command -v npm >/dev/null || optional_tests+=(npm)
 command -v javac >/dev/null || optional_long+=(default-jdk-headless)
 command -v mvn >/dev/null || optional_long+=(maven)

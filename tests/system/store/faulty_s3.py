@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A small S3 server on loopback that fails as S3 does, when it is told to.
 
-    faulty_s3.py FOLDER [--bucket NAME] [--key ID:SECRET] [--tls PEM] [--port PORT] [--no-crc] [--no-md5]
+    faulty_s3.py FOLDER [--bucket NAME] [--key ID:SECRET] [--tls PEM] [--host IP] [--port PORT] [--no-crc] [--no-md5]
 
 Prints its endpoint (http://127.0.0.1:PORT) and serves until it is ended. It has one bucket, `skiff` unless named, whose objects are the
 files FOLDER/KEY: file://FOLDER is the same store. With --key it checks signatures; without, any key will do. A node needs
@@ -305,14 +305,14 @@ class Server(http.server.ThreadingHTTPServer):
     `checks_md5`, `encrypts` (no ETag is an MD5) and `conditions` (of PUTs: "obeyed", "ignored", "refused" or "never match")."""
     request_queue_size = 256
 
-    def __init__(self, folder, bucket="skiff", tls=None, port=0):
-        super().__init__(("127.0.0.1", port), Handler)
+    def __init__(self, folder, bucket="skiff", tls=None, port=0, host="127.0.0.1"):
+        super().__init__((host, port), Handler)
         self.folder, self.bucket = os.path.abspath(folder), bucket
         self.keys, self.region, self.clock_ahead_s, self.page_keys, self.checks_crc = {}, "us-east-1", 0, 1000, True
         self.checks_md5, self.encrypts, self.conditions = True, False, "obeyed"
         self.lock, self.faults, self.healed = threading.RLock(), [], threading.Event()
         self.counts = dict.fromkeys(("PUT", "GET", "DELETE", "LIST", "connections", "hanging") + MODES, 0)
-        self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.endpoint = f"{'https' if tls else 'http'}://{host}:{self.server_port}"
         os.makedirs(self.folder, exist_ok=True)
         if tls:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -368,11 +368,12 @@ def main():
     parser.add_argument("--bucket", default="skiff")
     parser.add_argument("--key")
     parser.add_argument("--tls", help="a file with the key and the certificate")
+    parser.add_argument("--host", default="127.0.0.1")
     parser.add_argument("--port", type=int, default=0)
     parser.add_argument("--no-crc", action="store_true", help="ignore the CRC of PUTs, as many stores do; it is faster, too")
     parser.add_argument("--no-md5", action="store_true", help="ignore Content-MD5")
     options = parser.parse_args()
-    server = Server(options.folder, options.bucket, options.tls, options.port)
+    server = Server(options.folder, options.bucket, options.tls, options.port, options.host)
     server.checks_crc, server.checks_md5 = not options.no_crc, not options.no_md5
     if options.key:
         key_id, _, secret = options.key.partition(":")
