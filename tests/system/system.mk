@@ -17,6 +17,7 @@ DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replicati
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
+CONTAINERS_RUN += $(filter tests/system/kubernetes/%,$(SYSTEM_TESTS))
 STATIC_RUN += $(call system,static/*)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
@@ -58,6 +59,7 @@ soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--m
 # `make check-backup` runs all tests of that folder, the long ones too.
 SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))
 check-store: $(STORE_PROGRAMS)
+check-kubernetes: image
 check-released: released-build
 check-install test-packages: deb dist image
 $(SYSTEM_TARGETS): check-%: release-build

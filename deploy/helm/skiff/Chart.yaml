@@ -1,0 +1,6 @@
+apiVersion: v2
+name: skiff
+description: A Kafka-compatible broker cluster, without an operator
+keywords: [kafka]
+version: 0.2.0
+appVersion: 0.2.0

@@ -1,0 +1,45 @@
+{{- /* Rules across values, and those that need a better message than the schema's. */}}
+{{- $name := include "skiff.fullname" . }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" $name) }}
+  {{- fail (printf "%s cannot name the services: set fullnameOverride to a letter and up to 49 letters, digits or hyphens" $name) }}
+{{- end }}
+{{- with .Values }}
+  {{- $replicas := int .replicas }}
+  {{- if eq $replicas 2 }}
+    {{- fail "replicas=2 would stop when either node fails: use 1, or at least 3" }}
+  {{- end }}
+  {{- if and (gt $replicas 1) (not .persistence.enabled) }}
+    {{- fail "persistence.enabled=false needs replicas=1: pods that restart together would lose the cluster" }}
+  {{- end }}
+  {{- if and (or .users .acls) (not .sasl.existingSecret) }}
+    {{- fail "users and acls need sasl.existingSecret" }}
+  {{- end }}
+  {{- if and .acls (ne (include "skiff.stage" (list $ "sasl" "sasl")) "required") }}
+    {{- fail "ACLs are not enforced while sasl.transition makes logins optional: remove that from config, or remove acls" }}
+  {{- end }}
+  {{- if and (or .tiered.endpoint .tiered.region .tiered.existingSecret) (not .tiered.url) }}
+    {{- fail "tiered storage needs tiered.url" }}
+  {{- end }}
+  {{- if and .racks.podLabel .racks.names }}
+    {{- fail "set racks.podLabel or racks.names, not both" }}
+  {{- end }}
+  {{- if and (or .external.host .external.annotations) (not .external.type) }}
+    {{- fail "access from outside needs external.type: NodePort or LoadBalancer" }}
+  {{- end }}
+  {{- if and (eq .external.type "LoadBalancer") (not (regexMatch (gt $replicas 1 | ternary `\{id\}` ".") .external.host)) }}
+    {{- fail "each load balancer needs its own name: set external.host, such as kafka-{id}.example.com" }}
+  {{- end }}
+  {{- if gt (int (get .config "default.replication.factor")) $replicas }}
+    {{- fail (printf "default.replication.factor in config is above replicas=%d: lower it, or add nodes" $replicas) }}
+  {{- end }}
+  {{- range .topics }}
+    {{- if gt (int .replicationFactor) $replicas }}
+      {{- fail (printf "topic %s has replicationFactor %v, above replicas=%d: lower it, or add nodes" .name .replicationFactor $replicas) }}
+    {{- end }}
+  {{- end }}
+  {{- range .acls }}
+    {{- if and .cluster .prefixed }}
+      {{- fail (printf "the ACL of %s on the cluster cannot be prefixed" .principal) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
