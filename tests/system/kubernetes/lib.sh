@@ -28,6 +28,8 @@ save_state() {
 trap 'save_state; leave' EXIT
 
 deploy() { helm upgrade --install kafka "$chart" --wait --timeout 4m "$@"; }
+# Helm's --wait may return while pods still stop.
+uninstall() { helm uninstall "$1" -n "$2" && await 60 lacks component=node kubectl get pods -n "$2" --show-labels; } # RELEASE NAMESPACE
 tool() { "$skiff" "$@" --bootstrap-server "$bootstrap"; }
 in_pod() { kubectl exec -i kafka-skiff-0 -- "$@"; }
 pod_field() { kubectl get pod "kafka-skiff-$1" -o "jsonpath={$2}"; } # ID PATH

@@ -48,7 +48,7 @@ check "to a healthy cluster" is_healthy 3
 same "none of this has restarted the first three pods" "$before" "$(containers)"
 finish_verify
 
-must "the release is uninstalled" helm uninstall kafka --wait --cascade foreground
+must "the release is uninstalled" uninstall kafka default
 check "one node cannot start on the volume of a larger cluster" refuses 'not ready' deploy --set replicas=1 --timeout 10s
 must "three nodes can" deploy --set replicas=3
 check "and have the records" await 60 has_numbers early

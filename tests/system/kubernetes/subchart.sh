@@ -58,5 +58,5 @@ same "it knows the address" events.shop.svc.cluster.local:9092 "$bootstrap"
 check "and has its topic" await 30 shows 'PartitionCount: 2.ReplicationFactor: 1' tool topics --describe --topic orders
 start_verify
 finish_verify
-must "it is uninstalled" helm uninstall shop --namespace shop --wait --cascade foreground
+must "it is uninstalled" uninstall shop shop
 same "and leaves nothing" configmap/kube-root-ca.crt "$(kubectl get all,pvc,pdb,configmap --namespace shop -o name)"
