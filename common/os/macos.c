@@ -1,4 +1,4 @@
-/* os.h for macOS 13 and later. `make test-static` compiles and links it; nobody has run it. */
+/* os.h for macOS 13 and later. Nobody has run it. */
 #include "common/os/os.h"
 
 #ifdef __APPLE__

@@ -125,8 +125,9 @@ build_curl() {
     -DCURL_DISABLE_{ALTSVC,AWS,COOKIES,DOH,HSTS,MIME,NETRC,NTLM,SRP,{DIGEST,KERBEROS,NEGOTIATE}_AUTH}=ON
 }
 
-# WITH_SASL means Cyrus SASL, for Kerberos.
+# WITH_SASL means Cyrus SASL, for Kerberos. With the macro below, it would search for certificates itself, and ignore SSL_CERT_FILE.
 build_librdkafka() {
+  CFLAGS+=' -UWITH_STATIC_LIB_libcrypto'
   CXX=$CC CXXFLAGS=$CFLAGS run_cmake rdkafka -DRDKAFKA_BUILD_STATIC=ON -DRDKAFKA_BUILD_{EXAMPLES,TESTS}=OFF -DWITH_{SASL,PLUGINS}=OFF \
     -DWITH_{SSL,CURL,ZLIB,ZSTD,SASL_SCRAM,SASL_OAUTHBEARER}=ON
   cp out/src/librdkafka.a "$prefix/lib"
