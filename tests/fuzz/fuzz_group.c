@@ -34,6 +34,7 @@ struct ask {
         struct delete_share_group_offsets_request share_erase;
         struct share_order share_report;
         struct streams_group_heartbeat_request streams_heartbeat;
+        struct slice evict;
     } in;
     struct consumer_group_heartbeat_request_topic_partitions owned_topic;
     int32_t owned[2];
@@ -329,6 +330,8 @@ static void fill(struct run *run, struct ask *ask)
     case GROUP_SHARE_ERASE:
     case GROUP_SHARE_REPORT: fill_share_admin(run, ask, generation); break;
     case GROUP_STREAMS_HEARTBEAT: fill_streams_heartbeat(run, ask, generation); break;
+    case GROUP_EVICT: ask->in.evict = some_member(run); break;
+    case GROUP_REBALANCE:
     case GROUP_DELETE: break;
     }
     ask->request.in.join = &ask->in.join; /* the first member of each union is where all begin */
@@ -366,6 +369,8 @@ static void operate(struct run *run)
         request(run, operation < 120 ? GROUP_STREAMS_HEARTBEAT : GROUP_CONSUMER_HEARTBEAT);
     else if (operation < 160)
         set_topic(operation % 3, reader_u8(&run->input) % 5);
+    else if (operation < 164)
+        request(run, operation % 2 ? GROUP_EVICT : GROUP_REBALANCE);
     else if (operation < 210)
         append(run, KAFKA_NONE);
     else if (operation < 220)

@@ -86,6 +86,17 @@ static void route_classic_request(struct group_shard *shard, struct group_reques
     type->on_classic_request(shard, group, request);
 }
 
+static void route_forced_change(struct group_shard *shard, struct group_request *request)
+{
+    struct group *group = group_get(shard, request->group_id);
+    if (request->is_unsure)
+        request_fail(shard, request, KAFKA_NOT_COORDINATOR);
+    else if (!group || group_size(group) == 0)
+        request_fail(shard, request, KAFKA_GROUP_ID_NOT_FOUND);
+    else
+        group->type->on_forced_change(shard, group, request);
+}
+
 void request_route(struct group_shard *shard, struct group_request *request)
 {
     switch (request->type) {
@@ -103,6 +114,8 @@ void request_route(struct group_shard *shard, struct group_request *request)
     case GROUP_SHARE_ERASE: on_share_erase(shard, request); break;
     case GROUP_SHARE_REPORT: on_share_report(shard, request); break;
     case GROUP_STREAMS_HEARTBEAT: on_streams_heartbeat(shard, request); break;
+    case GROUP_REBALANCE:
+    case GROUP_EVICT: route_forced_change(shard, request); break;
     }
 }
 

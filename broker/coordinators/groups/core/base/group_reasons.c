@@ -20,6 +20,7 @@ const char *rebalance_cause_text(enum rebalance_cause cause)
         [REBALANCE_STORE_FAILED] = "the assignment could not be written",
         [REBALANCE_OVER_CAPACITY] = "the group has more members than group.max.size",
         [REBALANCE_DOWNGRADED] = "the group went back to the classic protocol",
+        [REBALANCE_FORCED] = "skiff fault forced a rebalance, or evicted a member",
         [REBALANCE_RESUBSCRIBED] = "a member changed its subscription, rack or assignor",
         [REBALANCE_TOPICS_CHANGED] = "the subscribed topics or their partitions changed",
         [REBALANCE_NOT_REVOKED] = "a member did not give up partitions within the rebalance timeout",

@@ -19,6 +19,7 @@ enum rebalance_cause {
     REBALANCE_STORE_FAILED,      /* the assignment could not be written */
     REBALANCE_OVER_CAPACITY,     /* loaded with more members than group.max.size */
     REBALANCE_DOWNGRADED,        /* a consumer group has become a classic one */
+    REBALANCE_FORCED,
     /* Only in consumer groups. */
     REBALANCE_RESUBSCRIBED,
     REBALANCE_TOPICS_CHANGED,

@@ -31,6 +31,8 @@ void group_request_clear_answer(struct group_request *request)
     case GROUP_SHARE_ALTER: CODEC_INIT(alter_share_group_offsets_response, &request->out.share_alter); break;
     case GROUP_SHARE_ERASE: CODEC_INIT(delete_share_group_offsets_response, &request->out.share_erase); break;
     case GROUP_STREAMS_HEARTBEAT: CODEC_INIT(streams_group_heartbeat_response, &request->out.streams_heartbeat); break;
+    case GROUP_REBALANCE:
+    case GROUP_EVICT: request->out.forced = (struct forced_change){0}; break;
     }
 }
 
@@ -116,5 +118,15 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     case GROUP_SHARE_ALTER: request->out.share_alter.error_code = (int16_t)error; break;
     case GROUP_SHARE_ERASE: request->out.share_erase.error_code = (int16_t)error; break;
     case GROUP_STREAMS_HEARTBEAT: request->out.streams_heartbeat.error_code = (int16_t)error; break;
+    case GROUP_REBALANCE:
+    case GROUP_EVICT: request->out.forced.error = error; break;
     }
+}
+
+bool group_request_evicts(struct group_request *request, struct slice id, struct slice instance_id, struct slice client_id)
+{
+    struct slice wanted = *request->in.evict;
+    if (wanted.n > 0 && !slice_equal(wanted, id) && !slice_equal(wanted, instance_id) && !slice_equal(wanted, client_id)) return false;
+    request->out.forced.member_id = arena_copy(&request->arena, id);
+    return true;
 }

@@ -25,6 +25,8 @@ enum group_request_type {
     GROUP_SHARE_ERASE,  /* DeleteShareGroupOffsets */
     GROUP_SHARE_REPORT, /* how an order has ended */
     GROUP_STREAMS_HEARTBEAT,
+    GROUP_REBALANCE, /* these two come from `skiff fault do` */
+    GROUP_EVICT,
 };
 
 /* States of a share group's partitions that the caller is to make or to delete at their coordinators. A GROUP_SHARE_REPORT must follow
@@ -77,6 +79,7 @@ struct group_request {
         const struct delete_share_group_offsets_request *share_erase;
         const struct share_order *share_report;
         const struct streams_group_heartbeat_request *streams_heartbeat;
+        const struct slice *evict; /* a member id, instance id or client id; empty: any member */
     } in;
     union {
         struct join_group_response join;
@@ -93,6 +96,10 @@ struct group_request {
         struct alter_share_group_offsets_response share_alter;
         struct delete_share_group_offsets_response share_erase;
         struct streams_group_heartbeat_response streams_heartbeat;
+        struct forced_change {
+            enum kafka_error error;
+            struct slice member_id; /* that was evicted */
+        } forced;
     } out;
     /* It is part of the answer, if its count is above 0. A DELETE has then deleted nothing yet, and must be sent again after the report. */
     struct share_order order;
@@ -109,5 +116,7 @@ void group_request_deinit(struct group_request *request);
 void group_request_clear_answer(struct group_request *request);
 /* Fills the answer of any request with one error, in the form that its API has for it. */
 void group_request_fail(struct group_request *request, enum kafka_error error);
+/* Whether a GROUP_EVICT means this member. If so, its id goes into the answer. */
+bool group_request_evicts(struct group_request *request, struct slice id, struct slice instance_id, struct slice client_id);
 
 #endif

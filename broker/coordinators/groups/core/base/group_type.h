@@ -35,6 +35,8 @@ struct group_type {
 
     /* Serves JoinGroup, SyncGroup, Heartbeat and LeaveGroup. The classic type also gets those for a group that does not exist (NULL). */
     void (*on_classic_request)(struct group_shard *shard, struct group *group, struct group_request *request);
+    /* Serves GROUP_REBALANCE and GROUP_EVICT. The group has members. */
+    void (*on_forced_change)(struct group_shard *shard, struct group *group, struct group_request *request);
     /* Decides whether the sender may commit offsets. May renew its session. */
     enum kafka_error (*admit_commit)(struct group_shard *shard, const struct group *group, const struct group_request *request);
     /* Optional. Decides whether the sender may fetch offsets. */

@@ -44,6 +44,27 @@ static void classic_on_request(struct group_shard *shard, struct group *group, s
         on_leave(shard, group, request);
 }
 
+static struct group_member *classic_find_evicted(const struct group *group, struct group_request *request)
+{
+    MAP_FOR_EACH (&group->members, struct group_member, member)
+        if (group_request_evicts(request, member->id, member->instance_id, member->client_id)) return member;
+    return NULL;
+}
+
+static void classic_on_forced_change(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    struct group_member *evicted = request->type == GROUP_EVICT ? classic_find_evicted(group, request) : NULL;
+    if (request->type == GROUP_EVICT && !evicted) {
+        request_fail(shard, request, KAFKA_UNKNOWN_MEMBER_ID);
+        return;
+    }
+    group_remember(shard, group, REBALANCE_FORCED, evicted, SLICE_NULL);
+    if (evicted) member_drop(shard, evicted);
+    rebalance_prepare_or_complete(shard, group);
+    group_account(shard, group);
+    request_complete(shard, request);
+}
+
 static void classic_fail_requests(struct group_shard *shard, struct group *group, enum kafka_error error)
 {
     MAP_FOR_EACH (&group->members, struct group_member, member) {
@@ -167,6 +188,7 @@ const struct group_type classic_group_type = {
     .on_refused = classic_on_refused,
     .on_timeout = continue_after_batch,
     .on_classic_request = classic_on_request,
+    .on_forced_change = classic_on_forced_change,
     .admit_commit = classic_admit_commit,
     .mark_subscribed = classic_mark_subscribed,
     .unused_since = classic_unused_since,

@@ -345,3 +345,47 @@ void consumer_reconcile(struct group_shard *shard, struct consumer_member *membe
     held_set_deinit(&next.assigned);
     held_set_deinit(&next.revoking);
 }
+
+/* ---- `skiff fault do` ---- */
+
+static enum kafka_error evict_consumer_member(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    MAP_FOR_EACH (&group->consumer->members, struct consumer_member, member) {
+        if (!group_request_evicts(request, member->id, member->profile.instance_id, member->profile.client_id)) continue;
+        consumer_remove_member(shard, member, REBALANCE_FORCED);
+        consumer_members_removed(shard, group);
+        return KAFKA_NONE;
+    }
+    return KAFKA_UNKNOWN_MEMBER_ID;
+}
+
+static void revoke_all_partitions(struct group_shard *shard, struct consumer_member *member)
+{
+    const struct consumer_holding *now = &member->holding;
+    struct consumer_holding next = {.epoch = now->epoch, .previous_epoch = now->previous_epoch, .progress = CONSUMER_REVOKING};
+    if (now->epoch <= CONSUMER_EPOCH_JOIN || now->assigned.count == 0 || consumer_member_is_classic(member)) return;
+    keep_or_revoke(&now->assigned, &(struct held_set){0}, &next);
+    keep_or_revoke(&now->revoking, &(struct held_set){0}, &next);
+    consumer_end_unit(member->group);
+    member->group->consumer->type->write_holding(shard, member->group, member->id, &next);
+    time_revocation(shard, member);
+    held_set_deinit(&next.revoking);
+}
+
+/* A new epoch alone would give each member the same partitions, and no application would notice. So members revoke theirs, as if others
+ * had joined and left again. */
+static enum kafka_error rebalance_consumer_members(struct group_shard *shard, struct group *group)
+{
+    consumer_remember(shard, group, REBALANCE_FORCED, NULL);
+    consumer_raise_epoch(shard, group);
+    if (group->consumer->kind == GROUP_KIND_SHARE) return KAFKA_NONE;
+    MAP_FOR_EACH (&group->consumer->members, struct consumer_member, member) revoke_all_partitions(shard, member);
+    return KAFKA_NONE;
+}
+
+void consumer_on_forced_change(struct group_shard *shard, struct group *group, struct group_request *request)
+{
+    if (consumer_defers(shard, group, request)) return;
+    consumer_answer(shard, group, request,
+                    request->type == GROUP_EVICT ? evict_consumer_member(shard, group, request) : rebalance_consumer_members(shard, group));
+}

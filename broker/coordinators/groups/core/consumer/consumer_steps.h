@@ -192,6 +192,7 @@ void consumer_fail_answers(struct group_shard *shard, struct group *group, enum 
 void consumer_destroy(struct group_shard *shard, struct group *group);
 void on_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);
 void refuse_classic_member(struct group_shard *shard, struct group *group, struct group_request *request);
+void consumer_on_forced_change(struct group_shard *shard, struct group *group, struct group_request *request);
 const struct map *consumer_snapshot_records(const struct group *group);
 void consumer_add_tombstones(struct group_batch *batch);
 void consumer_on_timeout(struct group_shard *shard, struct group_batch *batch, enum kafka_error error);
@@ -208,7 +209,7 @@ void consumer_describe(const struct group *group, struct list_groups_response_gr
     .on_timeout = consumer_on_timeout, .admit_commit = consumer_check_commit, .check_fetch = consumer_check_fetch,                         \
     .mark_subscribed = consumer_mark_subscribed, .unused_since = consumer_unused_since, .member_count = consumer_member_count,             \
     .describe = consumer_describe, .heap_bytes = consumer_bytes, .invariants = consumer_invariants,                                        \
-    .fail_requests = consumer_fail_answers, .clear = consumer_destroy
+    .fail_requests = consumer_fail_answers, .on_forced_change = consumer_on_forced_change, .clear = consumer_destroy
 
 /* ---- for struct consumer_type ---- */
 
