@@ -30,6 +30,8 @@ enum private_api {
     /* Between brokers (proto/replica_rpc.proto). */
     PRIVATE_API_REPLICA = 20200,
     PRIVATE_API_PING = 20201,
+    /* From `skiff fault` to brokers (proto/faults.proto). */
+    PRIVATE_API_FAULTS = 20202,
 };
 #define PRIVATE_API_VERSION 0
 /* A client that has this software name in ApiVersions is told the version of the node. */

@@ -31,6 +31,7 @@ static int run_server_command(const char *tree, int argc, char **argv, struct cl
         {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed on exit", .text = &server.port},
         {"--print-bootstrap", NULL, "print only HOST:PORT on stdout, when clients can connect", .flag = &server.prints_bootstrap},
         {"--exit-with-parent", NULL, "stop when the process that started this one has exited", .flag = &server.exits_with_parent},
+        {"--allow-faults", NULL, "for tests: let `skiff fault` make requests fail", .flag = &server.allows_faults},
     };
     struct cli_command command = {"server", USAGE, options, ARRAY_COUNT(options), CLI_SERVER, .epilogue = EPILOGUE};
     if (!cli_parse(&command, argc, argv, &status)) return status;

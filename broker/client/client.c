@@ -10,6 +10,7 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 #include "proto/net/channel.h"
+#include "proto/pb.h"
 #include "proto/private_api.h"
 
 #include <stdarg.h>
@@ -162,6 +163,23 @@ void *client_ask_address(struct client *client, struct slice host, uint16_t port
     (void)snprintf(node.host, sizeof node.host, "%.*s", SLICE_ARG(host));
     void *response = ask(client, &node, api_key, version, request);
     if (node.channel) channel_close(node.channel);
+    return response;
+}
+
+void *client_ask_private(struct client *client, int32_t node, int16_t api_key, const ProtobufCMessage *request,
+                         const ProtobufCMessageDescriptor *response_type)
+{
+    struct client_node *known = client_find_node(client, node);
+    struct question question = {
+        .call = {.api_key = api_key, .api_version = PRIVATE_API_VERSION, .done = on_client_answered, .user = &question}, .client = client};
+    ASSERT(known != NULL);
+    enum err err = exchange(client, known, &question, pb_pack(request));
+    void *response = err ? NULL : pb_unpack(response_type, question.body, &client->arena);
+    client->failure = err || response ? err : ERR_CORRUPT;
+    known->is_silent = !response;
+    if (!response)
+        client_complain(client, "%s:%u has not answered: %s: is it running, with this version of Skiff?", known->host, known->port,
+                        err_text(client->failure));
     return response;
 }
 

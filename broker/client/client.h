@@ -51,6 +51,11 @@ struct client_node *client_find_node(struct client *client, int32_t id);
 void *client_ask(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request);
 /* The same for any address, on a connection of its own. */
 void *client_ask_address(struct client *client, struct slice host, uint16_t port, int16_t api_key, int16_t version, const void *request);
+/* Like client_ask(), for an API of proto/private_api.h. */
+struct ProtobufCMessage;
+struct ProtobufCMessageDescriptor;
+void *client_ask_private(struct client *client, int32_t node, int16_t api_key, const struct ProtobufCMessage *request,
+                         const struct ProtobufCMessageDescriptor *response_type);
 /* What a node tells about its version, disks and settings. Most of it needs Describe on the cluster. */
 const struct api_versions_response *client_ask_facts(struct client *client, struct slice host, uint16_t port);
 /* Sets client_reason(). */

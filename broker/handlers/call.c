@@ -1,6 +1,7 @@
 /* How a call is answered and ended. All handlers call this file, and it calls none of them. See handler.h. */
 #include "broker/handlers/handler.h"
 
+#include "broker/handlers/faults.h"
 #include "common/assert.h"
 #include "proto/api.h"
 #include "proto/net/stand_in.h"
@@ -18,13 +19,17 @@ void call_end(struct call *call)
     (void)call_count_time(call);
     if (call->dispatch->running == call) call->dispatch->running = NULL;
     if (call->timed_as != NOT_TIMED) histogram_add(&call->dispatch->times[call->timed_as], now_us - call->received_us, now_us);
+    if (call->fault) fault_rule_unref(call->fault);
     arena_deinit(&call->arena);
     mem_free(call);
 }
 
 void call_finish(struct call *call)
 {
-    request_finish(call->request);
+    if (call->fault)
+        fault_answer(call, NULL, 0);
+    else
+        request_finish(call->request);
     call_end(call);
 }
 
@@ -82,10 +87,18 @@ static void begin_answer(const struct call *call, struct writer *w, size_t capac
     if (api_response_header_version(call->api_key, call->api_version) > 0) writer_u8(w, 0);
 }
 
-static void send_written(const struct call *call, struct writer *w)
+static void send_answer_pieces(struct call *call, struct env_piece *pieces, size_t count)
+{
+    if (call->fault)
+        fault_answer(call, pieces, count);
+    else
+        request_respond_with_room(call->request, pieces, count);
+}
+
+static void send_written(struct call *call, struct writer *w)
 {
     struct env_piece piece = env_piece_buf(writer_take(w));
-    request_respond_with_room(call->request, &piece, 1);
+    send_answer_pieces(call, &piece, 1);
 }
 
 static void encoding_failed(struct call *call, enum err err)
@@ -148,7 +161,7 @@ void call_respond_encoded(struct call *call, struct buf *frame, struct slice bod
     pieces[count++] = env_piece_buf(writer_take(&w));
     if (body.n > 0)
         pieces[count++] = (struct env_piece){.buf = buf_ref(frame), .position = body.p - frame->data, .length = (int64_t)body.n};
-    request_respond_with_room(call->request, pieces, count);
+    send_answer_pieces(call, pieces, count);
     call_end(call);
 }
 
@@ -217,7 +230,7 @@ void call_send_pieces(struct call *call, const void *response, call_records_fn *
         encoding_failed(call, err);
     } else {
         add_text(&pieces, text, at, text->size);
-        request_respond_with_room(call->request, pieces.items, pieces.count);
+        send_answer_pieces(call, pieces.items, pieces.count);
     }
     buf_unref(text);
 }

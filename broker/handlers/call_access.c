@@ -56,16 +56,22 @@ static void adjust_denial(const struct call *call, void *response)
     if (call->api_key == API_DESCRIBE_LOG_DIRS) ((struct describe_log_dirs_response *)response)->results_count = 0;
 }
 
+const void *call_make_refusal(struct call *call, const void *message, enum kafka_error error)
+{
+    void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
+    if (!call_fill_refusal(call, message, error, error_text(error), response)) return NULL;
+    adjust_denial(call, response);
+    return response;
+}
+
 enum request_progress call_deny(struct call *call, const void *message, enum acl_resource resource)
 {
     if (call->handler->handle == handle_forwarded) {
         respond_error(call, message, access_error(resource), error_text(access_error(resource)));
         return REQUEST_DONE;
     }
-    void *response = arena_alloc(&call->arena, codec_struct_size(api_response(call->api_key)));
-    if (!call_fill_refusal(call, message, access_error(resource), error_text(access_error(resource)), response))
-        return call_refuse_too_much(call);
-    adjust_denial(call, response);
+    const void *response = call_make_refusal(call, message, access_error(resource));
+    if (!response) return call_refuse_too_much(call);
     call_respond(call, response);
     return REQUEST_DONE;
 }

@@ -6,6 +6,7 @@
  * quota. Requests of other brokers are not charged. */
 #include "broker/handlers/handler.h"
 
+#include "broker/handlers/faults.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/reader.h"
@@ -120,9 +121,10 @@ void call_pause(struct call *call)
 
 int32_t call_throttle(struct call *call)
 {
-    if (!call->is_metered || !call->request->connection) return 0;
+    if ((!call->is_metered && !call->fault) || !call->request->connection) return 0;
     call_resume(call);
     int64_t wait_us = min_i64(call_count_time(call), TIME_WAIT_US_MAX);
+    if (call->fault) wait_us = max_i64(wait_us, call->fault->spec->throttle_ms * 1000);
     if (wait_us == 0) return 0;
     mute(call, wait_us);
     return (int32_t)((wait_us + 999) / 1000);

@@ -1,3 +1,4 @@
+#include "broker/handlers/faults.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
 #include "broker/handlers/share_calls.h"
@@ -144,12 +145,31 @@ static bool find_request_body(const struct request *request, struct slice *body)
     return true;
 }
 
+static enum request_progress serve_call(struct call *call, const void *message)
+{
+    struct dispatch *dispatch = call->dispatch;
+    struct request *request = call->request;
+    shard_set home = shard_set_of_home(dispatch);
+    shard_set shards = dispatch->shard_count > 1 && !(request->stand_in && request->stand_in->is_copy) ? shard_route(call, message) : home;
+    if (shards != home) return shard_relay(dispatch, request, call, shards);
+    if (!call_may_begin(call, message)) return call_deny(call, message, call->handler->resource);
+    dispatch->running = call;
+    enum request_progress progress = call->handler->handle(call, message);
+    bool has_ended = dispatch->running != call;
+    dispatch->running = NULL;
+    if (has_ended) return progress;
+    call_pause(call);
+    request_hold_memory(request, (int64_t)call->arena.used);
+    return progress;
+}
+
 enum request_progress dispatch_request(void *user, struct request *request)
 {
     struct dispatch *dispatch = user;
     const struct handler *handler = handler_find(request->api_key);
     struct slice body = SLICE_NULL;
     if (request->api_key == PRIVATE_API_REPLICA) return dispatch_peer_request(dispatch, request);
+    if (!handler && request->api_key == PRIVATE_API_FAULTS) return fault_admin_serve(dispatch, request);
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;
@@ -166,18 +186,10 @@ enum request_progress dispatch_request(void *user, struct request *request)
     }
     call->arena.cap = call->arena.used + request_response_budget(&call->cost, has_version && describes_things(handler) ? message : NULL);
     if (request->api_key == API_SHARE_FETCH) share_tag_connection(dispatch, request);
-    shard_set home = shard_set_of_home(dispatch);
-    shard_set shards = dispatch->shard_count > 1 && !(request->stand_in && request->stand_in->is_copy) ? shard_route(call, message) : home;
-    if (shards != home) return shard_relay(dispatch, request, call, shards);
-    if (!call_may_begin(call, message)) return call_deny(call, message, handler->resource);
-    dispatch->running = call;
-    enum request_progress progress = handler->handle(call, message);
-    bool has_ended = dispatch->running != call;
-    dispatch->running = NULL;
-    if (has_ended) return progress;
-    call_pause(call);
-    request_hold_memory(request, (int64_t)call->arena.used);
-    return progress;
+    if (dispatch->faults && has_version && fault_inject(call, message)) return REQUEST_BLOCKED;
+    bool may_outlive_call = call->fault != NULL; /* fault_answer() may hold the answer back */
+    enum request_progress progress = serve_call(call, message);
+    return may_outlive_call ? REQUEST_BLOCKED : progress;
 }
 
 void dispatch_init(struct dispatch *dispatch, struct env *env, const struct config *config, const struct image *image,
@@ -218,4 +230,5 @@ void dispatch_measure(const struct dispatch *dispatch, struct metrics *metrics)
         if (times->count > 0) metrics_put_histogram(metrics, METRIC_REQUEST_SECONDS, &label, times);
     }
     metrics_put(metrics, METRIC_REQUESTS_REFUSED, (double)dispatch->refused_count);
+    if (dispatch->faults) metrics_put(metrics, METRIC_FAULTS_INJECTED, (double)dispatch->faults->injected_count);
 }

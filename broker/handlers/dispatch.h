@@ -52,6 +52,7 @@ struct dispatch {
     const struct hanging_watch *hanging;
     struct node_security *security;
     struct authorizer *authorizer;
+    struct shard_faults *faults; /* NULL without --allow-faults */
     int32_t node_id;
     uint32_t shard, shard_count;
     struct dispatch *const *shards; /* of the node, if it has several. Of another one only env and `shard` may be read. */

@@ -10,6 +10,7 @@
  *
  * A session holds only topics that its client may read, so its later fetches need no check. It belongs to one principal under one set of
  * ACLs, and a fetch with a topic that is refused gets none. */
+#include "broker/handlers/faults.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
 #include "broker/replication/core/fetch_session.h"
@@ -224,6 +225,8 @@ static void refuse_fetch_topic(struct fetch_call *f, const struct fetch_request_
                                    .last_stable_offset = -1,
                                    .log_start_offset = -1,
                                    .missing_from = -1,
+                                   .leader_id = -1,
+                                   .leader_epoch = -1,
                                    .preferred_replica = -1};
     to->topic = arena_copy(&call->arena, from->topic);
     to->topic_id = from->topic_id;
@@ -245,7 +248,7 @@ static enum kafka_error check_fetch_topic(const struct fetch_call *f, const stru
     if (has_ids && !known) return is_trusted ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_ID;
     if (f->is_impostor || (!is_trusted && !call_may(call, known ? slice_make(known->name, known->name_size) : asked->topic)))
         return KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    return known ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    return known ? call_injected_error(call, slice_make(known->name, known->name_size)) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static uint64_t fetch_session_owner(const struct access *access)
@@ -348,7 +351,7 @@ enum request_progress handle_fetch(struct call *call, const void *message)
                                       .may_read_followers = replica_id < 0 && call->api_version >= RACK_FROM,
                                       .rack = arena_copy(&call->arena, request->rack_id),
                                       .refuses_zstd = call->api_version < ZSTD_FROM,
-                                      .has_sessions = true,
+                                      .has_sessions = !call->needs_full_fetch,
                                       .session_owner = replica_id < 0 ? fetch_session_owner(&call->access) : 0,
                                       .session_id = request->session_id,
                                       .session_epoch = request->session_epoch,

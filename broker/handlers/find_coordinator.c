@@ -1,6 +1,7 @@
 /* FindCoordinator: the coordinator of a group is the leader of the partition of __consumer_offsets that has the group. For a transactional
  * id the topic is __transaction_state, for the state of a share group __share_group_state. The first request creates the topic. */
 #include "broker/coordinators/transactions/txn_coordinator.h"
+#include "broker/handlers/faults.h"
 #include "broker/handlers/group_call.h"
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/share_calls.h"
@@ -104,6 +105,8 @@ static void find_coordinator_of(struct call *call, int8_t type, struct slice key
     *to = (struct find_coordinator_response_coordinators){.key = key};
     if (has_coordinators(call, type) && !may_find_coordinator(call, type, key, true))
         refuse_coordinator(to, access_error(resource_of_key(type)), NULL);
+    else if (call_injected_error(call, key))
+        refuse_coordinator(to, call->fault->error, NULL);
     else if (has_coordinators(call, type) && type == COORDINATOR_OF_STATE && !is_state_key_text(key))
         refuse_coordinator(to, KAFKA_INVALID_REQUEST, "The key of a share group's state is GROUP:TOPIC-ID:PARTITION.");
     else if (has_coordinators(call, type))

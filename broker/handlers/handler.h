@@ -46,6 +46,10 @@ struct call {
     bool is_metered, is_throttled;
     struct slice user, client_id; /* only if the call is metered; in the arena */
     int64_t working_since_ns;     /* 0: the thread does not work on this call now, or it is not metered */
+    /* Only with --allow-faults (faults.h): */
+    struct fault_rule *fault;   /* that has hit the request; a reference */
+    struct slice fault_refusal; /* sent in place of the answer; in the arena */
+    bool needs_full_fetch;
 };
 
 /* Answers and ends the call. `response` is the API's response struct. */
@@ -86,6 +90,8 @@ bool call_may_see(const struct call *call, struct slice name);
 enum request_progress call_deny(struct call *call, const void *message, enum acl_resource resource);
 /* Puts `error` wherever the API's response has room for one. False: the answer would be too large. */
 NODISCARD bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, struct slice text, void *response);
+/* The same with the error's own text and Kafka's values in the other fields. NULL: the answer would be too large. */
+const void *call_make_refusal(struct call *call, const void *message, enum kafka_error error);
 /* These two are for dispatch.c. The second checks a right of the scope WHOLE. */
 void call_find_access(struct call *call);
 bool call_may_begin(const struct call *call, const void *message);

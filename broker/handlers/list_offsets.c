@@ -1,4 +1,5 @@
 /* ListOffsets, where each partition may wait for the disk, and OffsetForLeaderEpoch, which is answered at once. */
+#include "broker/handlers/faults.h"
 #include "broker/handlers/handler.h"
 #include "common/array.h"
 
@@ -65,6 +66,8 @@ static void start_one(struct list_offsets_call *l, const struct list_offsets_req
         answer->error_code = KAFKA_UNSUPPORTED_VERSION;
     else if (!known)
         answer->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    else
+        answer->error_code = (int16_t)call_injected_error(call, topic->name);
     if (answer->error_code) return;
     struct list_offsets_item *item = arena_alloc(&call->arena, sizeof *item);
     item->answer = answer;

@@ -1,4 +1,5 @@
 /* Metadata: lists brokers, topics and leaders. May also create a topic that the client names (auto.create.topics.enable). */
+#include "broker/handlers/faults.h"
 #include "broker/handlers/leader_hold.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
@@ -133,7 +134,10 @@ static void add_wanted_topics(struct call *call, const struct metadata_request *
         if (is_denied && !MUTANT("metadata_shows_denied")) topic = NULL;
         if (is_told(&told, topic, wanted)) continue;
         struct metadata_response_topics *out = &response->topics[response->topics_count++];
-        if (topic)
+        enum kafka_error injected = call_injected_error(call, topic ? slice_make(topic->name, topic->name_size) : wanted->name);
+        if (injected && !is_denied)
+            fill_refused_topic(call, request, wanted, injected, out);
+        else if (topic)
             fill_topic(call, request, topic, out);
         else
             fill_refused_topic(call, request, wanted,

@@ -5,6 +5,7 @@
 
 #include "broker/cluster/dynamic_config.h"
 #include "broker/coordinators/transactions/txn_verify.h"
+#include "broker/handlers/faults.h"
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "controller/metadata/features.h"
@@ -68,6 +69,11 @@ static void find_known_partitions(struct call *call, struct commit_context *cont
     else
         place->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (!topic || place->error == KAFKA_TOPIC_AUTHORIZATION_FAILED) return;
+    enum kafka_error injected = call_injected_error(call, slice_make(topic->name, topic->name_size));
+    if (injected) {
+        place->error = injected;
+        return;
+    }
     to.name = arena_copy(&call->arena, slice_make(topic->name, topic->name_size)); /* the image may change before the answer */
     to.topic_id = topic->id;
     to.partitions = arena_calloc(&call->arena, count, sizeof *to.partitions);

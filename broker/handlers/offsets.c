@@ -5,6 +5,7 @@
  * name until the group forgets them or a new topic has the name. */
 #include "broker/handlers/group_call.h"
 
+#include "broker/handlers/faults.h"
 #include "broker/handlers/shards.h"
 #include "common/assert.h"
 #include "common/map.h"
@@ -227,7 +228,7 @@ static enum request_progress send_offset_fetch(struct call *call, const struct o
     for (size_t i = 0; i < count; i++) {
         bool wants_all = context->groups[i].topics_count < 0;
         enum kafka_error *refusal = &context->refusals[i].of_group;
-        *refusal = error;
+        *refusal = error ? error : call_injected_error(call, context->groups[i].group_id);
         if (wants_all && map_get(&told, context->groups[i].group_id)) *refusal = KAFKA_INVALID_REQUEST;
         if (!call_may(call, context->groups[i].group_id)) *refusal = KAFKA_GROUP_AUTHORIZATION_FAILED;
         if (*refusal) continue;

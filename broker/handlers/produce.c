@@ -7,6 +7,7 @@
  *
  * The answer keeps the request's order of topics and partitions. With acks=0 there is no answer: the broker can report an error only by
  * closing the connection. */
+#include "broker/handlers/faults.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/produce_txn.h"
 #include "broker/handlers/shards.h"
@@ -116,10 +117,24 @@ static void on_batches_dequeued(struct replica_produce *produce)
     call_release_frame(call);
 }
 
+static enum kafka_error injected_produce_error(const struct call *call, const struct produce_partition *part)
+{
+    const struct image_topic *topic = image_topic_by_id(call_image(call), part->topic_id);
+    return topic ? fault_rule_error_of(call->fault, slice_make(topic->name, topic->name_size)) : KAFKA_NONE;
+}
+
+/* As in Kafka, the answer keeps the offset of a batch that fails after its append. */
+static void inject_errors_after_append(struct produce_call *p)
+{
+    for (struct produce_partition *part = p->produce.partitions; part < p->produce.partitions + p->produce.partition_count; part++)
+        if (!part->error) part->error = injected_produce_error(p->call, part);
+}
+
 static void on_produced(struct replica_produce *produce, int64_t now_us)
 {
     struct produce_call *p = CONTAINER_OF(produce, struct produce_call, produce);
     (void)now_us;
+    if (p->call->fault && p->call->fault->effect == EFFECT_ERROR_AFTER) inject_errors_after_append(p);
     for (size_t i = 0; i < produce->partition_count; i++) fill_answer(p, &produce->partitions[i], p->places[i].answer);
     answer_produce(p);
 }
@@ -193,6 +208,8 @@ static void take_partition(struct produce_call *p, struct uuid topic_id, const s
                                                            .leader_id = -1,
                                                            .leader_epoch = -1};
     p->places[at].answer = to;
+    if (p->call->fault && p->call->fault->effect == EFFECT_ENTRY_ERROR)
+        p->produce.partitions[at].refusal = injected_produce_error(p->call, &p->produce.partitions[at]);
 }
 
 static void take_topic(struct produce_call *p, const struct produce_request_topic_data *from, struct produce_refusal refusal,

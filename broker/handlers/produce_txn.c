@@ -62,7 +62,7 @@ static void guard_produced_batch(struct produce_txn *t, struct produce_partition
 {
     const struct image_topic *topic = image_topic_by_id(t->dispatch->image, part->topic_id);
     struct record_batch batch;
-    if (!read_transactional_header(part, &batch)) return;
+    if (part->refusal || !read_transactional_header(part, &batch)) return;
     part->refusal = topic ? replica_manager_guard(t->dispatch->replicas, part->topic_id, part->partition, batch.producer_id,
                                                   batch.producer_epoch, &part->guard)
                           : KAFKA_UNKNOWN_TOPIC_ID;

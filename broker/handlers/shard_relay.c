@@ -1,4 +1,5 @@
 /* Has a whole request served by other shards, each with a stand-in (proto/net/stand_in.h). See shards.h. */
+#include "broker/handlers/faults.h"
 #include "broker/handlers/shards.h"
 #include "proto/api.h"
 #include "proto/net/stand_in.h"
@@ -18,6 +19,7 @@ struct relay {
     struct errand errand;
     struct request *request;
     struct call *call;
+    struct fault_rule *fault;
     uint32_t notes; /* that all legs have sent */
     size_t leg_count;
     struct relay_leg legs[];
@@ -51,6 +53,11 @@ static void abandon_relay_leg(struct errand_leg *base, uint32_t signals)
 {
     (void)signals;
     stand_in_abandon(&CONTAINER_OF(base, struct relay_leg, leg)->stand_in);
+}
+
+struct fault_rule *shard_relay_fault(const struct request *request)
+{
+    return request->stand_in->is_copy ? relay_of(relay_leg_of(request->stand_in)->leg.errand)->fault : NULL;
 }
 
 void dispatch_dismiss_visitors(struct dispatch *dispatch)
@@ -123,6 +130,7 @@ static void deinit_relay(struct errand *errand)
 {
     struct relay *relay = relay_of(errand);
     for (size_t i = 0; i < relay->leg_count; i++) stand_in_deinit(&relay->legs[i].stand_in);
+    if (relay->fault) fault_rule_unref(relay->fault);
 }
 
 static const struct errand_type RELAY_ERRAND = {.begin = begin_relay_leg,
@@ -148,6 +156,7 @@ enum request_progress shard_relay(struct dispatch *dispatch, struct request *req
     errand_init(&relay->errand, &RELAY_ERRAND, dispatch->env);
     relay->request = request;
     relay->call = call;
+    if (call && call->fault && call->fault->effect == EFFECT_ENTRY_ERROR) relay->fault = fault_rule_ref(call->fault);
     while (shards) {
         struct relay_leg *leg = &relay->legs[relay->leg_count++];
         leg->shard = shard_set_pop(dispatch, &shards);

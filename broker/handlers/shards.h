@@ -56,5 +56,7 @@ void shard_merge(struct call *call, void *into, const void *from);
 /* `call` is NULL for a request that is not Kafka's, which must go to one shard. The connection's next requests wait until all shards would
  * let them start. So the result is always REQUEST_BLOCKED. */
 enum request_progress shard_relay(struct dispatch *dispatch, struct request *request, struct call *call, shard_set shards);
+/* For a stand-in: the rule whose errors its handler is to return, or NULL. Home applies all other faults itself. */
+struct fault_rule *shard_relay_fault(const struct request *request);
 
 #endif

@@ -360,6 +360,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
                                                      .listeners = options->listeners,
                                                      .audit = options->audit,
                                                      .broker_port = options->broker_port,
+                                                     .allows_faults = options->allows_faults,
                                                      .describe = describe_for_site,
                                                      .user = admin});
     enum err err = ERR_NOT_FOUND;

@@ -40,6 +40,7 @@ struct admin_options {
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
     int32_t node_id;
     uint32_t series_max;
+    bool allows_faults;
     struct admin_loop loops[ADMIN_LOOPS_MAX];
     size_t loop_count;
 };

@@ -48,6 +48,7 @@ struct site {
     struct page_order order; /* what all orders have in common */
     char *names;
     bool is_closed;
+    const char *faults_refusal; /* NULL: /faults is served */
     struct audit audit; /* libmicrohttpd's thread */
     struct workers workers;
     size_t visits; /* libmicrohttpd's thread */
@@ -100,13 +101,6 @@ static struct MHD_Response *site_error(const char *error)
 static enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
 {
     return site_send(connection, status, HTTP_JSON, site_error(error));
-}
-
-static enum MHD_Result site_refuse_method(struct MHD_Connection *connection, bool takes_post)
-{
-    struct MHD_Response *response = site_error("GET reads, POST /topics/NAME/records sends a record, and nothing else is served");
-    if (response) (void)microhttpd()->MHD_add_response_header(response, "Allow", takes_post ? "GET, HEAD, POST" : "GET, HEAD");
-    return site_send(connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
 }
 
 static enum MHD_Result answer_visit(struct visit *visit)
@@ -228,6 +222,17 @@ static size_t find_site_route(const char *method, const char *path, struct slice
     return i;
 }
 
+static enum MHD_Result site_refuse_method(struct MHD_Connection *connection, const char *path)
+{
+    struct slice name;
+    char allowed[32];
+    (void)snprintf(allowed, sizeof allowed, "GET, HEAD%s%s", find_site_route("POST", path, &name) < ROUTE_COUNT ? ", POST" : "",
+                   find_site_route("DELETE", path, &name) < ROUTE_COUNT ? ", DELETE" : "");
+    struct MHD_Response *response = site_error("GET reads, POST /topics/NAME/records sends a record, and /faults takes POST and DELETE");
+    if (response) (void)microhttpd()->MHD_add_response_header(response, "Allow", allowed);
+    return site_send(connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
+}
+
 static enum MHD_Result send_web_file(struct MHD_Connection *connection, const struct web_file *file)
 {
     return site_send(connection, HTTP_OK, file->type,
@@ -244,13 +249,14 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     const struct web_file *file = web_file_find(path);
     if (site->is_closed)
         return site_refuse(connection, HTTP_FORBIDDEN, "this port requires a certificate, but has no TLS: set admin.http.tls=true");
-    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(connection, find_site_route("POST", path, &name) < ROUTE_COUNT);
+    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(connection, path);
     if (route == ROUTE_COUNT && !file)
         return site_refuse(connection, HTTP_NOT_FOUND,
                            "there is / (the dashboard), /cluster, /topics, /topics/NAME, /topics/NAME/records, /groups, /groups/NAME, "
-                           "/metrics, /health and /ready");
-    struct http_caller caller = http_caller_of(connection, strcmp(method, "POST") == 0);
+                           "/faults, /metrics, /health and /ready");
+    struct http_caller caller = http_caller_of(connection, !is_get);
     const char *refusal = http_guard_refusal(&caller, site->names);
+    if (!refusal && str_begins_with(slice_str(path), "/faults")) refusal = site->faults_refusal;
     if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
     if (file) return send_web_file(connection, file);
     if (site_routes[route].access > site->order.access)
@@ -327,12 +333,24 @@ static void fill_common_order(struct page_order *order, const struct site_option
         if (strcmp(config_text(options->config, CONFIG_ADMIN_HTTP_RECORDS), page_access_name(access)) == 0) order->access = access;
 }
 
+/* A worker acts with the node's credentials, whoever has sent the request. */
+static const char *why_no_faults(const struct site_options *options)
+{
+    const struct config_value *values = options->config->values;
+    bool is_secured = values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text.n > 0;
+    if (!options->allows_faults) return "this node takes no faults: start it with --allow-faults";
+    if (!is_secured || config_requires_certificate(options->config, HTTPS_LISTENER_NAME)) return NULL;
+    return "with an authorizer or admin.http.command.config, /faults needs a client certificate: set admin.http.tls=true and "
+           "listener.name.http.ssl.client.auth=required, or use skiff fault";
+}
+
 struct site *site_create(const struct site_options *options)
 {
     struct site *site = mem_alloc(sizeof *site);
     site->options = *options;
     site->is_closed = config_http_is_closed(options->config);
     site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->config)};
+    site->faults_refusal = why_no_faults(options);
     site->names = list_site_names(options);
     fill_common_order(&site->order, options);
     pthread_mutex_init(&site->mutex, NULL);

@@ -16,6 +16,7 @@ struct site_options {
     const struct listeners *listeners;
     struct audit_sink audit;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
+    bool allows_faults;
     /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
     void (*describe)(void *user, struct page_order *order);
     void *user;

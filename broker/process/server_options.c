@@ -4,6 +4,7 @@
 #include "broker/process/parent_watch.h"
 #include "broker/process/refuse.h"
 #include "broker/process/secrets.h"
+#include "common/config/review.h"
 #include "common/os/os.h"
 #include "common/str.h"
 
@@ -89,5 +90,8 @@ bool server_options_read(struct config *config, struct server_options *options)
     char here[PATH_BYTES_MAX];
     if (getcwd(here, sizeof here)) config_resolve_paths(config, here);
     config_file_unite_dirs(config);
+    if (options->allows_faults)
+        config_add_finding(config, CONFIG_ALLOWS_FAULTS, "--allow-faults lets `skiff fault` and /faults make the requests of clients fail",
+                           "use it only for tests");
     return secrets_read(config);
 }

@@ -141,7 +141,7 @@ struct produce_partition {
     int32_t partition;
     struct slice records;     /* one record batch, inside the request's buf; not yet checked */
     struct txn_guard guard;   /* for a transactional batch */
-    enum kafka_error refusal; /* its verification has failed. The manager must know, or the producer's next batch could overtake it */
+    enum kafka_error refusal; /* by verification or a fault. The manager must know, or the producer's next batch could overtake it */
     /* Out. */
     enum kafka_error error;
     const char *error_message;         /* NULL: the text of the error code */

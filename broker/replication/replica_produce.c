@@ -316,7 +316,7 @@ static void take_produce(struct replica_manager *m, struct produce_partition *pa
     m->counters.produce_batches++;
     read_producer(part);
     enum kafka_error error = replica ? check_place(replica, part) : replica_absent_error(m, part->topic_id, part->partition);
-    if (error == KAFKA_NONE && part->refusal == KAFKA_NOT_ENOUGH_REPLICAS)
+    if (error == KAFKA_NONE && part->refusal == KAFKA_NOT_ENOUGH_REPLICAS && part->guard.needs_verification)
         explain_produce(part, "No coordinator could confirm that the partition belongs to the transaction. Send the batch again.");
     if (error == KAFKA_NONE) error = part->refusal;
     if (replica && error == KAFKA_NONE)

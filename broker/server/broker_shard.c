@@ -2,6 +2,7 @@
 #include "broker/cluster/dynamic_config.h"
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/coordinators/transactions/txn_coordinator.h"
+#include "broker/handlers/faults.h"
 #include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/server/broker_metrics.h"
@@ -389,6 +390,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->hanging = shard->hanging;
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);
+    dispatch->faults = shard->node->options.allows_faults ? shard_faults_create() : NULL;
     dispatch->descriptors.count = shard->node->options.count_descriptors;
     dispatch->busy_percent = shard->node->options.busy_percent;
     dispatch->shard = shard->index;
@@ -457,6 +459,7 @@ void broker_shard_destroy(struct broker_shard *shard)
     queues_destroy(shard->queues);
     hanging_watch_destroy(shard->hanging);
     txn_coordinator_destroy(shard->transactions);
+    shard_faults_destroy(shard->dispatch.faults);
     node_security_destroy(shard->security);
     image_delta_deinit(&shard->delta);
     image_deinit(&shard->image);

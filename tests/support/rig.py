@@ -108,6 +108,7 @@ class Node:
 
     host = "127.0.0.1"
     launcher = ()  # a command that executes the server, such as nsenter
+    flags = ()  # of the server
 
     def __init__(self, name, protocols, settings, server=SERVER, node_id=1):
         self.name, self.server, self.process = name, server, None
@@ -133,8 +134,9 @@ class Node:
     def launch(self, **environment):
         self.log_start = len(self.log()) if self.process else 0
         with open(self.name + ".log", "ab") as log:
-            self.process = subprocess.Popen([*self.launcher, self.server, "server", "--config", self.config()], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
+            self.process = subprocess.Popen([*self.launcher, self.server, "server", "--config", self.config(), *self.flags],
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
         return self
 
     def await_start(self):

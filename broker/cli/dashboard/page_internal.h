@@ -32,7 +32,7 @@ struct page_job {
 #include "broker/http/routes.def"
 #undef ROUTE
 
-/* ---- page_worker.c ---- */
+/* ---- page_job.c ---- */
 
 /* Makes the answer {"error": ...}. Returns false. */
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...) PRINTF_LIKE(3, 4);

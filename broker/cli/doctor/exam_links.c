@@ -16,6 +16,7 @@ static const struct {
     {"ignored-setting", "docs/operate/upgrade.md#settings-that-stop-a-node"},
     {"unconfirmed-tails", "docs/operate/corruption.md#unconfirmed-tails"},
     {"port", "docs/operate/security.md#set-up-a-secure-node"},
+    {"faults", "docs/use/faults.md#access"},
     {"store-owner", "docs/operate/tiered-storage.md#who-owns-the-store"},
     {"offline", "docs/operate/runbook.md#skiffpartitionsoffline"},
     {"under-min-isr", "docs/operate/runbook.md#skiffunderminisr"},

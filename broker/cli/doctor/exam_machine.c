@@ -157,8 +157,9 @@ void exam_config(struct exam *exam, int32_t node, const struct api_versions_resp
     for (int32_t i = 0; facts && i < facts->skiff_findings_count; i++) {
         const struct api_versions_response_skiff_findings *found = &facts->skiff_findings[i];
         const char *advice = found->kind == CONFIG_PORT_AS_EXPECTED ? NULL : EXAM_TEXT(exam, "%.*s", SLICE_ARG(found->advice));
-        exam_add(exam, advice ? FINDING_WARNING : FINDING_OK, found->kind < CONFIG_IGNORED ? "port" : "ignored-setting", node,
-                 EXAM_TEXT(exam, "node %d, %.*s", node, SLICE_ARG(found->text)), advice);
+        const char *check = found->kind == CONFIG_ALLOWS_FAULTS ? "faults" : found->kind < CONFIG_IGNORED ? "port" : "ignored-setting";
+        exam_add(exam, advice ? FINDING_WARNING : FINDING_OK, check, node, EXAM_TEXT(exam, "node %d, %.*s", node, SLICE_ARG(found->text)),
+                 advice);
     }
 }
 

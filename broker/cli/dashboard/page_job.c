@@ -1,0 +1,34 @@
+/* What all routes need of their request. See page_internal.h. */
+#include "broker/cli/dashboard/page_internal.h"
+#include "common/str.h"
+
+#include <stdarg.h>
+
+#define LIST_BYTES_MAX (4L << 20)
+
+bool page_fail(struct page_job *job, unsigned status, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(job->error, sizeof job->error, format, arguments);
+    va_end(arguments);
+    job->status = status;
+    return false;
+}
+
+bool page_has_room(void) { return ftell(stdout) < LIST_BYTES_MAX; }
+
+struct slice page_parameter(const struct page_job *job, const char *name)
+{
+    for (size_t i = 0; i < job->order.parameter_count; i++)
+        if (slice_equal_str(job->parameters[i].name, name)) return job->parameters[i].value;
+    return SLICE_NULL;
+}
+
+bool page_number(struct page_job *job, const char *name, int64_t least, int64_t most, int64_t *number)
+{
+    struct slice text = page_parameter(job, name);
+    if (slice_is_null(text) || (str_parse_i64(text, number) && *number >= least && *number <= most)) return true;
+    return page_fail(job, HTTP_BAD_REQUEST, "%s must be a number from %lld to %lld, not '%.*s'", name, (long long)least, (long long)most,
+                     SLICE_ARG(text));
+}

@@ -1,0 +1,54 @@
+/* A rule says which requests get which fault (README.md). It is immutable but for its atomic counts, so all shards of a node share it. */
+#ifndef SKIFF_BROKER_FAULTS_FAULT_RULE_H
+#define SKIFF_BROKER_FAULTS_FAULT_RULE_H
+
+#include "common/arena.h"
+#include "gen/faults.pb-c.h"
+#include "proto/errors.h"
+
+#define FAULT_ANY_API (-1)
+
+enum fault_effect {
+    EFFECT_REQUEST_ERROR,
+    EFFECT_ENTRY_ERROR,
+    EFFECT_ERROR_AFTER,
+    EFFECT_LOSE_ANSWER,
+    EFFECT_CLOSE,
+    EFFECT_HANG,
+    EFFECT_DELAY,
+    EFFECT_THROTTLE,
+};
+
+struct fault_rule {
+    int64_t id;
+    Skiff__FaultRule *spec;
+    int16_t api_key;
+    enum fault_effect effect;
+    enum kafka_error error;
+    _Atomic int64_t matches, hits, references;
+};
+
+/* A line of fault_apis.def. Each text is a list with commas. */
+struct fault_api {
+    int16_t key;
+    const char *topic_field, *group_fields, *request_errors, *entry_errors, *errors_after;
+};
+/* The lists are empty for an API without a line. */
+const struct fault_api *fault_api_find(int16_t key);
+
+/* Returns one reference; or NULL, and in *reason what is wrong with `spec`. */
+struct fault_rule *fault_rule_create(int64_t id, const Skiff__FaultRule *spec, struct arena *arena, const char **reason);
+/* Both take NULL. */
+struct fault_rule *fault_rule_ref(struct fault_rule *rule);
+void fault_rule_unref(struct fault_rule *rule);
+
+/* Counts a request that matches, and returns whether it is hit. */
+bool fault_rule_hit(struct fault_rule *rule);
+/* Whether it has had all its `times`. */
+bool fault_rule_is_used_up(const struct fault_rule *rule);
+/* In a pattern * stands for any text. The empty pattern matches every name. */
+bool fault_pattern_matches(const char *pattern, struct slice name);
+/* Whether this is the id of a node, of the registry, or of the admin commands and the dashboard. No rule matches them. */
+bool fault_is_own_client(struct slice client_id);
+
+#endif
