@@ -184,7 +184,7 @@ static struct kerberos_exchange *create_exchange(const struct kerberos_options *
     return exchange;
 }
 
-static struct kerberos_exchange *begin_accepting(struct env *env, const struct kerberos_options *options, struct slice token,
+static struct kerberos_exchange *accept_kerberos(struct env *env, const struct kerberos_options *options, struct slice token,
                                                  kerberos_step_fn *done, void *user)
 {
     struct kerberos_exchange *exchange = create_exchange(options, done, user);
@@ -214,4 +214,4 @@ static const struct kerberos_step *step_exchange(struct kerberos_exchange *excha
 }
 
 const struct kerberos_ops IO_KERBEROS_OPS = {
-    .check = kerberos_check, .accept = begin_accepting, .initiate = begin_initiating, .step = step_exchange, .destroy = destroy_exchange};
+    .check = kerberos_check, .accept = accept_kerberos, .initiate = begin_initiating, .step = step_exchange, .destroy = destroy_exchange};
