@@ -58,7 +58,18 @@ refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nS
 refused "any other text as its id" 'not of mine' CLUSTER_ID=mine
 refused "a wrong value" 'num.partitions=many' KAFKA_NUM_PARTITIONS=many
 start "a node with data starts with an unknown variable" KAFKA_NUM_PARTITION=2 /etc/kafka/docker/run
+check "and no word of unused data" lacks "has a node's data" cat "$work/log"
 stop_node
+start "it starts on another directory" KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data /etc/kafka/docker/run
+check "and says where the earlier records are" grep "WARNING: /var/lib/kafka/data has a node's data" "$work/log"
+stop_node
+echo advertised.listeners=PLAINTEXT://localhost:29092 >"$work/root/mnt/shared/config/server.properties"
+start "it starts with a file that advertises a mapped port" /etc/kafka/docker/run
+same "and listens on 9092" 0 "$(status_of nc -z localhost 9092)"
+stop_node
+mapfile -t variables < <(enter skiff internal config-table | awk 'NR > 2 { gsub(/\./, "_", $2); print "KAFKA_" toupper($2) "=1" }')
+same "of all settings, only Java's reporters are passed over" 'skiff: these variables have no effect here: KAFKA_METRIC_REPORTERS' \
+  "$(enter "${variables[@]}" /etc/kafka/docker/print-config | grep ^skiff:)"
 
 fresh_container
 refused "an unknown variable" 'no setting for KAFKA_OFFSETS_RETENTION_MINUTE ' KAFKA_OFFSETS_RETENTION_MINUTE=2

@@ -148,13 +148,13 @@ def bitnami():
     image.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{clients}"
     image.settings["listener.security.protocol.map"] += ",SASL_PLAINTEXT:SASL_PLAINTEXT"
     variables = {"KAFKA_CFG_" + name.upper().replace(".", "_"): str(value) for name, value in image.settings.items()}
-    variables.update(PATH=os.environ["PATH"], KAFKA_CLIENT_USERS="ann,bob", KAFKA_CLIENT_PASSWORDS=r'a"\b,bob-pw')
+    variables.update(PATH=os.environ["PATH"], KAFKA_CLIENT_USERS="ann,bob", KAFKA_CLIENT_PASSWORDS=r'a"\b,bob]pw')
     config = write("printed.properties", subprocess.run([PRINT_CONFIG], env=variables, capture_output=True, check=True).stdout)
     image.config = lambda: config
     image.start()
     same("the image obeys KAFKA_CFG_* and Bitnami's users", [False, 0, 0],
          [Caller(clients).is_served(), Caller(clients).plain("ann", r'a"\b')["ErrorCode"],
-          Caller(image.ports["CLIENT"]).scram(512, "bob", "bob-pw")["ErrorCode"]])
+          Caller(image.ports["CLIENT"]).scram(512, "bob", "bob]pw")["ErrorCode"]])
     matches("no value runs into the next line", r"broker.rack=a \\\\\n", read(config))
     image.stop()
 

@@ -9,7 +9,15 @@ jaas_option() { # NAME VALUE
 }
 
 jaas_login() { jaas_option username "$1" && jaas_option password "$2"; }
-scram_users() { printf 'SCRAM-SHA-%s=[name=%s,password=%s],' 256 "$1" "$2" 512 "$1" "$2"; }
+
+# The quotes protect brackets and commas. The format has no escape for a quote itself.
+scram_users() { # NAME PASSWORD
+  if [[ $2 == *\"* ]]; then
+    note "WARNING: the password of $1 has a double quote, so it counts only for PLAIN. For SCRAM, set it with kafka-configs.sh"
+  else
+    printf 'SCRAM-SHA-%s=[name=%s,password="%s"],' 256 "$1" "$2" 512 "$1" "$2"
+  fi
+}
 
 put_jaas() { # LISTENER PASSWORD_VARIABLE OWN_USER OWN_PASSWORD OTHER_USERS
   local key=listener.name.${1,,} own bits
@@ -55,7 +63,7 @@ configure_logins() {
       put_jaas "$listener" KAFKA_CLIENT_PASSWORDS "${broker[@]}" "$clients"
     fi
   done
-  [[ -z $scram$file${KAFKA_CONTROLLER_PASSWORD:-} ]] || default sasl.enabled.mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
+  [[ -z ${broker[1]}$file${KAFKA_CONTROLLER_PASSWORD:-} ]] || default sasl.enabled.mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
   [[ -z $scram || $(words_of sasl.enabled.mechanisms) == PLAIN ]] || default initial.scram.credentials "${scram%,}"
 }
 

@@ -10,8 +10,13 @@ for part in settings variables volumes tls logins zookeeper; do
 done
 usual_config=/opt/kafka/config/server.properties
 
+# Only KAFKA_ADVERTISED_LISTENERS moves the default listener. In a file or Bitnami's variable, another port is one that is mapped to 9092.
+advertises_default_listener() {
+  [[ ${variable_of[advertised.listeners]:-} != KAFKA_ADVERTISED_LISTENERS && $(words_of advertised.listeners) =~ ^PLAINTEXT:[^,]*$ ]]
+}
+
 configure_listeners() {
-  if has advertised.listeners && ! has port host.name; then
+  if has advertised.listeners && ! has port host.name && ! advertises_default_listener; then
     has listeners || put listeners "$(echo "${settings[advertised.listeners]}" | sed -E 's|://[^,]*:|://0.0.0.0:|g')"
   elif ! has {,advertised.}{listeners,port,host.name} && ! is_bitnami; then
     put advertised.listeners PLAINTEXT://localhost:9092
@@ -51,6 +56,7 @@ write_config() { # FILE
   collect_settings
   check_variables
   check_log_dirs
+  note_unused_data
   configure_zookeeper
   (umask 027 && print_settings >"$1")
 }

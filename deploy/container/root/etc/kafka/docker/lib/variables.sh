@@ -14,6 +14,8 @@ obsolete+='|RESERVED_BROKER_MAX_ID|BROKER_ID_GENERATION_ENABLE|GROUP_(SHARE|COOR
 foreign='SECURITY_PROTOCOL|(CLIENT_)?SASL_MECHANISMS?|SSL_ENABLED_MECHANISMS|MAX_(REQUEST_SIZE|PARTITION_FETCH_BYTES)'
 foreign+='|(PRODUCER|CONSUMER|REST)_.*|FETCH_MESSAGE_MAX_BYTES|AUTO_OFFSET_RESET|BOOTSTRAP_SERVERS?|BROKERS?|GROUP_ID|TOPICS?|CREATE_TOPICS|KRAFT_MODE'
 foreign+='|(ADVERTISED_)?HOSTNAME|ALLOW_PLAINTEXT_LISTENER|(CONFLUENT_)?SCHEMA_REGISTRY_URL|CONFLUENT_.*_REPLICATION_FACTOR'
+# Settings of the node that those patterns match as well.
+still_settings='ZOOKEEPER_CONNECT|PRODUCER_(ID_EXPIRATION|PURGATORY)_.*'
 
 declare -A bitnami_aliases=([logs.dirs]=log.dirs [segment.bytes]=log.segment.bytes [max.message.bytes]=message.max.bytes)
 passed_over=()
@@ -51,7 +53,7 @@ take_variable() { # VARIABLE VALUE
     return
   elif [[ ,${ignored// /}, == *,"$1",* || $1 =~ ^(JMX_|JAVA_|CONFLUENT_(METRICS|SUPPORT)_|EXTRA_ARGS$) ]]; then
     passed_over+=("$1")
-  elif [[ $1 != *_ZOOKEEPER_CONNECT && $1 =~ ^KAFKA_(CFG_)?($for_java|$obsolete|$foreign)$ ]]; then
+  elif [[ ! $1 =~ ^KAFKA_(CFG_)?($still_settings)$ && $1 =~ ^KAFKA_(CFG_)?($for_java|$obsolete|$foreign)$ ]]; then
     passed_over+=("$1")
   elif [[ $1 == KAFKA_* ]]; then
     put_variable "$1" "$2"

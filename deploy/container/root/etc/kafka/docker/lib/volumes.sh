@@ -67,6 +67,16 @@ check_log_dirs() {
   done
 }
 
+# After a change of mounts or variables, the node would otherwise seem to have lost its records.
+note_unused_data() {
+  local dir used
+  for dir in "${usual_dirs[@]}"; do
+    [[ -e $dir/meta.properties ]] || continue
+    for used in "${log_dirs[@]}" "${settings[metadata.log.dir]:-}"; do [[ ! $dir -ef $used ]] || continue 2; done
+    note "WARNING: $dir has a node's data, but this node uses ${log_dirs[*]}. To serve those records instead, set KAFKA_LOG_DIRS=$dir"
+  done
+}
+
 # The node itself refuses such a directory, but cannot know this command.
 note_data_of_kafka() {
   [[ -d ${log_dirs[0]}/__cluster_metadata-0 && ! -d ${log_dirs[0]}/controller ]] || return 0
