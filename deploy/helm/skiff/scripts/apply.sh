@@ -66,7 +66,14 @@ remove_user() { # NAME
   done
 }
 
-write_configs 0
+# Partitions cannot be removed, and that must not keep a rollback from restoring the topics' settings.
+apply_topic() { # NAME PARTITIONS ARGUMENT...
+  local count
+  count=$(skiff topics --describe --if-exists --topic="${1//./\\.}" | awk '$5 == "PartitionCount:" { print $6 }')
+  skiff topic apply "$1" --partitions $((count > $2 ? count : $2)) "${@:3}"
+}
+
+check_config
 await "exactly the brokers 0 to $((REPLICAS - 1)) are up" has_wanted_brokers
 surplus=$(surplus_nodes)
 read -ra ids <<<"$surplus"

@@ -4,6 +4,14 @@
 # shellcheck source=/dev/null
 . /etc/skiff/chart/hook-values.sh
 
+# A node only warns of an unknown setting, and nobody reads the log of a hook that has passed.
+check_config() {
+  local report
+  write_configs 0
+  report=$(skiff server --check-config /run/skiff/server.properties 2>&1) || fail "$report"
+  ! grep -o 'there is no setting [^;]*' <<<"$report" || fail "config takes the names of broker settings: correct or remove those above"
+}
+
 # Lines of "ID ROLES STATE QUORUM ...", also for nodes that are down.
 list_nodes() { skiff node list | grep -E '^ *[0-9]+ '; }
 

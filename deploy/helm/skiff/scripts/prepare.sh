@@ -21,8 +21,7 @@ check_shrinking() {
 }
 
 [[ -e $installed/replicas ]] || exit 0 # Argo CD also runs this hook before the first install
-write_configs 0
-skiff server --check-config /run/skiff/server.properties
+check_config
 check_transition TLS ssl.transition
 check_transition SASL sasl.transition
 

@@ -115,9 +115,9 @@ skiff acls {{ if .absent }}--remove --force{{ else }}--add{{ end }}{{ include "s
 {{- end }}
 {{- range .Values.topics }}
   {{- $words := list .name }}
-  {{- with .partitions }}{{ $words = concat $words (list "--partitions" .) }}{{ end }}
+  {{- with .partitions }}{{ $words = append $words . }}{{ end }}
   {{- with .replicationFactor }}{{ $words = concat $words (list "--replication-factor" .) }}{{ end }}
   {{- range $key, $value := .config }}{{ $words = append $words (print $key "=" (include "skiff.text" $value)) }}{{ end }}
-skiff topic apply{{ include "skiff.words" $words }}
+{{ if .partitions }}apply_topic{{ else }}skiff topic apply{{ end }}{{ include "skiff.words" $words }}
 {{- end }}
 {{- end }}

@@ -32,6 +32,12 @@
   {{- if gt (int (get .config "default.replication.factor")) $replicas }}
     {{- fail (printf "default.replication.factor in config is above replicas=%d: lower it, or add nodes" $replicas) }}
   {{- end }}
+  {{- range .extraEnv }}
+    {{- $is_read := or (has .name (list "KAFKA_OPTS" "KAFKA_HEAP_OPTS")) (contains (print ":" .name "}") (toJson $.Values.config)) }}
+    {{- if and (hasPrefix "KAFKA_" (toString .name)) (not $is_read) }}
+      {{- fail (printf "%s in extraEnv would have no effect: put the setting into config" .name) }}
+    {{- end }}
+  {{- end }}
   {{- range .topics }}
     {{- if gt (int .replicationFactor) $replicas }}
       {{- fail (printf "topic %s has replicationFactor %v, above replicas=%d: lower it, or add nodes" .name .replicationFactor $replicas) }}
