@@ -63,6 +63,9 @@ stop_node
 start "it starts on another directory" KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data /etc/kafka/docker/run
 check "and says where the earlier records are" grep "WARNING: /var/lib/kafka/data has a node's data" "$work/log"
 stop_node
+start "it starts with only a variable that advertises a mapped port" KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092 /etc/kafka/docker/run
+same "and stays on 9092" 0 "$(status_of nc -z localhost 9092)"
+stop_node
 echo advertised.listeners=PLAINTEXT://localhost:29092 >"$work/root/mnt/shared/config/server.properties"
 start "it starts with a file that advertises a mapped port" /etc/kafka/docker/run
 same "and listens on 9092" 0 "$(status_of nc -z localhost 9092)"

@@ -10,9 +10,10 @@ for part in settings variables volumes tls logins zookeeper; do
 done
 usual_config=/opt/kafka/config/server.properties
 
-# Only KAFKA_ADVERTISED_LISTENERS moves the default listener. In a file or Bitnami's variable, another port is one that is mapped to 9092.
+# Only a config for Apache's or Confluent's image moves the default listener. In any other, the advertised port is mapped to 9092.
 advertises_default_listener() {
-  [[ ${variable_of[advertised.listeners]:-} != KAFKA_ADVERTISED_LISTENERS && $(words_of advertised.listeners) =~ ^PLAINTEXT:[^,]*$ ]]
+  [[ $(words_of advertised.listeners) =~ ^PLAINTEXT:[^,]*$ ]] || return
+  [[ ${variable_of[advertised.listeners]:-} != KAFKA_ADVERTISED_LISTENERS ]] || ! has process.roles zookeeper.connect
 }
 
 configure_listeners() {
