@@ -300,6 +300,13 @@ def bad_input(node):
     same("no refused rule is kept", (200, {"faults": []}), node.http("GET", "/faults"))
 
 
+def most_rules(node):
+    for _ in range(256):
+        node.run("add", close=True)
+    matches("the number of rules is limited", "at most 256 rules", node.tool("fault", "add", "--close")[1])
+    same("all are cleared", 256, len(node.run("clear")["faults"]))
+
+
 def warnings(node):
     matches("the log warns", r"WARN[^\n]*--allow-faults", node.log())
     matches("the doctor warns", r"warning[^\n]*--allow-faults", node.tool("doctor")[1])
@@ -313,7 +320,7 @@ def one_node():
     committed(node, "g")
     for case in (effects_on_produce, waiting_answers, order_of_batches, other_topics_and_groups, effects_on_commits, fetch_sessions):
         case(node)
-    for case in (counting, every_listed_error, classic_group, consumer_group, transactions, warnings):
+    for case in (counting, every_listed_error, classic_group, consumer_group, transactions, most_rules, warnings):
         case(node)
     rule = node.run("add", hang=True)
     hanging = [client.send(PING) for client in on_each_shard(node)]

@@ -1,0 +1,53 @@
+"""A TCP proxy that breaks a connection at the next Produce, as a network would."""
+
+import contextlib
+import socket
+import struct
+import threading
+
+PRODUCE = b"\0\0"
+
+
+def frames(source):
+    with source.makefile("rb") as stream:
+        while len(size := stream.read(4)) == 4:
+            yield size + stream.read(struct.unpack(">i", size)[0])
+
+
+class LossyProxy:
+    def __init__(self, target_port):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.bootstrap = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.next_loss = None  # "close" or "lose_answer"
+        threading.Thread(target=self.accept, args=(target_port,), daemon=True).start()
+
+    def accept(self, target_port):
+        while True:
+            client, _ = self.listener.accept()
+            with contextlib.suppress(ConnectionRefusedError):
+                self.connect(client, socket.create_connection(("127.0.0.1", target_port)))
+
+    def connect(self, client, broker):
+        lost_ids = set()
+
+        def passes_request(frame):
+            if frame[4:6] != PRODUCE:
+                return True
+            loss, self.next_loss = self.next_loss, None
+            if loss == "lose_answer":
+                lost_ids.add(frame[8:12])
+            return loss != "close"
+
+        for way in ((client, broker, passes_request), (broker, client, lambda frame: frame[4:8] not in lost_ids)):
+            threading.Thread(target=self.forward, args=way, daemon=True).start()
+
+    @staticmethod
+    def forward(source, target, passes):
+        with contextlib.suppress(OSError):
+            for frame in frames(source):
+                if not passes(frame):
+                    break
+                target.sendall(frame)
+        for end in (source, target):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
