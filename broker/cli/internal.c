@@ -1,5 +1,6 @@
 /* Tables for the docs, as Markdown, from the lists in the code; and the worker that a node starts for an HTTP request. */
 #include "broker/cli/command/cli.h"
+#include "broker/cli/server_cluster.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/http/page_order.h"
 #include "common/budget.h"
@@ -101,6 +102,7 @@ int command_internal(int argc, char **argv)
 {
     const char *what = argc > 1 ? argv[1] : "";
     if (strcmp(what, PAGE_WORKER_COMMAND) == 0) return page_worker_main();
+    if (strcmp(what, TEMPORARY_NODE_COMMAND) == 0) return temporary_node_main(argc - 1, argv + 1);
     if (strcmp(what, "api-table") == 0)
         print_api_table();
     else if (strcmp(what, "config-table") == 0)

@@ -16,6 +16,7 @@
 #include "broker/http/outlook.h"
 #include "broker/http/process_metrics.h"
 #include "broker/http/quorum_json.h"
+#include "broker/process/addresses_json.h"
 #include "broker/process/advertised_names.h"
 #include "broker/process/audit_file.h"
 #include "broker/process/busy_port.h"
@@ -314,6 +315,39 @@ static int start_controller(struct process *process)
     return 0;
 }
 
+static const char *join_host_and_port(struct arena *arena, const char *prefix, struct slice host, uint16_t port)
+{
+    return ARENA_TEXT(arena, memchr(host.p, ':', host.n) ? "%s[%.*s]:%u" : "%s%.*s:%u", prefix, SLICE_ARG(host), port);
+}
+
+/* `own_host` stands for a listener on all interfaces. */
+static const char *listener_url(struct arena *arena, const char *listener, bool has_tls, const char *own_host, uint16_t port)
+{
+    struct slice host = SLICE_NULL;
+    bool has_host = str_parse_host_port(slice_str(listener), &host, &(uint16_t){0}) && host.n && !slice_equal_str(host, "0.0.0.0") &&
+                    !slice_equal_str(host, "::");
+    return join_host_and_port(arena, has_tls ? "https://" : "http://", has_host ? host : slice_str(own_host), port);
+}
+
+static void greet_with_json(const struct process *process, const char *host, uint16_t port)
+{
+    const struct config *config = &process->config;
+    struct node_addresses node = {.id = config_node_id(config), .pid = getpid()};
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    node.address = join_host_and_port(&arena, "", slice_str(host), port);
+    if (process->admin)
+        node.admin_url = listener_url(&arena, config_text(config, CONFIG_ADMIN_HTTP_LISTENER), config_flag(config, CONFIG_ADMIN_HTTP_TLS),
+                                      host, admin_port(process->admin));
+    if (process->rest) {
+        const struct listener_config *registry = rest_listener(process->rest);
+        node.registry_url = listener_url(&arena, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), protocol_has_tls(registry->protocol),
+                                         host, registry->port);
+    }
+    addresses_print_json(node.address, &node, 1);
+    arena_deinit(&arena);
+}
+
 /* Writes the greeting to stdout when the port takes connections, because people and scripts connect when they read it. */
 static void greet(const struct process *process)
 {
@@ -322,7 +356,9 @@ static void greet(const struct process *process)
     uint16_t port = listener->advertised_port;
     if (port == 0)
         port = process->is_broker ? broker_node_port(process->broker, process->listeners.inter_broker) : process->controller_port;
-    if (process->options.prints_bootstrap)
+    if (process->options.prints_json)
+        greet_with_json(process, listener->advertised_host, port);
+    else if (process->options.prints_bootstrap)
         (void)printf(strchr(listener->advertised_host, ':') ? "[%s]:%u\n" : "%s:%u\n", listener->advertised_host, port);
     else
         (void)printf("skiff %s: %s %d on %s:%u, data in %.*s\n", SKIFF_VERSION, process->is_broker ? "broker" : "controller",
@@ -599,7 +635,7 @@ static int run_process(struct process *process)
         (process->is_broker && choose_shards(process)) || start_controller(process))
         return 1;
     admin_runs(process, CONTROLLER_LOOP);
-    remark_on_data(process);
+    if (!process->options.is_temporary) remark_on_data(process);
     if (process->is_broker && start_broker(process)) return 1;
     if (!process->options.place.is_throwaway) watch_signals(process);
     /* Scripts that drive Kafka wait for these words. A broker says them when it takes clients. */
@@ -680,6 +716,7 @@ static int start_process(struct process *process)
     config_review_ports(&process->config, &process->listeners);
     config_review_settings(&process->config, &process->listeners);
     secrets_keep_out_of_dumps(&process->config, &process->listeners);
+    if (process->options.is_temporary && !config_is_set(&process->config, CONFIG_LOG_FLUSH_POLICY)) io_skip_flushes();
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
     int status = run_process(process);

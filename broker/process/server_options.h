@@ -11,7 +11,8 @@ struct server_options {
     const char **overrides; /* NAME=VALUE */
     size_t override_count;
     bool is_check, prints_bootstrap, exits_with_parent;
-    bool allows_faults;
+    bool allows_faults, prints_json;
+    bool is_temporary;       /* a node of --nodes, whose data goes with its supervisor */
     struct data_place place; /* its path is "" if a setting says where the data is */
 };
 /* Fills `config` and options->place, which must be zeroed. False: stderr says what is wrong. */

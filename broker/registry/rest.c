@@ -193,6 +193,8 @@ enum err rest_open(const struct rest_options *options, struct rest **out, char r
     return err;
 }
 
+const struct listener_config *rest_listener(const struct rest *rest) { return &rest->listener; }
+
 void rest_start(struct rest *rest)
 {
     const char *listener = config_text(rest->options.config, CONFIG_SCHEMA_REGISTRY_LISTENER);

@@ -31,6 +31,8 @@ NODISCARD bool rest_check(const struct config *config, const struct listeners *l
                           char reason[static CONFIG_LINE_MAX]);
 /* Takes the port. On an error `reason` says what is wrong and what to do. */
 NODISCARD enum err rest_open(const struct rest_options *options, struct rest **out, char reason[static CONFIG_LINE_MAX]);
+/* With the port that it has taken. */
+const struct listener_config *rest_listener(const struct rest *rest);
 void rest_start(struct rest *rest);
 /* Each update that the broker gets. It stays the caller's. */
 void rest_take_update(struct rest *rest, const struct metadata_update *update);

@@ -308,7 +308,11 @@ void io_file_release_locks(struct io *io)
 
 /* ---- making durable ------------------------------------------------------------------------------------------------ */
 
-enum err io_sync_file(int fd) { return OS_RETRY(os_sync_data(fd)) == 0 ? ERR_OK : ERR_IO; }
+static bool skips_flushes;
+void io_skip_flushes(void) { skips_flushes = true; }
+bool io_skips_flushes(void) { return skips_flushes; }
+
+enum err io_sync_file(int fd) { return skips_flushes || OS_RETRY(os_sync_data(fd)) == 0 ? ERR_OK : ERR_IO; }
 
 /* Linux caches files in folios, and keeps one that begins before the range to drop. The largest is a huge page. */
 static int64_t folio_bytes_max(void)
@@ -363,6 +367,7 @@ static int open_directory(const char *path)
 
 enum err io_sync_directory(const char *path)
 {
+    if (skips_flushes) return ERR_OK;
     int fd = open_directory(path);
     /* The directory was removed or renamed meanwhile. A commit of its parent makes that durable. */
     if (fd < 0) return errno == ENOENT ? ERR_OK : err_of_errno(errno);

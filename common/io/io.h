@@ -23,6 +23,10 @@ void io_drop_operations(struct io *io);
 /* Does the same, and closes what is open. No callback comes any more. */
 void io_destroy(struct io *io);
 
+/* For a process whose data need not survive the machine: flushes succeed without the disk. Call it before there is an io. */
+void io_skip_flushes(void);
+bool io_skips_flushes(void);
+
 /* For how much of the last interval of ten seconds the loop of this io_env() did not wait for events. */
 int32_t io_busy_percent(struct env *env);
 

@@ -66,6 +66,7 @@ enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t f
     struct waited_commit commit = {
         .files = files, .directories = directories, .file_count = file_count, .count = file_count + directory_count};
     (void)env;
+    if (io_skips_flushes()) return ERR_OK;
     if (file_count >= MANY_FLUSHES) (void)os_sync_file_system(io_fd(files[0]));
     io_parallel(commit.count >= MANY_FLUSHES ? FLUSH_THREADS : 1, flush_next_parts, &commit);
     return commit.err;

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 #define READY_TIMEOUT_MS   60000
+#define TICK_MS            100
+#define LOG_LINE_BYTES_MAX 8192
 #define OPEN_FOLDERS_MAX   16
 #define STATUS_EXEC_FAILED 127
 
@@ -70,37 +73,82 @@ static const char *make_cluster_directory(struct local_cluster *cluster)
 
 /* ---- configs ---- */
 
-static bool reserve_local_port(struct local_port *port)
+/* A given port needs SO_REUSEADDR, because connections of an earlier cluster may linger. 0 is a free port. */
+static const char *reserve_local_port(struct local_cluster *cluster, struct local_port *port, uint16_t number)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(number), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     port->fd = os_socket(AF_INET, SOCK_STREAM, OS_BLOCKING);
-    if (port->fd < 0 || bind(port->fd, (struct sockaddr *)&address, sizeof address) != 0 ||
-        getsockname(port->fd, (struct sockaddr *)&address, &(socklen_t){sizeof address}) != 0 || os_share_port(port->fd) != 0)
-        return false;
-    port->number = ntohs(address.sin_port);
-    return true;
+    if (port->fd >= 0 && setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &(int){number != 0}, sizeof(int)) == 0 &&
+        bind(port->fd, (struct sockaddr *)&address, sizeof address) == 0 &&
+        getsockname(port->fd, (struct sockaddr *)&address, &(socklen_t){sizeof address}) == 0 && os_share_port(port->fd) == 0) {
+        port->address = ARENA_TEXT(&cluster->arena, "127.0.0.1:%u", ntohs(address.sin_port));
+        return NULL;
+    }
+    const char *failure = explain_errno(cluster, number ? ARENA_TEXT(&cluster->arena, "use port %u", number) : "reserve a port");
+    if (port->fd >= 0) (void)close(port->fd);
+    return number ? ARENA_TEXT(&cluster->arena, "%s: give another --port, or 0 for free ports", failure) : failure;
 }
 
-static bool write_local_config(struct local_cluster *cluster, int32_t id, const char *settings)
+/* The clients' ports come first, so that the system gives none of them away as a free one. */
+static const char *reserve_local_ports(struct local_cluster *cluster)
 {
-    struct local_node *node = &cluster->nodes[id];
-    node->config_path = ARENA_TEXT(&cluster->arena, "%s/%d.properties", cluster->directory, id);
-    node->log_path = ARENA_TEXT(&cluster->arena, "%s/%d.log", cluster->directory, id);
-    FILE *file = fopen(node->config_path, "we");
+    const struct local_plan *plan = &cluster->plan;
+    const bool is_used[LOCAL_PORT_COUNT] = {[LOCAL_CLIENT] = true,
+                                            [LOCAL_INTER_BROKER] = plan->has_client_listener,
+                                            [LOCAL_CONTROLLER] = true,
+                                            [LOCAL_ADMIN] = plan->has_http,
+                                            [LOCAL_REGISTRY] = plan->has_http};
+    const char *failure = NULL;
+    for (enum local_port_use use = LOCAL_CLIENT; use < LOCAL_PORT_COUNT; use++) {
+        bool is_given = use == LOCAL_CLIENT && plan->first_port;
+        for (int32_t i = 0; is_used[use] && i < cluster->node_count && !failure; i++)
+            failure = reserve_local_port(cluster, &cluster->nodes[i].ports[use], (uint16_t)(is_given ? plan->first_port + i : 0));
+    }
+    return failure;
+}
+
+static const char *plaintext_address(const struct local_cluster *cluster, int32_t id)
+{
+    return cluster->nodes[id].ports[cluster->plan.has_client_listener ? LOCAL_INTER_BROKER : LOCAL_CLIENT].address;
+}
+
+static bool write_local_config(struct local_cluster *cluster, int32_t id)
+{
+    const struct local_port *ports = cluster->nodes[id].ports;
+    FILE *file = fopen(cluster->nodes[id].config_path, "we");
     if (!file) return false;
     (void)fprintf(file, "node.id=%d\nprocess.roles=broker,controller\nnum.shards=1\nlog.dirs=%s/%d\n", id, cluster->directory, id);
-    (void)fprintf(file, "listeners=PLAINTEXT://127.0.0.1:%u,CONTROLLER://127.0.0.1:%u\n", node->client.number, node->controller.number);
-    (void)fputs("controller.listener.names=CONTROLLER\ncontroller.quorum.voters=", file);
+    (void)fprintf(file, "listeners=PLAINTEXT://%s,CONTROLLER://%s", plaintext_address(cluster, id), ports[LOCAL_CONTROLLER].address);
+    if (cluster->plan.has_client_listener) (void)fprintf(file, ",CLIENT://%s", ports[LOCAL_CLIENT].address);
+    if (cluster->plan.has_http)
+        (void)fprintf(file, "\nadmin.http.listener=%s\nschema.registry.listener=%s", ports[LOCAL_ADMIN].address,
+                      ports[LOCAL_REGISTRY].address);
+    (void)fputs("\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=", file);
     for (int32_t i = 0; i < cluster->node_count; i++)
-        (void)fprintf(file, "%s%d@127.0.0.1:%u", i ? "," : "", i, cluster->nodes[i].controller.number);
-    (void)fprintf(file, "\n%s", settings);
+        (void)fprintf(file, "%s%d@%s", i ? "," : "", i, cluster->nodes[i].ports[LOCAL_CONTROLLER].address);
+    (void)fprintf(file, "\n%s", cluster->plan.settings[id]);
     return fclose(file) == 0;
+}
+
+static void init_local_node(struct local_cluster *cluster, int32_t id)
+{
+    struct local_node *node = &cluster->nodes[id];
+    size_t count = 0;
+    while (cluster->plan.arguments[count]) count++;
+    node->stdout_fd = -1;
+    node->config_path = ARENA_TEXT(&cluster->arena, "%s/%d.properties", cluster->directory, id);
+    node->log_path = ARENA_TEXT(&cluster->arena, "%s/%d.log", cluster->directory, id);
+    node->argv = (const char **)arena_calloc(&cluster->arena, count + 4, sizeof *node->argv);
+    node->argv[0] = "skiff";
+    for (size_t i = 0; i < count; i++) node->argv[i + 1] = cluster->plan.arguments[i];
+    node->argv[count + 1] = "--config";
+    node->argv[count + 2] = node->config_path;
 }
 
 /* ---- nodes ---- */
 
 /* Runs between fork() and exec(), so it makes only system calls. */
-static void exec_local_node(const struct local_node *node, pid_t parent)
+static void exec_local_node(const struct local_node *node, pid_t parent, int stdout_fd)
 {
     sigset_t none;
     int log = open(node->log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
@@ -108,18 +156,41 @@ static void exec_local_node(const struct local_node *node, pid_t parent)
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     os_die_with_parent();
-    if (getppid() == parent && log >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0)
-        (void)execl(os_program_path(), "skiff", "server", "--config", node->config_path, (char *)NULL);
+    if (getppid() == parent && log >= 0 && dup2(stdout_fd, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0)
+        (void)execv(os_program_path(), (char *const *)(uintptr_t)node->argv);
     _exit(STATUS_EXEC_FAILED);
+}
+
+static void close_node_stdout(struct local_node *node)
+{
+    if (node->stdout_fd >= 0) (void)close(node->stdout_fd);
+    node->stdout_fd = -1;
 }
 
 const char *local_cluster_start_node(struct local_cluster *cluster, int32_t id)
 {
+    struct local_node *node = &cluster->nodes[id];
+    int ends[2];
+    close_node_stdout(node);
+    if (os_pipe(ends) != 0) return explain_errno(cluster, "start a process");
     pid_t parent = getpid(), pid = fork();
-    if (pid < 0) return explain_errno(cluster, "start a process");
-    if (pid == 0) exec_local_node(&cluster->nodes[id], parent);
-    cluster->nodes[id].pid = pid;
-    return NULL;
+    if (pid == 0) exec_local_node(node, parent, ends[1]);
+    const char *failure = pid < 0 ? explain_errno(cluster, "start a process") : NULL;
+    (void)close(ends[1]);
+    node->stdout_fd = ends[0];
+    node->pid = failure ? 0 : pid;
+    node->was_killed = node->is_paused = false;
+    return failure;
+}
+
+void local_cluster_kill_node(struct local_cluster *cluster, int32_t id)
+{
+    struct local_node *node = &cluster->nodes[id];
+    local_cluster_signal(cluster, id, SIGKILL);
+    if (node->pid) (void)waitpid(node->pid, &node->wait_status, 0);
+    close_node_stdout(node);
+    node->pid = 0;
+    node->was_killed = true;
 }
 
 void local_cluster_signal(const struct local_cluster *cluster, int32_t id, int signal_number)
@@ -137,52 +208,113 @@ bool local_cluster_is_running(struct local_cluster *cluster, int32_t id)
 const char *local_cluster_explain_exit(struct local_cluster *cluster, int32_t id)
 {
     int status = cluster->nodes[id].wait_status;
-    return ARENA_TEXT(&cluster->arena, "node %d exited unexpectedly with %s %d: see %s", id, WIFSIGNALED(status) ? "signal" : "status",
-                      WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), cluster->nodes[id].log_path);
+    return ARENA_TEXT(&cluster->arena, "node %d exited unexpectedly with %s %d", id, WIFSIGNALED(status) ? "signal" : "status",
+                      WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
 }
 
-static const char *await_local_nodes(struct local_cluster *cluster)
+/* Each node that allows faults warns of that, which is no news to the caller. */
+static bool is_warning_line(const char *line) { return !strstr(line, "] INFO [") && !strstr(line, "--allow-faults"); }
+
+void local_cluster_list_warnings(struct local_cluster *cluster, struct writer *text)
+{
+    char line[LOG_LINE_BYTES_MAX];
+    struct arena_mark mark = arena_mark(&cluster->arena);
+    for (int32_t i = 0; i < cluster->node_count; i++) {
+        FILE *log = fopen(cluster->nodes[i].log_path, "re");
+        if (!log) continue;
+        while (fgets(line, sizeof line, log))
+            if (is_warning_line(line)) writer_bytes(text, arena_printf(&cluster->arena, "node %d: %s", i, line));
+        (void)fclose(log);
+        if (!local_cluster_is_running(cluster, i) && !cluster->nodes[i].was_killed && WIFSIGNALED(cluster->nodes[i].wait_status))
+            writer_bytes(text, arena_printf(&cluster->arena, "%s\n", local_cluster_explain_exit(cluster, i)));
+    }
+    arena_rewind(&cluster->arena, mark);
+}
+
+/* ---- waiting ---- */
+
+bool local_cluster_is_cancelled(const struct local_cluster *cluster)
+{
+    return cluster->plan.is_cancelled && cluster->plan.is_cancelled(cluster->plan.user);
+}
+
+/* Waits for at most a tick. False: the node has exited. */
+static bool read_node_stdout(struct local_node *node)
+{
+    char byte = 0;
+    if (poll(&(struct pollfd){.fd = node->stdout_fd, .events = POLLIN}, 1, TICK_MS) <= 0) return true;
+    if (read(node->stdout_fd, &byte, 1) != 1) {
+        (void)waitpid(node->pid, &node->wait_status, 0);
+        node->pid = 0;
+    }
+    close_node_stdout(node);
+    return node->pid != 0;
+}
+
+const char *local_cluster_await_nodes(struct local_cluster *cluster)
+{
+    for (int32_t waited_ms = 0; waited_ms < READY_TIMEOUT_MS && !local_cluster_is_cancelled(cluster);) {
+        int32_t starting = 0;
+        for (int32_t i = 0; i < cluster->node_count; i++) {
+            struct local_node *node = &cluster->nodes[i];
+            if (!node->pid || node->is_paused || node->stdout_fd < 0) continue;
+            if (!read_node_stdout(node)) return local_cluster_explain_exit(cluster, i);
+            starting += node->stdout_fd >= 0;
+        }
+        if (starting == 0) return NULL;
+        waited_ms += starting * TICK_MS;
+    }
+    return local_cluster_is_cancelled(cluster) ? "the cluster is stopping" : "the local cluster was not ready within a minute";
+}
+
+/* A node serves as soon as it is unfenced itself, which may be a moment before its metadata has the others. */
+static const char *await_complete_metadata(struct local_cluster *cluster)
 {
     struct client *client = client_create_unconnected(READY_TIMEOUT_MS);
     const char *failure = NULL;
-    size_t count = 0;
-    for (int64_t began_us = client_now_us(client); !failure && count < (size_t)cluster->node_count;) {
-        if (!client_may_try_again(client, began_us)) failure = "the local cluster was not ready within a minute";
-        if (client_connect(client, cluster->addresses, CLIENT_BROKERS)) (void)client_nodes(client, &count);
-        for (int32_t i = 0; i < cluster->node_count; i++)
-            if (!local_cluster_is_running(cluster, i)) failure = local_cluster_explain_exit(cluster, i);
+    int64_t deadline_us = client_now_us(client) + (int64_t)READY_TIMEOUT_MS * 1000;
+    for (int32_t i = 0; i < cluster->node_count && !failure;) {
+        size_t count = 0;
+        if (client_connect(client, plaintext_address(cluster, i), CLIENT_BROKERS)) (void)client_nodes(client, &count);
+        if (count == (size_t)cluster->node_count)
+            i++;
+        else if (client_now_us(client) > deadline_us || local_cluster_is_cancelled(cluster))
+            failure = ARENA_TEXT(&cluster->arena, "node %d knows only %zu of %d brokers", i, count, cluster->node_count);
+        else
+            (void)poll(NULL, 0, 2);
     }
     client_destroy(client);
     return failure;
 }
 
-const char *local_cluster_create(struct local_cluster *cluster, int32_t node_count, const char *const *settings)
+/* ---- the cluster ---- */
+
+const char *local_cluster_create(struct local_cluster *cluster, const struct local_plan *plan)
 {
     arena_init(&cluster->arena, SIZE_MAX);
+    cluster->plan = *plan;
     const char *failure = make_cluster_directory(cluster);
     if (failure) return failure;
-    cluster->nodes = arena_calloc(&cluster->arena, (size_t)node_count, sizeof *cluster->nodes);
-    cluster->addresses = "";
-    for (int32_t i = 0; i < node_count; i++) {
-        struct local_node *node = &cluster->nodes[cluster->node_count++];
-        node->controller.fd = -1;
-        if (!reserve_local_port(&node->client) || !reserve_local_port(&node->controller)) return explain_errno(cluster, "reserve a port");
-        cluster->addresses = ARENA_TEXT(&cluster->arena, "%s%s127.0.0.1:%u", cluster->addresses, i ? "," : "", node->client.number);
+    cluster->nodes = arena_calloc(&cluster->arena, (size_t)plan->node_count, sizeof *cluster->nodes);
+    cluster->node_count = plan->node_count;
+    for (int32_t i = 0; i < plan->node_count; i++) init_local_node(cluster, i);
+    failure = reserve_local_ports(cluster);
+    for (int32_t i = 0; i < plan->node_count && !failure; i++) {
+        const char *address = cluster->nodes[i].ports[LOCAL_CLIENT].address;
+        cluster->addresses = i ? ARENA_TEXT(&cluster->arena, "%s,%s", cluster->addresses, address) : address;
+        failure = write_local_config(cluster, i) ? local_cluster_start_node(cluster, i) : explain_errno(cluster, "write a config");
     }
-    for (int32_t i = 0; i < node_count && !failure; i++)
-        failure =
-            write_local_config(cluster, i, settings[i]) ? local_cluster_start_node(cluster, i) : explain_errno(cluster, "write a config");
-    return failure ? failure : await_local_nodes(cluster);
+    if (!failure) failure = local_cluster_await_nodes(cluster);
+    return failure || plan->node_count == 1 ? failure : await_complete_metadata(cluster);
 }
 
 void local_cluster_destroy(struct local_cluster *cluster, bool keeps_directory)
 {
+    for (int32_t i = 0; i < cluster->node_count; i++) local_cluster_signal(cluster, i, SIGKILL); /* at once, so that none fails over */
     for (int32_t i = 0; i < cluster->node_count; i++) {
-        const struct local_node *node = &cluster->nodes[i];
-        local_cluster_signal(cluster, i, SIGKILL);
-        if (node->pid) (void)waitpid(node->pid, NULL, 0);
-        if (node->client.fd >= 0) (void)close(node->client.fd);
-        if (node->controller.fd >= 0) (void)close(node->controller.fd);
+        local_cluster_kill_node(cluster, i);
+        for (size_t use = 0; use < LOCAL_PORT_COUNT; use++)
+            if (cluster->nodes[i].ports[use].address) (void)close(cluster->nodes[i].ports[use].fd);
     }
     if (cluster->directory) {
         if (keeps_directory) (void)!write(cluster->cleanup_fd, "", 1);

@@ -115,7 +115,9 @@ const char *chaos_start(struct chaos *chaos, struct verifier *v)
 {
     (void)signal(SIGXFSZ, SIG_IGN); /* the nodes inherit this */
     prng_init(&chaos->prng, (uint64_t)v->options.seed);
-    const char *failure = local_cluster_create(&chaos->cluster, CHAOS_NODES, CHAOS_NODE_SETTINGS);
+    static const char *const arguments[] = {"server", NULL};
+    const struct local_plan plan = {.node_count = CHAOS_NODES, .settings = CHAOS_NODE_SETTINGS, .arguments = arguments};
+    const char *failure = local_cluster_create(&chaos->cluster, &plan);
     if (failure) return failure;
     v->console.bootstrap.servers = chaos->cluster.addresses;
     if (!v->options.replication_factor) v->options.replication_factor = CHAOS_NODES;

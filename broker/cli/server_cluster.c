@@ -1,0 +1,207 @@
+#include "broker/cli/server_cluster.h"
+
+#include "broker/cli/cluster_commands.h"
+#include "broker/process/addresses_json.h"
+#include "broker/process/refuse.h"
+#include "common/array.h"
+#include "common/checked.h"
+#include "common/str.h"
+#include "common/version.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define DEFAULT_PORT 9092
+#define TICK_MS      100
+/* The journal and direct writes would wait for the disk. Each partition of an internal topic is a folder to create and to remove. */
+#define TEMPORARY_SETTINGS                                                                                                                 \
+    "log.journal.bytes=0\nlog.flush.direct.min.bytes=0\nadmin.http.records=read\n"                                                         \
+    "group.initial.rebalance.delay.ms=0\ngroup.streams.initial.rebalance.delay.ms=0\n"                                                     \
+    "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3\nshare.coordinator.state.topic.num.partitions=3\n"
+
+static const int STOP_SIGNALS[] = {SIGTERM, SIGINT, SIGHUP};
+static const enum config_key CHOSEN_KEYS[] = {
+    CONFIG_NODE_ID,
+    CONFIG_BROKER_ID,
+    CONFIG_PROCESS_ROLES,
+    CONFIG_LOG_DIRS,
+    CONFIG_LOG_DIR,
+    CONFIG_METADATA_LOG_DIR,
+    CONFIG_LISTENERS,
+    CONFIG_ADVERTISED_LISTENERS,
+    CONFIG_CONTROLLER_QUORUM_VOTERS,
+    CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+    CONFIG_ADMIN_HTTP_LISTENER,
+    CONFIG_ADMIN_HTTP_TLS,
+    CONFIG_SCHEMA_REGISTRY_LISTENER,
+    CONFIG_SCHEMA_REGISTRY_SECURITY_PROTOCOL,
+};
+
+struct supervisor {
+    struct local_cluster cluster;
+    const struct server_options *options;
+    struct arena arena;
+    pid_t parent;
+};
+
+/* ---- the plan ---- */
+
+/* Returns the override as the nodes get it. NULL: stderr says why they cannot. */
+static const char *adapt_override(struct supervisor *supervisor, const char *assignment, struct local_plan *plan)
+{
+    struct slice value = slice_str(assignment), name;
+    (void)str_split(&value, '=', &name);
+    name = str_trim(name);
+    for (size_t i = 0; i < ARRAY_COUNT(CHOSEN_KEYS); i++) {
+        if (!slice_equal_str(name, config_table[CHOSEN_KEYS[i]].name)) continue;
+        (void)refuse_start("--nodes chooses %.*s itself: leave that setting out, or start each node with a config", SLICE_ARG(name));
+        return NULL;
+    }
+    if (!value.p || !slice_equal_str(name, config_table[CONFIG_LISTENER_SECURITY_PROTOCOL_MAP].name)) return assignment;
+    if (!str_begins_with(str_trim(value), "CLIENT:") || strchr(assignment, ',')) {
+        (void)refuse_start("with --nodes, %.*s names only the listener CLIENT, as in CLIENT:SASL_SSL", SLICE_ARG(name));
+        return NULL;
+    }
+    plan->has_client_listener = true;
+    return ARENA_TEXT(&supervisor->arena, "%s,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT", assignment);
+}
+
+static bool plan_node_arguments(struct supervisor *supervisor, struct local_plan *plan)
+{
+    const struct server_options *options = supervisor->options;
+    const char **next = (const char **)arena_calloc(&supervisor->arena, 2 * options->override_count + 4, sizeof *next);
+    plan->arguments = next;
+    *next++ = "internal";
+    *next++ = TEMPORARY_NODE_COMMAND;
+    if (options->allows_faults) *next++ = "--allow-faults";
+    for (size_t i = 0; i < options->override_count; i++) {
+        const char *assignment = adapt_override(supervisor, options->overrides[i], plan);
+        if (!assignment) return false;
+        *next++ = "--override";
+        *next++ = assignment;
+    }
+    return true;
+}
+
+static bool plan_cluster(struct supervisor *supervisor, struct local_plan *plan)
+{
+    const char *given = supervisor->options->port;
+    int64_t port = DEFAULT_PORT;
+    int port_max = UINT16_MAX + 1 - plan->node_count, replicas = (int)min_i64(plan->node_count, 3), in_sync = replicas == 3 ? 2 : 1;
+    if (given && (!str_parse_i64(slice_str(given), &port) || port < 0 || port > port_max))
+        return refuse_start("--port %s: give the first node's port, up to %d, or 0 for free ports", given, port_max);
+    plan->first_port = (uint16_t)port;
+    const char **settings = (const char **)arena_calloc(&supervisor->arena, (size_t)plan->node_count, sizeof *settings);
+    for (int32_t i = 0; i < plan->node_count; i++)
+        settings[i] =
+            ARENA_TEXT(&supervisor->arena, TEMPORARY_SETTINGS "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, in_sync);
+    plan->settings = settings;
+    return plan_node_arguments(supervisor, plan);
+}
+
+/* ---- running ---- */
+
+/* Blocked signals stay pending for should_stop_cluster(). One that is ignored, as under nohup, stays ignored. */
+static void block_cluster_signals(void)
+{
+    sigset_t blocked;
+    struct sigaction action;
+    (void)sigemptyset(&blocked);
+    for (size_t i = 0; i < ARRAY_COUNT(STOP_SIGNALS); i++)
+        if (sigaction(STOP_SIGNALS[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) (void)sigaddset(&blocked, STOP_SIGNALS[i]);
+    (void)sigprocmask(SIG_BLOCK, &blocked, NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+static bool should_stop_cluster(void *user)
+{
+    const struct supervisor *supervisor = user;
+    sigset_t pending;
+    (void)sigpending(&pending);
+    for (size_t i = 0; i < ARRAY_COUNT(STOP_SIGNALS); i++)
+        if (sigismember(&pending, STOP_SIGNALS[i]) == 1) return true;
+    return supervisor->options->exits_with_parent && getppid() != supervisor->parent;
+}
+
+static void print_cluster_addresses(struct supervisor *supervisor)
+{
+    const struct local_cluster *cluster = &supervisor->cluster;
+    struct arena *arena = &supervisor->arena;
+    struct node_addresses *nodes = arena_calloc(arena, (size_t)cluster->node_count, sizeof *nodes);
+    for (int32_t i = 0; i < cluster->node_count; i++) {
+        const struct local_node *node = &cluster->nodes[i];
+        nodes[i] = (struct node_addresses){.id = i,
+                                           .pid = node->pid,
+                                           .address = node->ports[LOCAL_CLIENT].address,
+                                           .registry_url = ARENA_TEXT(arena, "http://%s", node->ports[LOCAL_REGISTRY].address),
+                                           .admin_url = ARENA_TEXT(arena, "http://%s", node->ports[LOCAL_ADMIN].address),
+                                           .log_path = node->log_path};
+    }
+    if (supervisor->options->prints_json) {
+        addresses_print_json(cluster->addresses, nodes, (size_t)cluster->node_count);
+    } else if (supervisor->options->prints_bootstrap) {
+        (void)puts(cluster->addresses);
+    } else {
+        (void)printf("skiff %s: a temporary cluster on %s\n", SKIFF_VERSION, cluster->addresses);
+        for (int32_t i = 0; i < cluster->node_count; i++)
+            (void)printf("node %d: pid %d, dashboard %s, registry %s\n", i, (int)nodes[i].pid, nodes[i].admin_url, nodes[i].registry_url);
+        (void)printf("Data and logs are in %s, and are removed on exit.\n", cluster->directory);
+    }
+}
+
+static void print_cluster_warnings(struct local_cluster *cluster)
+{
+    struct writer text = {0};
+    local_cluster_list_warnings(cluster, &text);
+    (void)fprintf(stderr, "%.*s", SLICE_ARG(writer_slice(&text)));
+    writer_deinit(&text);
+}
+
+/* People kill nodes to watch a failover, so the cluster goes on while it has one. */
+static const char *watch_cluster_nodes(struct supervisor *supervisor)
+{
+    struct local_cluster *cluster = &supervisor->cluster;
+    print_cluster_warnings(cluster);
+    for (; !should_stop_cluster(supervisor); (void)poll(NULL, 0, TICK_MS)) {
+        bool has_node = false;
+        for (int32_t i = 0; i < cluster->node_count; i++) {
+            if (cluster->nodes[i].pid && !local_cluster_is_running(cluster, i))
+                (void)fprintf(stderr, "skiff: %s\n", local_cluster_explain_exit(cluster, i));
+            has_node |= cluster->nodes[i].pid != 0;
+        }
+        if (!has_node) return "all nodes have exited";
+    }
+    return NULL;
+}
+
+static const char *supervise_cluster(struct supervisor *supervisor, bool reads_commands)
+{
+    print_cluster_addresses(supervisor);
+    /* A parent that ended before getppid() was first called shows only here: nobody reads the pipe. */
+    if (fflush(stdout) != 0 && supervisor->options->exits_with_parent) return NULL;
+    if (!reads_commands) return watch_cluster_nodes(supervisor);
+    cluster_commands_serve(&supervisor->cluster);
+    return NULL;
+}
+
+int server_cluster_run(const struct server_options *options, int32_t node_count, bool reads_commands)
+{
+    struct supervisor supervisor = {.options = options, .parent = getppid()};
+    struct local_plan plan = {.node_count = node_count, .has_http = true, .is_cancelled = should_stop_cluster, .user = &supervisor};
+    arena_init(&supervisor.arena, SIZE_MAX);
+    bool is_good = plan_cluster(&supervisor, &plan);
+    if (is_good) {
+        block_cluster_signals();
+        const char *failure = local_cluster_create(&supervisor.cluster, &plan);
+        if (!failure) failure = supervise_cluster(&supervisor, reads_commands);
+        if (failure && !should_stop_cluster(&supervisor)) {
+            is_good = refuse_start("%s", failure);
+            print_cluster_warnings(&supervisor.cluster);
+        }
+        local_cluster_destroy(&supervisor.cluster, false);
+    }
+    arena_deinit(&supervisor.arena);
+    return is_good ? 0 : 1;
+}
