@@ -24,7 +24,7 @@ SHELL  := /bin/bash
 
 # Goals that only build use all cores, unless -j says otherwise. Goals that test run one at a time: tests/run.py fills the cores itself.
 # Make 4.3 shows the -j of a parent make only in the environment.
-BUILD_GOALS := all analyze unit sim check-build install dist deb image static build/%
+BUILD_GOALS := all analyze unit sim check-build install dist deb image static packages wheel npm jar go-module build/%
 ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(shell nproc)
 endif

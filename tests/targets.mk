@@ -58,8 +58,8 @@ test-containers: ## long: the image in Docker, the chart on Kubernetes (root, mi
 	@$(call PREPARE,long) image
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(CONTAINERS_RUN)
 
-test-static: ## long: the static program in bare roots and with all clients, and the build for macOS (root)
-	@$(call PREPARE,long) static
+test-static: ## long: the static program in bare roots and with all clients, its packages, and the build for macOS (root)
+	@$(call PREPARE,long) static packages
 	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(STATIC_RUN)
 
 # Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.

@@ -21,6 +21,7 @@ BASE = "af3dc46a"
 LINTERS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "skiff/linters"  # deploy/deps.sh fills it
 NODE_MODULES = LINTERS / "node/node_modules"
 SUFFIXES = {".c": "c", ".h": "c", ".sh": "shell", ".bash": "shell", ".py": "python", ".js": "js", ".mjs": "js", ".cjs": "js"}
+SUFFIXES |= {".ts": "ts", ".java": "java", ".go": "go"}
 SHEBANGS = {"shell": rb"#!.*\b(ba|da)?sh\b", "python": rb"#!.*\bpython", "js": rb"#!.*\bnode"}
 DIFF = ["--raw", "-z", "--no-abbrev", "-B", "-M", "-l0"]  # -B: a file may move to a path that another one leaves
 CHANGE = re.compile(r":\d+ \d+ (\w+) (\w+) (?:([RC])\d*\0([^\0]+)|([A-Z])\d*)\0([^\0]+)\0")
@@ -102,6 +103,12 @@ def run_shellcheck(tool: str, files: list[str]) -> str:
     return findings_of(tool, "--format=gcc", *files)
 
 
+def run_gofmt(tool: str, files: list[str]) -> str:
+    """Its status is 0 even if it lists files."""
+    done = subprocess.run([tool, "-l", *files], capture_output=True, text=True)
+    return done.stderr + done.stdout.replace("\n", ": not formatted\n")
+
+
 def run_ruff(tool: str, files: list[str]) -> str:
     return findings_of(tool, "check", "--no-cache", "--output-format=concise", *files)
 
@@ -128,7 +135,8 @@ def run_eslint(tool: str, files: list[str]) -> str:
 
 def run_tsc(tool: str, files: list[str]) -> str:
     """tsc also checks the old files that a new one imports. Those findings are dropped."""
-    flags = "--allowJs --checkJs --strict --noEmit --skipLibCheck --target es2022 --module preserve --moduleDetection force --types node"
+    flags = "--allowJs --checkJs --strict --noEmit --skipDefaultLibCheck --target es2022 --module preserve"
+    flags += " --moduleDetection force --types node"
     output = findings_of(tool, *flags.split(), "--typeRoots", str(NODE_MODULES / "@types"), *files)
     findings = re.split(r"(?m)^(?=\S)", output)
     return "".join(text for text in findings if not (place := re.match(r"(.+?)\(\d+,\d+\): ", text)) or place[1] in files)
@@ -164,14 +172,17 @@ def main() -> int:
     languages = {path: language_of(path) for path in list_new_files(base)}
     c, shell, python, js = ([path for path in languages if languages[path] == wanted] for wanted in ("c", "shell", "python", "js"))
     yaml = [path for path in languages if path.endswith((".yaml", ".yml")) and "/templates/" not in path]
+    shipped = list(filter(needs_types, languages))  # javac's lints and `go vet` run with the packages' build and tests
+    ts, java, go = ([path for path in shipped if languages[path] == wanted] for wanted in ("ts", "java", "go"))
     passed = [
-        report("clang-format-19", run_clang_format, c),
+        report("clang-format-19", run_clang_format, c + java),
         report("clang-tidy-19", run_clang_tidy, c),
         report("shellcheck", run_shellcheck, shell),
         report(LINTERS / "python/bin/ruff", run_ruff, python),
         report(LINTERS / "python/bin/mypy", run_mypy, list(filter(needs_types, python))),
         report(NODE_MODULES / ".bin/eslint", run_eslint, js),
-        report(NODE_MODULES / ".bin/tsc", run_tsc, list(filter(needs_types, js))),
+        report(NODE_MODULES / ".bin/tsc", run_tsc, list(filter(needs_types, js)) + ts),
+        report("gofmt", run_gofmt, go),
         report(LINTERS / "python/bin/hadolint", run_hadolint, [path for path in languages if Path(path).name == "Dockerfile"]),
         report(LINTERS / "python/bin/yamllint", run_yamllint, yaml),
     ]

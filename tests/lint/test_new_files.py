@@ -32,6 +32,9 @@ FAULTS = [
     ("hadolint", "Dockerfile", "FROM debian\n", "DL3006"),
     ("yamllint", "deploy/twice.yaml", "a: 1\na: 2\n", "key-duplicates"),
     ("tsc", "broker/untyped.js", UNTYPED_JS, "TS7006"),
+    ("tsc", "deploy/types.d.ts", "export const a: Nowhere;\n", "TS2304"),
+    ("clang-format-19", "deploy/Format.java", "class  Format {}\n", "clang-format-violations"),
+    ("gofmt", "deploy/format.go", "package  format\n", "not formatted"),
 ]
 CLEAN = {
     "common/clean.c": '#include "common/old.h"\n',

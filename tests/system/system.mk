@@ -7,10 +7,10 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights passwords ports))
-CHECK_RUN_ASAN += $(call system,faults/faults)
+CHECK_RUN_ASAN += $(call system,faults/faults process/nodes)
 COMPAT_RUN += $(call system,faults/real_clients)
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
-DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted examples/examples nodes/remove_voters \
+DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \
                 nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
                 $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a runbook/jobs \
@@ -20,7 +20,7 @@ COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak se
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter tests/system/kubernetes/%,$(SYSTEM_TESTS))
-STATIC_RUN += $(call system,static/*)
+STATIC_RUN += $(call system,static/*) $(filter tests/system/packages/%,$(SYSTEM_TESTS))
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
@@ -62,12 +62,14 @@ soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--m
 SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))
 check-store: $(STORE_PROGRAMS)
 check-kubernetes: image
+check-packages: packages
 check-released: released-build
 check-install test-packages: deb dist image
 $(SYSTEM_TARGETS): check-%: release-build
 	STORE_TOOLS=$(B) tests/run.py -t 3600 $(filter tests/system/$*/%,$(SYSTEM_TESTS))
 
 # Other names, and parts of folders.
+check-examples: check-packages
 check-fault: check-disks
 check-migration: check-migrate
 check-stores: check-store
@@ -81,4 +83,4 @@ test-packages: $(call system,install/testcontainers install/fresh_clone)
 check-integration check-kernel-tls test-cross test-packages test-readme: release-build
 	tests/run.py --name $@ -t 3600 $(filter %.sh,$^)
 .PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
-        check-integration check-kernel-tls test-cross test-packages test-readme
+        check-examples check-integration check-kernel-tls test-cross test-packages test-readme

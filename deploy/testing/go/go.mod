@@ -1,0 +1,3 @@
+module skiff.example/skifftest
+
+go 1.21

@@ -1,0 +1,35 @@
+"""pytest's fixture `kafka`, and the marker of that name."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+import pytest
+
+from .cluster import Kafka
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "kafka(nodes=1, config={}): the size and the broker settings of the fixture `kafka`")
+
+
+@pytest.fixture
+def kafka(request: pytest.FixtureRequest) -> Iterator[Kafka]:
+    """A new cluster for this test. The markers of its module, class and function add up; the closest one wins."""
+    options: dict[str, Any] = {}
+    for marker in reversed(list(request.node.iter_markers("kafka"))):
+        if marker.args:
+            raise TypeError("the marker takes keywords, as in @pytest.mark.kafka(nodes=3)")
+        options = {**options, **marker.kwargs, "config": {**options.get("config", {}), **marker.kwargs.get("config", {})}}
+    with Kafka(**options) as cluster:
+        yield cluster
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    if report.failed:
+        for fixture in (getattr(item, "funcargs", None) or {}).values():
+            if isinstance(fixture, Kafka) and (warnings := fixture.warnings()):
+                report.sections.append(("Kafka broker warnings", warnings))

@@ -1,0 +1,94 @@
+package orders
+
+import (
+	"net/http"
+	"os"
+	"reflect"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"skiff.example/skifftest"
+)
+
+func same(t *testing.T, expected, actual any) {
+	t.Helper()
+	if !reflect.DeepEqual(expected, actual) {
+		t.Fatalf("expected %#v, got %#v", expected, actual)
+	}
+}
+
+func connect(t *testing.T, brokers []string, options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(brokers...), kgo.AllowAutoTopicCreation(),
+		kgo.DefaultProduceTopic("orders"), kgo.MetadataMinAge(50*time.Millisecond))...)
+	same(t, nil, err)
+	t.Cleanup(client.Close)
+	return client
+}
+
+func order(t *testing.T, brokers []string) {
+	same(t, nil, connect(t, brokers).ProduceSync(t.Context(), kgo.StringRecord("two oars")).FirstErr())
+}
+
+func TestPassingRecordsGroupAndRegistry(t *testing.T) {
+	t.Parallel()
+	kafka := skifftest.Start(t)
+	client := connect(t, kafka.Brokers)
+	key, headers := []byte{255, 0}, []kgo.RecordHeader{{Key: "é", Value: []byte{}}}
+	for range 1500 {
+		client.Produce(t.Context(), &kgo.Record{Key: key, Timestamp: time.UnixMilli(7), Headers: headers}, nil)
+	}
+	same(t, nil, client.Flush(t.Context()))
+	last := skifftest.Record{Offset: 1499, Timestamp: 7, Key: key, Headers: []skifftest.Header{{Key: "é", Value: []byte{}}}}
+	same(t, last, kafka.Records("orders")[1499])
+
+	member := connect(t, kafka.Brokers, kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"))
+	same(t, key, member.PollFetches(t.Context()).Records()[0].Key)
+	kafka.Rebalance("shipping")
+	kafka.EvictMember("shipping", "")
+
+	schema := strings.NewReader(`{"schema":"\"string\""}`)
+	response, err := http.Post(kafka.RegistryURL()+"/subjects/orders-value/versions", "application/json", schema)
+	same(t, nil, err)
+	same(t, http.StatusOK, response.StatusCode)
+}
+
+func TestPassingTransactions(t *testing.T) {
+	t.Parallel()
+	kafka := skifftest.Start(t)
+	actions := map[string]func(string){"fenced": kafka.FenceProducer, "expired": kafka.ExpireTransaction, "committed": func(string) {}}
+	for id, action := range actions {
+		client := connect(t, kafka.Brokers, kgo.TransactionalID(id))
+		same(t, nil, client.BeginTransaction())
+		same(t, nil, client.ProduceSync(t.Context(), kgo.StringRecord(id)).FirstErr())
+		action(id)
+		same(t, id == "committed", client.EndTransaction(t.Context(), kgo.TryCommit) == nil)
+	}
+	records := kafka.Records("orders")
+	same(t, 1, len(records))
+	same(t, "committed", string(records[0].Value))
+}
+
+func TestPassingFailover(t *testing.T) {
+	t.Parallel()
+	kafka := skifftest.Start(t, skifftest.Nodes(3), skifftest.Config("num.partitions", 2))
+	order(t, kafka.Brokers)
+	leader := kafka.LeaderOf("orders", 1)
+	leader.Kill()
+	same(t, false, kafka.LeaderOf("orders", 1) == leader)
+	leader.Restart()
+	leader.Pause()
+	leader.Resume()
+	same(t, 1, len(kafka.Records("orders")))
+}
+
+func TestFailing(t *testing.T) {
+	skifftest.Start(t, skifftest.Config("colour", "blue")).Fault(skifftest.Fault{API: "Produce", Close: true}, func() {})
+}
+
+func TestKilled(t *testing.T) {
+	skifftest.Start(t, skifftest.Nodes(3)).Nodes[1].Pause()
+	same(t, nil, syscall.Kill(os.Getpid(), syscall.SIGKILL))
+}

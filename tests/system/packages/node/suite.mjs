@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startKafka } from 'skiff-kafka';
+import { connect, order } from './shop.js';
+
+/** @type {(name: string, options: import('skiff-kafka').KafkaOptions, run: (kafka: import('skiff-kafka').KafkaCluster) => any) => void} */
+function testWithKafka(name, options, run) {
+  test(name, { timeout: 120_000 }, async (t) => {
+    const kafka = await startKafka(options);
+    t.after(kafka.stop);
+    await run(kafka);
+  });
+}
+
+testWithKafka('passing: records, a group and the registry', {}, async (kafka) => {
+  const key = Buffer.from([255, 0]);
+  await order(kafka.brokers, [{ key, value: null, timestamp: '7', headers: { é: '' } }, ...Array(1500).fill({ value: 'oar' })]);
+  const [first, ...others] = await kafka.records('orders');
+  assert.deepEqual(first, { partition: 0, offset: 0, timestamp: 7, key, value: null, headers: [{ key: 'é', value: Buffer.from('') }] });
+  assert.equal(others.length, 1500);
+
+  const consumer = connect(kafka.brokers).consumer({ groupId: 'shipping', maxWaitTimeInMs: 100, heartbeatInterval: 100 });
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  assert.deepEqual(await new Promise((resolve) => consumer.run({ eachMessage: async ({ message }) => resolve(message.key) })), key);
+  for (const action of [kafka.rebalance, kafka.evictMember]) {
+    await Promise.all([new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve)), action('shipping')]);
+  }
+  await consumer.disconnect();
+
+  const post = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ schema: '"string"' }) };
+  assert.match(await (await fetch(`${kafka.registryUrl}/subjects/orders-value/versions`, post)).text(), /"id":1/);
+});
+
+testWithKafka('passing: transactions', {}, async (kafka) => {
+  for (const [id, action] of Object.entries({ fenced: kafka.fenceProducer, expired: kafka.expireTransaction, committed: null })) {
+    const producer = connect(kafka.brokers).producer({ transactionalId: id, idempotent: true, retry: { retries: 5 } });
+    await producer.connect();
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'orders', messages: [{ value: id }] });
+    await action?.(id);
+    await (action ? assert.rejects(transaction.commit()) : transaction.commit());
+    await producer.disconnect();
+  }
+  assert.deepEqual((await kafka.records('orders')).map((record) => String(record.value)), ['committed']);
+});
+
+testWithKafka('passing: failover', { nodes: 3, quiet: true }, async (kafka) => {
+  await order(kafka.brokers);
+  const leader = await kafka.leaderOf('orders');
+  await leader.kill();
+  assert.notEqual(await kafka.leaderOf('orders'), leader);
+  await Promise.all([leader.restart(), leader.pause(), leader.resume()]);
+  assert.equal((await kafka.records('orders')).length, 1);
+});
+
+testWithKafka('passing: faults', {}, async (kafka) => {
+  await assert.rejects(kafka.fault({ api: 'Produce', error: 'MESSAGE_TOO_LARGE', times: Infinity }, () => order(kafka.brokers)), /larger/);
+  await kafka.fault({ api: 'Produce', loseAnswer: true }, () => order(kafka.brokers));
+  assert.equal((await kafka.records('orders')).length, 2);
+});
+
+test('passing: mistakes, and clusters that nobody stops', async () => {
+  await assert.rejects(startKafka({ config: { 'num.partition': 2 } }), /did you mean num.partitions/);
+  // @ts-expect-error
+  await assert.rejects(startKafka({ node: 3 }), /not node/);
+  const clusters = await Promise.all(Array.from({ length: 8 }, () => startKafka()));
+  for (const kafka of clusters) await assert.rejects(kafka.records('orders'), /orders/);
+});
+
+testWithKafka('failing', { config: { colour: 'blue' } }, (kafka) => kafka.fault({ api: 'Produce', close: true }, () => {}));
+
+testWithKafka('killed', { nodes: 3 }, async (kafka) => {
+  await kafka.nodes[1].pause();
+  process.kill(process.pid, 'SIGKILL');
+});
