@@ -130,6 +130,7 @@ enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size)
 enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size)
 {
     (void)env;
+    if (io_skips_flushes()) return ERR_OK; /* a file without blocks is also removed without the disk */
     /* Btrfs does not compress what is written into reserved space. So a file that grows gets none, unlike one that is reserved whole. */
     if (position > 0 && os_file_system_of(io_fd(file)) == OS_FS_BTRFS) return ERR_OK;
     if (OS_RETRY(os_allocate(io_fd(file), position, size)) == 0) return ERR_OK;

@@ -10,5 +10,5 @@ for limit in 1:30 3:150; do
 import skiff_kafka, statistics, sys, timeit
 seconds = timeit.repeat(lambda: skiff_kafka.Kafka(int(sys.argv[1])).stop(), number=1, repeat=50)
 print(round(1000 * statistics.median(seconds)))' "${limit%:*}")
-  check "nodes=${limit%:*} takes a median of $ms ms, which is under ${limit#*:}" test "$ms" -lt "${limit#*:}"
+  check "nodes=${limit%:*} takes under ${limit#*:} ms: the median is $ms" test "$ms" -lt "${limit#*:}"
 done
