@@ -94,10 +94,12 @@ void io_connect_on_writable(struct io_stream *stream)
 
 /* ---- look-up ------------------------------------------------------------------------------------------------------- */
 
+/* Connections to one name share a look-up. Otherwise the retries for a name whose look-up hangs would fill all threads. */
 struct io_resolve {
     struct lane_job job;
-    struct io_stream *stream; /* NULL: the stream was closed meanwhile */
-    char host[HOST_MAX + 1], port[8];
+    struct list_node node;
+    struct list streams;
+    char host[HOST_MAX + 1];
     int result;
     struct addrinfo *found;
 };
@@ -106,12 +108,11 @@ static void run_resolve(struct lane_job *job)
 {
     struct io_resolve *resolve = CONTAINER_OF(job, struct io_resolve, job);
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG | AI_NUMERICSERV};
-    resolve->result = getaddrinfo(resolve->host, resolve->port, &hints, &resolve->found);
+    resolve->result = getaddrinfo(resolve->host, "0", &hints, &resolve->found);
     /* Not AI_ADDRCONFIG: on a machine that has only the loopback interface it would find no address. */
     hints.ai_flags = AI_NUMERICSERV;
-    if (resolve->result != 0) resolve->result = getaddrinfo(resolve->host, resolve->port, &hints, &resolve->found);
-    if (resolve->result != 0 && io_is_localhost(resolve->host))
-        resolve->result = getaddrinfo(IO_LOOPBACK, resolve->port, &hints, &resolve->found);
+    if (resolve->result != 0) resolve->result = getaddrinfo(resolve->host, "0", &hints, &resolve->found);
+    if (resolve->result != 0 && io_is_localhost(resolve->host)) resolve->result = getaddrinfo(IO_LOOPBACK, "0", &hints, &resolve->found);
 }
 
 static void take_addresses(struct io_stream *stream, const struct addrinfo *found)
@@ -119,16 +120,20 @@ static void take_addresses(struct io_stream *stream, const struct addrinfo *foun
     stream->addresses = mem_calloc(ADDRESSES_MAX, sizeof *stream->addresses);
     for (; found && stream->address_count < ADDRESSES_MAX; found = found->ai_next) {
         if (found->ai_family != AF_INET && found->ai_family != AF_INET6) continue;
-        memcpy(&stream->addresses[stream->address_count++], found->ai_addr, found->ai_addrlen);
+        void *address = memcpy(&stream->addresses[stream->address_count++], found->ai_addr, found->ai_addrlen);
+        if (found->ai_family == AF_INET)
+            ((struct sockaddr_in *)address)->sin_port = htons(stream->connect_port);
+        else
+            ((struct sockaddr_in6 *)address)->sin6_port = htons(stream->connect_port);
     }
 }
 
 static void finish_resolve(struct lane_job *job, bool tells)
 {
     struct io_resolve *resolve = CONTAINER_OF(job, struct io_resolve, job);
-    struct io_stream *stream = resolve->stream;
-    if (stream) {
-        stream->resolve = NULL;
+    list_remove(&resolve->node);
+    for (struct list_node *node; (node = list_pop_front(&resolve->streams));) {
+        struct io_stream *stream = CONTAINER_OF(node, struct io_stream, resolving);
         if (resolve->result == 0) take_addresses(stream, resolve->found);
         stream->connect_err = stream->address_count ? ERR_OK : ERR_UNRESOLVED;
         if (tells) try_next(stream);
@@ -137,10 +142,24 @@ static void finish_resolve(struct lane_job *job, bool tells)
     mem_free(resolve);
 }
 
+static struct io_resolve *find_or_start_resolve(struct io *io, const char *host)
+{
+    LIST_FOR_EACH (&io->resolves, node) {
+        struct io_resolve *running = CONTAINER_OF(node, struct io_resolve, node);
+        if (strcmp(running->host, host) == 0) return running;
+    }
+    struct io_resolve *resolve = mem_alloc(sizeof *resolve);
+    resolve->job = (struct lane_job){.run = run_resolve, .finish = finish_resolve};
+    (void)snprintf(resolve->host, sizeof resolve->host, "%s", host);
+    list_init(&resolve->streams);
+    list_push_back(&io->resolves, &resolve->node);
+    lane_submit(&io->resolve_lane, &resolve->job);
+    return resolve;
+}
+
 void io_connect_cancel(struct io_stream *stream)
 {
-    if (stream->resolve) stream->resolve->stream = NULL;
-    stream->resolve = NULL;
+    if (list_is_linked(&stream->resolving)) list_remove(&stream->resolving);
     mem_free(stream->addresses);
     stream->addresses = NULL;
 }
@@ -176,13 +195,8 @@ struct env_stream *io_connect(struct env *env, const char *host, uint16_t port, 
         stream->address_count = 1;
         try_next(stream);
     } else {
-        struct io_resolve *resolve = mem_alloc(sizeof *resolve);
-        resolve->job = (struct lane_job){.run = run_resolve, .finish = finish_resolve};
-        resolve->stream = stream;
-        (void)snprintf(resolve->host, sizeof resolve->host, "%s", host);
-        (void)snprintf(resolve->port, sizeof resolve->port, "%u", port);
-        stream->resolve = resolve;
-        lane_submit(&io->resolve_lane, &resolve->job);
+        stream->connect_port = port;
+        list_push_back(&find_or_start_resolve(io, host)->streams, &stream->resolving);
     }
     return &stream->stream;
 }

@@ -351,6 +351,7 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
     lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);
+    list_init(&io->resolves);
     lane_init(&io->resolve_lane, io, "resolve", RESOLVE_THREADS);
     lane_init(&io->handshake_lane, io, "handshake", HANDSHAKE_THREADS);
     lane_init(&io->download_lane, io, "download", 2);

@@ -66,15 +66,16 @@ struct io {
     struct list messages, finished_jobs;
 
     struct lane commit_lane, durable_lane, read_lane, work_lane, chore_lane, resolve_lane, handshake_lane, download_lane;
+    struct list resolves;       /* look-ups of names that have not finished */
     struct list undelivered;    /* messages that have left the mailbox */
     struct list durable_writes; /* jobs that go to their lane when the turn ends */
 
     struct direct_buffers *direct_buffers; /* NULL before the first direct write */
 
     struct list streams, listeners, unsent;
-    struct list dead; /* streams to free when the turn is over */
+    struct list dead;                       /* streams to free when the turn is over */
     _Atomic uint64_t cache_hidden_until_ns; /* page_cache.c; any thread */
-    int spare_fd;     /* when descriptors run out this one is closed, so that one more connection can be accepted and closed */
+    int spare_fd; /* when descriptors run out this one is closed, so that one more connection can be accepted and closed */
     struct list locks, stores;
     struct io_signal {
         uv_signal_t handle;
@@ -176,7 +177,8 @@ struct io_stream {
     uint32_t first, count, capacity;
     int64_t queued;
     struct env_timer timer; /* limits first the connecting, later env_stream_finish() */
-    struct io_resolve *resolve;
+    struct list_node resolving;
+    uint16_t connect_port;
     enum err connect_err;               /* the error of the addresses tried so far */
     struct sockaddr_storage *addresses; /* those that are still to be tried */
     uint32_t address_at, address_count;

@@ -9,7 +9,7 @@ UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off demotion err
                   produce_records produce_refusal produce_txn refusal request_limits settings_told tiers txn_coordinator waiting_requests)
 
 # Its system calls answer as some kernels and signals make them.
-LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync)
+LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync getaddrinfo)
 # It switches the generated code off, to compare it with the interpreter.
 LINK_test_codec_hot := $(call wrap,hot_codec_of)
 # Its crashes take the process's memory, too.

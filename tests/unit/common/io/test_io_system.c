@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,6 +45,7 @@ ssize_t __real_pwritev(int fd, const struct iovec *parts, int count, off_t posit
 ssize_t __wrap_pwritev(int fd, const struct iovec *parts, int count, off_t position);
 int __real_mincore(void *start, size_t size, unsigned char *states);
 int __wrap_mincore(void *start, size_t size, unsigned char *states);
+int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found);
 
 static bool is_interrupted(void)
 {
@@ -110,6 +112,14 @@ int __wrap_fdatasync(int fd)
     if (is_interrupted()) return -1;
     if (kernel.flushes_wanted > 0) wait_for_others();
     return __real_fdatasync(fd);
+}
+
+/* No name is known, and that of "hangs" waits for the mutex. */
+int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found)
+{
+    (void)port, (void)hints, (void)found;
+    if (strcmp(host, "hangs") == 0 && pthread_mutex_lock(&kernel.mutex) == 0) pthread_mutex_unlock(&kernel.mutex);
+    return EAI_NONAME;
 }
 
 /* ---- a file -------------------------------------------------------------------------------------------------------- */
@@ -303,6 +313,25 @@ START_TEST(timer_is_on_time_where_the_machine_has_slept_before)
 }
 END_TEST
 
+static void on_unresolved(void *io, struct env_stream *stream, const struct env_stream_event *event)
+{
+    ck_assert_int_eq(event->err, ERR_UNRESOLVED);
+    env_stream_close(io_env(io), stream);
+    io_stop(io);
+}
+
+START_TEST(stream_retries_for_a_name_that_hangs_do_not_delay_other_names)
+{
+    struct io *io = io_create(NULL);
+    pthread_mutex_lock(&kernel.mutex);
+    for (uint16_t port = 1; port < 20; port++) env_stream_close(io_env(io), env_connect(io_env(io), "hangs", port, 1, on_unresolved, io));
+    (void)env_connect(io_env(io), "other", 1, 20 * SECOND_US, on_unresolved, io);
+    io_run(io);
+    pthread_mutex_unlock(&kernel.mutex);
+    io_destroy(io);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -310,6 +339,7 @@ int main(void)
         TEST(file_cold_bytes_are_found_without_nowait_and_reads_come_to_an_end),
         TEST(file_blocks_are_written_and_read_on_larger_sectors),
         TEST(file_a_read_of_nothing_before_the_end_is_told_as_not_in_memory),
+        TEST(stream_retries_for_a_name_that_hangs_do_not_delay_other_names),
         TEST(lane_flushes_of_one_round_run_at_the_same_time),
         TEST(timer_that_became_due_while_the_machine_slept_fires_soon_after),
         TEST(timer_is_on_time_where_the_machine_has_slept_before),
