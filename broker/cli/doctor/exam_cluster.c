@@ -113,6 +113,10 @@ static void examine_members(struct exam *exam, const struct cluster_view *view)
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
         if (node->is_up && !node->is_broker) exam_config(exam, node->id, node->facts);
+        if (node->is_up && node->is_voter && !node->is_voting)
+            exam_add(exam, FINDING_DEGRADED, "node-down", node->id,
+                     EXAM_TEXT(exam, "node %d runs, but takes no part in the quorum", node->id),
+                     "see skiff quorum status, and stop no other voter; a node with a new disk gets its vote back when it has caught up");
         if (node->is_up || (!node->is_broker && !node->is_voter)) continue;
         exam_add(exam, FINDING_DEGRADED, "node-down", node->id, EXAM_TEXT(exam, "node %d is down", node->id),
                  "start it, or see its log; for one that is permanently lost, see skiff node --help");
