@@ -111,9 +111,9 @@ void os_close_from(int first_fd)
     for (int fd = first_fd; fd < FD_SETSIZE; fd++) (void)close(fd);
 }
 
-bool os_await_signal(const sigset_t *signals, int64_t timeout_ms)
+int os_await_signal(const sigset_t *signals, int64_t timeout_ms)
 {
-    return sigtimedwait(signals, NULL, &(struct timespec){timeout_ms / 1000, timeout_ms % 1000 * 1000000}) > 0;
+    return sigtimedwait(signals, NULL, &(struct timespec){timeout_ms / 1000, timeout_ms % 1000 * 1000000});
 }
 
 void os_raise_file_limit(void)

@@ -143,13 +143,14 @@ void os_close_from(int first_fd)
     for (int fd = getdtablesize() - 1; fd >= first_fd; fd--) (void)close(fd);
 }
 
-bool os_await_signal(const sigset_t *signals, int64_t timeout_ms)
+int os_await_signal(const sigset_t *signals, int64_t timeout_ms)
 {
     for (sigset_t pending; sigpending(&pending) != 0 || !(pending & *signals); timeout_ms -= SIGNAL_POLL_MS) {
-        if (timeout_ms <= 0) return false;
+        if (timeout_ms <= 0) return -1;
         (void)usleep(SIGNAL_POLL_MS * 1000);
     }
-    return sigwait(signals, &(int){0}) == 0;
+    int number = 0;
+    return sigwait(signals, &number) == 0 ? number : -1;
 }
 
 /* The limit starts at 256. The hard limit says "unlimited", but the kernel has one of its own. */

@@ -97,8 +97,8 @@ void os_name_thread(const char *name);
 /* Kills this process when the thread ends that started it. Has no effect on macOS. */
 void os_die_with_parent(void);
 void os_close_from(int first_fd);
-/* Takes one of these blocked signals, or returns false after the timeout. */
-bool os_await_signal(const sigset_t *signals, int64_t timeout_ms);
+/* Takes one of these blocked signals and returns it, or -1 after the timeout. */
+int os_await_signal(const sigset_t *signals, int64_t timeout_ms);
 /* Raises the limit of open files as far as the system allows. */
 void os_raise_file_limit(void);
 int os_limit_file_size(pid_t pid, const struct rlimit *limit);

@@ -81,6 +81,7 @@ void workload_produce(struct verifier *v, int32_t index)
         int64_t now_ms = verifier_now_ms(), next_ms = (now_ms / PRODUCE_PERIOD_MS + 1) * PRODUCE_PERIOD_MS;
         for (; now_ms < next_ms; now_ms = verifier_now_ms()) (void)v->rd->poll(producer.handle, (int)(next_ms - now_ms));
     }
+    if (v->options.move_to) (void)v->rd->flush(producer.handle, 5 * VERIFY_POLL_MS);
     do { /* each record needs its outcome before the next producer starts */
         (void)v->rd->purge(producer.handle, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     } while (v->rd->flush(producer.handle, VERIFY_POLL_MS) && v->phase != VERIFY_ENDED);

@@ -32,6 +32,7 @@ struct verify_run {
     struct chaos chaos;
     bool has_started; /* each client has worked once */
     bool is_interrupted;
+    bool wants_move;
 };
 
 static void *run_client_thread(void *user)
@@ -70,14 +71,15 @@ static void join_client_threads(struct verify_run *run)
 static bool tick_run(struct verify_run *run)
 {
     struct verifier *v = run->v;
-    bool is_signalled = os_await_signal(&run->stop_signals, VERIFY_POLL_MS);
+    int signal_number = os_await_signal(&run->stop_signals, VERIFY_POLL_MS);
+    run->wants_move = signal_number == SIGUSR1;
     size_t shown = run->totals.finding_count;
     int64_t second = (verifier_now_ms() - v->began_ms) / 1000;
     run->totals = verifier_totals(v);
     for (; shown < run->totals.finding_count; shown++) verify_report_finding(v, &run->totals.findings[shown]);
     if (second > run->second) verify_report_progress(v, &run->totals);
     run->second = second;
-    return !is_signalled;
+    return signal_number <= 0 || run->wants_move;
 }
 
 static const char *copy_client_error(struct verifier *v, const char *error)
@@ -169,21 +171,46 @@ static const char *drain_run(struct verify_run *run)
                    : NULL;
 }
 
+static const char *start_all_clients(struct verify_run *run)
+{
+    bool have_started = start_client_threads(run, workload_produce, min_i64(run->v->options.partitions, VERIFY_PRODUCERS_MAX)) &&
+                        start_client_threads(run, workload_consume, 2) && start_client_threads(run, workload_pipeline, 1) &&
+                        start_client_threads(run, workload_read_output, 1) && start_client_threads(run, workload_read_history, 1);
+    return have_started ? NULL : "the system has no thread left: raise ulimit -u";
+}
+
+/* The judge stays, so the other cluster must have all that this one has acknowledged. */
+static const char *move_clients(struct verify_run *run)
+{
+    struct verifier *v = run->v;
+    const char *next = v->options.move_to;
+    char why[CONSOLE_ERROR_MAX];
+    for (int64_t until_ms = verifier_now_ms() + v->options.timeout_ms; run->thread_count > 0; join_client_threads(run))
+        if (verifier_now_ms() > until_ms) return explain_stall(v, "the stop of the clients");
+    verify_report_event(v, "the clients have stopped; SIGUSR1 starts them at %s", next);
+    do {
+        if (!tick_run(run)) return "the move was interrupted";
+    } while (!run->wants_move);
+    v->options.move_to = v->console.bootstrap.addresses;
+    v->console.bootstrap.addresses = next;
+    if (v->rd->conf_set(v->conf, "bootstrap.servers", next, why, sizeof why)) return CONSOLE_TEXT(&v->console, "--move-to: %s", why);
+    judge_reset_pauses(verifier_lock(v));
+    verifier_unlock(v);
+    verifier_set_phase(v, VERIFY_RUNNING);
+    verify_report_event(v, "the clients have moved to %s", next);
+    return start_all_clients(run);
+}
+
 static const char *run_workloads(struct verify_run *run)
 {
     struct verifier *v = run->v;
     const struct verify_options *options = &v->options;
     verify_report_event(v, "topics %s-{in,out}: partitions %" PRId64 ", replication factor %" PRId64, v->name, options->partitions,
                         options->replication_factor);
-    if (!start_client_threads(run, workload_produce, min_i64(options->partitions, VERIFY_PRODUCERS_MAX)) ||
-        !start_client_threads(run, workload_consume, 2) || !start_client_threads(run, workload_pipeline, 1) ||
-        !start_client_threads(run, workload_read_output, 1) || !start_client_threads(run, workload_read_history, 1))
-        return "the system has no thread left: raise ulimit -u";
-    while (tick_run(run) && !console_signal() && verifier_now_ms() - v->began_ms < options->duration_ms) {
-        const char *obstacle = supervise_run(run);
-        if (obstacle) return obstacle;
-    }
-    return drain_run(run);
+    const char *obstacle = start_all_clients(run);
+    while (!obstacle && tick_run(run) && !console_signal() && verifier_now_ms() - v->began_ms < options->duration_ms)
+        obstacle = run->wants_move ? move_clients(run) : supervise_run(run);
+    return obstacle ? obstacle : drain_run(run);
 }
 
 static void clean_up_topics(struct verifier *v, int status)
@@ -195,12 +222,13 @@ static void clean_up_topics(struct verifier *v, int status)
 }
 
 /* Threads inherit the mask, so only tick_run() gets these signals. */
-static void block_stop_signals(sigset_t *signals)
+static void block_stop_signals(sigset_t *signals, bool moves)
 {
     struct sigaction hangup;
     (void)sigemptyset(signals);
     (void)sigaddset(signals, SIGINT);
     (void)sigaddset(signals, SIGTERM);
+    if (moves) (void)sigaddset(signals, SIGUSR1);
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN) (void)sigaddset(signals, SIGHUP);
     (void)pthread_sigmask(SIG_BLOCK, signals, NULL);
     (void)signal(SIGPIPE, SIG_IGN); /* Ctrl-C also ends a `| tee` */
@@ -212,7 +240,7 @@ static int check_cluster(struct verify_run *run)
     struct exporter exporter = {0};
     if (!console_connect(&v->console)) return verify_report_verdict(v, "no connection to the cluster");
     if (!verifier_configure(v)) return CLI_MISUSED;
-    block_stop_signals(&run->stop_signals);
+    block_stop_signals(&run->stop_signals, v->options.move_to != NULL);
     const char *obstacle = exporter_start(&exporter, v);
     if (!obstacle && !own_topics_create(v)) obstacle = explain_client_error(v, v->last_error);
     v->began_ms = verifier_now_ms();

@@ -19,7 +19,7 @@ enum verify_phase { VERIFY_RUNNING, VERIFY_DRAINING, VERIFY_ENDED };
 
 struct verify_options {
     int64_t duration_ms, timeout_ms, rate, record_size, partitions, replication_factor, seed;
-    const char *prefix, *metrics;
+    const char *prefix, *metrics, *move_to;
     struct pairs topic_config;
     bool is_acks_one, keeps_topics, is_chaos;
 };

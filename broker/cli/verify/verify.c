@@ -114,6 +114,8 @@ int command_verify(int argc, char **argv)
         {"--keep-topics", NULL, "keep the topics even if nothing was found", .flag = &to->keeps_topics},
         {"--timeout", "TIME", .help = "how long to wait for progress at the start and the end (2m)"},
         {"--metrics", "HOST:PORT", "serve /metrics for Prometheus", .text = &to->metrics},
+        {"--move-to", "HOST:PORT,...", "for a link: SIGUSR1 stops the clients, the next starts them at the other cluster",
+         .text = &to->move_to, .not_with = "--chaos"},
         {"--chaos", NULL, "check three local nodes under kills, pauses, full disks and restarts", .flag = &to->is_chaos,
          .not_with = "--bootstrap-server --command-config"},
         {"--seed", "N", "of the faults (random)", .integer = &to->seed, .only_with = "--chaos"},
