@@ -262,7 +262,7 @@ const char *env_stream_subject(const struct env_stream *stream);
 /* Gets a small document from an http:, https: or file: URL. The struct must live until done(), or until the env drops its operations. */
 struct env_download {
     const char *url;
-    struct tls_options trust; /* only its truststore counts; without one, the system's certificates do */
+    struct tls_options trust;  /* only its truststore counts; without one, the system's certificates do */
     const char *form, *header; /* both NULL, or the body and one header line of a POST, which follows no redirect */
     size_t bytes_max;
     /* `body` lives during the call. Null: `reason` says what went wrong. */
@@ -363,8 +363,8 @@ struct env_ops {
     void (*work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*chore)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
     void (*read_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
-    void (*network_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg); /* for `kerberos`: fn waits for a server */
-    void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg); /* NULL: there are no threads */
+    void (*network_work)(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg); /* fn waits for a server */
+    void (*parallel)(size_t count, void (*fn)(void *arg, size_t number), void *arg);            /* NULL: there are no threads */
     void (*post)(struct env *target, struct env_message *message);
     void (*mark)(struct env *env, const char *name);
     /* The earliest timer has changed: wake up at `at_us`. INT64_MAX: there is no timer. */

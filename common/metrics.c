@@ -109,17 +109,11 @@ static double merge_values(enum metric_id id, double a, double b)
         ADDED,
         HIGHEST,
         LOWEST
-    } rules[METRIC_COUNT] = {[METRIC_METADATA_INDEX] = LOWEST,
-                             [METRIC_CERTIFICATE_EXPIRY] = LOWEST,
-                             [METRIC_DIR_FREE_BYTES] = LOWEST,
-                             [METRIC_DIR_FULL_IN_SECONDS] = LOWEST,
-                             [METRIC_SCRUB_PASSES] = LOWEST,
-                             [METRIC_DIR_SIZE_BYTES] = HIGHEST,
-                             [METRIC_DIR_SCARCE] = HIGHEST,
-                             [METRIC_OFFLINE_DIRS] = HIGHEST,
-                             [METRIC_FULL_DIRS] = HIGHEST,
-                             [METRIC_CLEANER_DIRTY_RATIO] = HIGHEST,
-                             [METRIC_CLEANER_OVERDUE_SECONDS] = HIGHEST};
+    } rules[METRIC_COUNT] = {
+        [METRIC_METADATA_INDEX] = LOWEST,      [METRIC_CERTIFICATE_EXPIRY] = LOWEST,   [METRIC_DIR_FREE_BYTES] = LOWEST,
+        [METRIC_DIR_FULL_IN_SECONDS] = LOWEST, [METRIC_SCRUB_PASSES] = LOWEST,         [METRIC_DIR_SIZE_BYTES] = HIGHEST,
+        [METRIC_DIR_SCARCE] = HIGHEST,         [METRIC_LINK_LAG_SECONDS] = HIGHEST,    [METRIC_OFFLINE_DIRS] = HIGHEST,
+        [METRIC_FULL_DIRS] = HIGHEST,          [METRIC_CLEANER_DIRTY_RATIO] = HIGHEST, [METRIC_CLEANER_OVERDUE_SECONDS] = HIGHEST};
     return rules[id] == ADDED ? a + b : (rules[id] == HIGHEST) == (a > b) ? a : b;
 }
 

@@ -1,4 +1,4 @@
-/* A tool's token for OAUTHBEARER: from a file, or from an issuer by the client credentials grant (RFC 6749, 4.4). Main thread. */
+/* A tool's token for OAUTHBEARER: from a file, or from an issuer by the client credentials grant (RFC 6749, 4.4). Any thread. */
 #ifndef SKIFF_BROKER_CLIENT_BEARER_TOKEN_H
 #define SKIFF_BROKER_CLIENT_BEARER_TOKEN_H
 

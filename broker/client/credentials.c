@@ -4,49 +4,57 @@
 #include "broker/client/secret_sources.h"
 #include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
+#include "common/config/properties.h"
 #include "common/io/kerberos.h"
+#include "common/map.h"
 #include "common/str.h"
 
 #include <time.h>
 
-static struct credentials current;
-static struct bearer_source token_source;
-static int64_t token_renewal_s;
-static struct arena texts; /* lives as long as the process */
+struct identity {
+    struct arena *texts;
+    struct credentials now;
+    struct bearer_source token_source;
+    int64_t token_renewal_s;
+};
+
+static struct arena own_texts = {.cap = SIZE_MAX}; /* lives as long as the process */
+static struct identity own = {.texts = &own_texts};
 
 struct client_settings {
     const char *(*find)(const void *user, const char *name);
     const void *user;
+    struct identity *identity;
 };
 
 static const char *find_client_setting(const void *user, enum config_key key)
 {
     const struct client_settings *settings = user;
     const char *value = settings->find(settings->user, config_table[key].name);
-    return value ? (const char *)arena_printf(&texts, "%.*s", SLICE_ARG(str_trim(slice_str(value)))).p : config_table[key].default_text;
+    return value ? arena_text(settings->identity->texts, str_trim(slice_str(value))) : config_table[key].default_text;
 }
 
-static const char *read_client_jaas_file(enum sasl_mechanism mechanism, struct jaas_entry **entry)
+static const char *read_client_jaas_file(struct identity *identity, enum sasl_mechanism mechanism, struct jaas_entry **entry)
 {
     struct slice file;
-    const char *wrong = jaas_file_read(&texts, &file);
+    const char *wrong = jaas_file_read(identity->texts, &file);
     if (wrong) return wrong;
-    wrong = jaas_parse(file, &texts, entry);
-    if (!wrong) *entry = jaas_merge(*entry, "KafkaClient", sasl_login_module(mechanism), &texts);
-    if (!wrong) wrong = jaas_expand(*entry, java_options_of_process(), &texts);
-    return wrong ? ARENA_TEXT(&texts, "the JAAS file of KAFKA_OPTS: %s", wrong) : NULL;
+    wrong = jaas_parse(file, identity->texts, entry);
+    if (!wrong) *entry = jaas_merge(*entry, "KafkaClient", sasl_login_module(mechanism), identity->texts);
+    if (!wrong) wrong = jaas_expand(*entry, java_options_of_process(), identity->texts);
+    return wrong ? ARENA_TEXT(identity->texts, "the JAAS file of KAFKA_OPTS: %s", wrong) : NULL;
 }
 
-const char *credentials_renew(void)
+static const char *renew_bearer_token(struct identity *identity)
 {
     struct bearer_token token;
     int64_t now_s = time(NULL);
-    if (current.login.mechanism != SASL_OAUTHBEARER || now_s < token_renewal_s) return NULL;
-    const char *wrong = bearer_token_fetch(&token_source, &texts, &token);
+    if (identity->now.login.mechanism != SASL_OAUTHBEARER || now_s < identity->token_renewal_s) return NULL;
+    const char *wrong = bearer_token_fetch(&identity->token_source, identity->texts, &token);
     if (wrong) return wrong;
-    current.login.password = token.text;
-    current.token_expiry_s = now_s + token.lifetime_s;
-    token_renewal_s = now_s + token.lifetime_s / 2;
+    identity->now.login.password = token.text;
+    identity->now.token_expiry_s = now_s + token.lifetime_s;
+    identity->token_renewal_s = now_s + token.lifetime_s / 2;
     return NULL;
 }
 
@@ -62,57 +70,94 @@ static const char *setting_or_option(const struct client_settings *settings, enu
 
 static const char *take_bearer_login(const struct client_settings *settings, const struct jaas_entry *entry)
 {
-    token_source = (struct bearer_source){
+    struct identity *identity = settings->identity;
+    identity->token_source = (struct bearer_source){
         .url = find_client_setting(settings, CONFIG_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL),
         .client_id = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID, entry, "clientId"),
         .client_secret = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET, entry, "clientSecret"),
         .scope = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_SCOPE, entry, "scope"),
         .encodes_header = strcasecmp(find_client_setting(settings, CONFIG_SASL_OAUTHBEARER_HEADER_URLENCODE), "true") == 0};
-    tls_options_fill(&token_source.trust, find_issuer_setting, entry);
-    current.login =
-        (struct sasl_login){.mechanism = SASL_OAUTHBEARER, .user = token_source.client_id ? token_source.client_id : "the token's subject"};
-    token_renewal_s = 0;
-    return credentials_renew();
+    tls_options_fill(&identity->token_source.trust, find_issuer_setting, entry);
+    const char *client_id = identity->token_source.client_id;
+    identity->now.login = (struct sasl_login){.mechanism = SASL_OAUTHBEARER, .user = client_id ? client_id : "the token's subject"};
+    identity->token_renewal_s = 0;
+    return renew_bearer_token(identity);
 }
 
-static const char *check_kerberos_library(void)
+static const char *check_kerberos_library(struct arena *arena)
 {
     char reason[KERBEROS_REASON_MAX];
-    return IO_KERBEROS_OPS.check(&(struct kerberos_options){0}, reason) ? NULL : ARENA_TEXT(&texts, "%s", reason);
+    return IO_KERBEROS_OPS.check(&(struct kerberos_options){0}, reason) ? NULL : ARENA_TEXT(arena, "%s", reason);
 }
 
 static const char *take_client_login(const struct client_settings *settings)
 {
+    struct identity *identity = settings->identity;
     const char *name = settings->find(settings->user, "sasl.mechanism"), *text = find_client_setting(settings, CONFIG_SASL_JAAS_CONFIG);
     enum sasl_mechanism mechanism = name ? sasl_mechanism_find(str_trim(slice_str(name))) : SASL_GSSAPI;
     struct jaas_entry *entries = NULL;
     struct dialer dialer = {0};
     if (mechanism == SASL_MECHANISM_COUNT)
         return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI: this tool has no other";
-    const char *wrong = text ? jaas_parse(slice_str(text), &texts, &entries) : NULL;
-    if (wrong) return (const char *)arena_printf(&texts, "sasl.jaas.config: %s", wrong).p;
-    if (!text) wrong = read_client_jaas_file(mechanism, &entries);
+    const char *wrong = text ? jaas_parse(slice_str(text), identity->texts, &entries) : NULL;
+    if (wrong) return (const char *)arena_printf(identity->texts, "sasl.jaas.config: %s", wrong).p;
+    if (!text) wrong = read_client_jaas_file(identity, mechanism, &entries);
     if (!wrong && mechanism == SASL_OAUTHBEARER) return take_bearer_login(settings, entries);
     if (!wrong && !name && (!entries || jaas_option(entries, "username")))
         return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER, or give GSSAPI a Krb5LoginModule";
     const char *service = find_client_setting(settings, CONFIG_SASL_KERBEROS_SERVICE_NAME);
     if (!wrong)
         wrong = mechanism == SASL_GSSAPI ? dialer_set_kerberos(&dialer, entries, service) : dialer_set_login(&dialer, mechanism, entries);
-    current.login = dialer.login;
-    return wrong || mechanism != SASL_GSSAPI ? wrong : check_kerberos_library();
+    identity->now.login = dialer.login;
+    return wrong || mechanism != SASL_GSSAPI ? wrong : check_kerberos_library(identity->texts);
+}
+
+static const char *take_client_settings(const struct client_settings *settings, const char *owner)
+{
+    struct credentials *now = &settings->identity->now;
+    const char *name = settings->find(settings->user, "security.protocol");
+    enum security_protocol protocol = name ? protocol_find(str_trim(slice_str(name))) : PROTOCOL_PLAINTEXT;
+    if (protocol == PROTOCOL_COUNT) return "security.protocol takes PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+    if (protocol == PROTOCOL_PLAINTEXT) return NULL;
+    *now = (struct credentials){.protocol = protocol_name(protocol), .has_tls = protocol_has_tls(protocol), .tls.name = owner};
+    tls_options_fill(&now->tls, find_client_setting, settings);
+    return protocol_has_sasl(protocol) ? take_client_login(settings) : NULL;
 }
 
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user)
 {
-    struct client_settings settings = {find, user};
-    const char *name = find(user, "security.protocol");
-    enum security_protocol protocol = name ? protocol_find(str_trim(slice_str(name))) : PROTOCOL_PLAINTEXT;
-    if (protocol == PROTOCOL_COUNT) return "security.protocol takes PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
-    if (protocol == PROTOCOL_PLAINTEXT) return NULL;
-    if (!current.protocol) arena_init(&texts, SIZE_MAX);
-    current = (struct credentials){.protocol = protocol_name(protocol), .has_tls = protocol_has_tls(protocol), .tls.name = "this tool"};
-    tls_options_fill(&current.tls, find_client_setting, &settings);
-    return protocol_has_sasl(protocol) ? take_client_login(&settings) : NULL;
+    return take_client_settings(&(struct client_settings){find, user, &own}, "this tool");
 }
 
-const struct credentials *credentials_get(void) { return current.protocol ? &current : NULL; }
+const char *credentials_renew(void) { return renew_bearer_token(&own); }
+const struct credentials *credentials_get(void) { return own.now.protocol ? &own.now : NULL; }
+
+static const char *find_in_link_file(const void *values, const char *name)
+{
+    const struct slice *value = map_get(values, slice_str(name));
+    return value ? (const char *)value->p : NULL;
+}
+
+const char *credentials_read_file(const char *path, struct arena *arena, struct credentials *out)
+{
+    struct identity identity = {.texts = arena};
+    struct properties reader;
+    struct slice text;
+    struct map values;
+    const char *wrong = system_reader.read(path, arena, &text);
+    if (wrong) return wrong;
+    map_init(&values, 0);
+    properties_begin(&reader, text);
+    for (struct property line; properties_next(&reader, arena, &line);) {
+        struct slice *value = arena_alloc(arena, sizeof *value);
+        *value = slice_str(arena_text(arena, line.value));
+        (void)map_remove(&values, line.key);
+        map_put(&values, line.key, value);
+    }
+    MAP_FOR_EACH (&values, struct slice, value)
+        if (!wrong) wrong = providers_fill(&(struct providers){&system_reader, find_in_link_file, .user = &values}, arena, value);
+    if (!wrong) wrong = take_client_settings(&(struct client_settings){find_in_link_file, &values, &identity}, "a link");
+    map_deinit(&values);
+    *out = identity.now;
+    return wrong;
+}

@@ -4,19 +4,14 @@
 #define SKIFF_BROKER_CLIENT_CREDENTIALS_H
 
 #include "proto/net/dialer.h"
-
-struct credentials {
-    const char *protocol; /* "SASL_SSL" */
-    bool has_tls;
-    struct tls_options tls;
-    struct sasl_login login; /* user NULL: no SASL */
-    int64_t token_expiry_s;  /* of OAUTHBEARER, by the wall clock */
-};
+#include "proto/net/login_settings.h"
 
 /* `find` returns the value of a setting, or NULL; values are copied. Returns NULL, or what is wrong, without quoting a secret. */
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user);
 /* Gets a new token for OAUTHBEARER when half of its lifetime is over. Returns NULL, or why the old one stays. */
 const char *credentials_renew(void);
+/* A credentials_reader, for links. It leaves the identity of the process alone. */
+const char *credentials_read_file(const char *path, struct arena *arena, struct credentials *out);
 /* NULL: the protocol is PLAINTEXT. */
 const struct credentials *credentials_get(void);
 

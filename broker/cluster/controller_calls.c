@@ -2,6 +2,7 @@
 #include "broker/cluster/controller_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/links.h"
 
 #define PROPOSALS_PER_REQUEST 5000 /* of METADATA_RECORDS_PER_OPERATION_MAX: one request stays one atomic append */
 
@@ -140,6 +141,8 @@ void controller_channel_cancel_alter(struct controller_channel *cc, struct alter
 
 static void hand_out_ids(struct controller_channel *cc, int64_t now_us)
 {
+    /* The ids have jumped since this block was taken, because producers of another cluster may come with lower ones. */
+    if (cc->image->next_producer_id - cc->next_id >= LINK_PRODUCER_ID_JUMP) cc->ids_left = 0;
     while (cc->ids_left > 0 && !list_is_empty(&cc->id_requests)) {
         struct list_node *node = list_first(&cc->id_requests);
         struct producer_id_request *request = CONTAINER_OF(node, struct producer_id_request, node);

@@ -28,6 +28,9 @@ struct topic_settings {
     enum compression compression;
     enum disk_priority disk_priority;
     int64_t gzip_level, lz4_level, zstd_level;
+    /* The notes of controller/metadata/links.h, or NULL. Only the settings of replicas have them. */
+    const struct Skiff__LinkedTopic *linked;
+    const char *read_only_for;
 };
 
 /* Kafka's defaults, which server.properties overrides. */

@@ -246,6 +246,8 @@ void endpoints_add(struct endpoints *endpoints, int32_t id)
 
 const struct image_listener *call_endpoint(const struct call *call, const struct image_broker *broker)
 {
+    const struct stand_in *stand_in = call->request->stand_in;
+    if (broker && broker->listener_count > 0 && stand_in && stand_in->is_local) return broker->listeners; /* only the id is used */
     if (!broker || !call->request->connection) return NULL;
     return image_broker_listener(broker, slice_str(connection_listener(call->request->connection)));
 }

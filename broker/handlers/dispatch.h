@@ -50,6 +50,7 @@ struct dispatch {
     struct txn_coordinator *transactions;
     struct queues *queues;
     const struct hanging_watch *hanging;
+    struct links *links;
     struct node_security *security;
     struct authorizer *authorizer;
     struct shard_faults *faults; /* NULL without --allow-faults */
@@ -71,13 +72,13 @@ struct dispatch {
     struct quotas quotas;
     struct descriptor_count descriptors;
     int32_t (*busy_percent)(struct env *env); /* optional */
-    size_t waiting_fetch_bytes; /* memory of unanswered fetches; above their budget new fetches do not wait for records */
-    size_t marker_bytes;        /* memory of unanswered WriteTxnMarkers requests */
-    struct histogram *times;    /* one for each API, in the order of handlers[], then one for the fetches of followers */
-    uint64_t *throttled;        /* in the same order: answers after which the client had to be silent for a while */
-    struct call *running;       /* the call whose handler runs now; NULL as soon as it has ended */
-    uint64_t tag_count;         /* of connections that have got a tag */
-    uint64_t refused_count;     /* requests that no handler served, or whose connection was closed for them */
+    size_t waiting_fetch_bytes;               /* memory of unanswered fetches; above their budget new fetches do not wait for records */
+    size_t marker_bytes;                      /* memory of unanswered WriteTxnMarkers requests */
+    struct histogram *times;                  /* one for each API, in the order of handlers[], then one for the fetches of followers */
+    uint64_t *throttled;                      /* in the same order: answers after which the client had to be silent for a while */
+    struct call *running;                     /* the call whose handler runs now; NULL as soon as it has ended */
+    uint64_t tag_count;                       /* of connections that have got a tag */
+    uint64_t refused_count;                   /* requests that no handler served, or whose connection was closed for them */
 };
 
 void dispatch_init(struct dispatch *dispatch, struct env *env, const struct config *config, const struct image *image,

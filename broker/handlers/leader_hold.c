@@ -216,7 +216,7 @@ static void keep_leader_hold(struct leader_hold *hold, const struct held_call *w
 /* Whether the client asks out of the blue, perhaps because its connection to a leader broke. */
 static bool is_sudden(const struct call *call, int64_t now_us)
 {
-    return now_us - connection_notes(call->request->connection)->asked_us >= LEADER_CALM_US;
+    return call->request->connection && now_us - connection_notes(call->request->connection)->asked_us >= LEADER_CALM_US;
 }
 
 /* Called when a client asks: from then on it may ask about any broker. */

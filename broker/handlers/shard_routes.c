@@ -64,6 +64,12 @@ static shard_set route_by_txn(const struct call *call, const void *request)
     return owner_of_txn(call, codec_find_string(api_request(call->api_key), call->api_version, request, "transactional_id"));
 }
 
+static shard_set route_link_query(const struct call *call, const void *message)
+{
+    const struct describe_cluster_request *request = message;
+    return slice_is_null(request->skiff_link) ? 0 : 1u << (uint32_t)request->skiff_shard % call->dispatch->shard_count;
+}
+
 static shard_set route_to_all(const struct call *call, const void *request)
 {
     (void)request;
@@ -341,6 +347,7 @@ static const struct {
     [API_END_TXN] = {route_by_txn, NULL},
     [API_ADD_PARTITIONS_TO_TXN] = {route_add_partitions, NULL},
     [API_DESCRIBE_TRANSACTIONS] = {route_describe_transactions, NULL},
+    [API_DESCRIBE_CLUSTER] = {route_link_query, NULL},
     [API_LIST_TRANSACTIONS] = {route_to_all, merge_listed_transactions},
     [API_WRITE_TXN_MARKERS] = {route_markers, NULL},
     [API_LIST_OFFSETS] = {route_list_offsets, NULL},

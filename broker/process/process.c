@@ -11,6 +11,7 @@
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
+#include "broker/client/credentials.h"
 #include "broker/client/local_brokers.h"
 #include "broker/http/admin.h"
 #include "broker/http/outlook.h"
@@ -407,6 +408,7 @@ static int listen_for_clients(struct process *process)
                                           .allows_faults = process->options.allows_faults,
                                           .count_descriptors = process_count_descriptors,
                                           .busy_percent = io_busy_percent,
+                                          .read_credentials = credentials_read_file,
                                           .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,

@@ -2,6 +2,7 @@
  * leader may lack them only because it has lost them, and then this may be the last copy. */
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "broker/storage/log/log_aside.h"
 #include "common/checked.h"
@@ -37,6 +38,8 @@ static bool has_unclean_election_since(const struct replica_manager *m, struct t
 {
     const struct image_partition *now = image_partition_get(m->image, target.topic_id, target.partition);
     if (!now) return false;
+    const struct replica *replica = replica_find(m, target.topic_id, target.partition);
+    if (replica && replica_is_linked(replica)) return now->recovering;
     int32_t first_epoch = max_i32(MUTANT("unclean_election_is_forgotten") ? 0 : now->unclean_epoch, salvage_first_epoch(now->leader_epoch));
     return now->recovering || (first_epoch > 0 && epoch < first_epoch);
 }
@@ -94,6 +97,7 @@ void replica_discard_expired_tails(struct replica_manager *m) { disks_discard_as
 static bool follows_election_from_elr(const struct replica *replica, int64_t from)
 {
     const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    if (replica_is_linked(replica)) return false;
     return now && plog_epoch_at(replica->log, from) < now->elr_epoch && now->elr_epoch > 0 && !MUTANT("unconfirmed_tail_is_cut");
 }
 

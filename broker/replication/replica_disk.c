@@ -81,7 +81,7 @@ void replica_truncate(const struct replica *replica, int64_t offset)
 void replica_restart_log(const struct replica *replica, int64_t offset)
 {
     env_mark(replica->manager->env, "a follower fell behind its leader's log start");
-    ASSERT(!partition_is_leader(&replica->partition));
+    ASSERT(!partition_is_leader(&replica->partition) || plog_size(replica->log) == 0);
     (void)replica_use_log(replica);
     disk_log_restart(replica->disk, offset, replica_take_drop_cause(replica));
     replica_agreement_on_restart(replica);

@@ -4,6 +4,7 @@
 #include "broker/replication/replica_deleted.h"
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
@@ -54,6 +55,10 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
 static void assign(const struct replica *replica, const struct image_partition *now)
 {
     bool takes_office = now->leader == replica->manager->options.node_id && now->leader_epoch > replica->partition.leader_epoch;
+    if (replica_owes_link_cut(replica)) {
+        replica_stand_by(replica);
+        return;
+    }
     replica_tier_update(replica);
     if (takes_office && !replica_tier_may_lead(replica, now)) return;
     feed_assignment(replica, now);
@@ -147,7 +152,7 @@ void replica_recreate(const struct replica *replica, struct removal_cause cause)
 {
     struct replica_manager *m = replica->manager;
     struct topic_id_partition target = replica->target;
-    ASSERT(replica->partition.role == PARTITION_FOLLOWER);
+    ASSERT(!partition_is_leader(&replica->partition));
     replica_delete(replica, cause);
     const struct image_topic *topic = image_topic_by_id(m->image, target.topic_id);
     if (topic) apply_metadata_partition(m, topic, target.partition);

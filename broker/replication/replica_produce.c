@@ -6,6 +6,7 @@
 #include "broker/replication/replica_deleted.h"
 #include "broker/replication/replica_group_commit_internal.h"
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "common/arena.h"
 #include "common/checked.h"
@@ -14,10 +15,10 @@
 
 #include <stdio.h>
 
-#define APPEND_BATCHES_MAX 64 /* of one partition in one append call */
+#define APPEND_BATCHES_MAX   64                          /* of one partition in one append call */
 #define APPENDS_NS           (4 * (int64_t)TURN_TIME_NS) /* then the loop reads its sockets; a first append makes a directory and files */
 #define DESCRIPTORS_AGAIN_US 1000
-#define TIMEOUT_AGAIN_US   1000
+#define TIMEOUT_AGAIN_US     1000
 
 static struct produce_part *produce_part(const struct replica *replica) { return REPLICA_PART(replica, produce); }
 
@@ -274,12 +275,31 @@ static void check_elsewhere(struct produce_partition *part, const struct batch_c
     batch_checker_submit(part->request->manager->produces->checker, check);
 }
 
+/* A read-only topic still takes markers, because the promotion of its copy waits for them. */
+static enum kafka_error check_link_notes(const struct replica *replica, struct produce_partition *part)
+{
+    const struct topic_settings *settings = replica->settings;
+    char reason[REPLICA_REASON_MAX];
+    if (replica_link_state(replica) == LINK_ENDING) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (replica_is_linked(replica))
+        (void)snprintf(reason, sizeof reason, "This topic is read-only while link %s copies it. Write to the source, or promote the link.",
+                       settings->linked->link);
+    else if (settings->read_only_for && !part->is_marker)
+        (void)snprintf(reason, sizeof reason, "This topic is read-only: link %s moves it to another cluster.", settings->read_only_for);
+    else
+        return KAFKA_NONE;
+    explain_produce(part, reason);
+    return KAFKA_POLICY_VIOLATION;
+}
+
 /* Whether this replica may take the batch, as far as that is known before the append. If the disks of this broker and of others are full,
  * the reason names only our own, because we know its numbers. */
 static enum kafka_error check_place(const struct replica *replica, struct produce_partition *part)
 {
     enum kafka_error error = partition_check_produce(&replica->partition, part->request->acks);
     if (error != KAFKA_NONE && error != KAFKA_NOT_ENOUGH_REPLICAS) return error;
+    enum kafka_error by_link = replica->settings->linked || replica->settings->read_only_for ? check_link_notes(replica, part) : KAFKA_NONE;
+    if (by_link != KAFKA_NONE) return by_link;
     /* Another leader may have appended a marker since the guard was taken. */
     if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (part->request->condition.is_set && replica_awaits_schemas_handover(replica->manager)) return KAFKA_NOT_LEADER_OR_FOLLOWER;

@@ -1,6 +1,7 @@
 /* Q-REFUSE. Tells the controller where logs end: those of partitions without a leader, and those that a follower refuses to truncate
  * because its leader lacks committed records. The controller elects by these reports (controller/control/log_reports.h). */
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/metadata/features.h"
@@ -72,6 +73,7 @@ bool replica_refuses_truncation(const struct replica *replica, int64_t offset, i
     const struct partition *p = &replica->partition;
     struct replica_manager *m = replica->manager;
     if (offset >= p->high_watermark || !has_reports(m) || replica_follows_unclean_election(replica)) return false;
+    if (replica_is_linked(replica) && p->high_watermark == p->log_start) return false; /* it has only begun at the source's start */
     /* The leader has committed at least as many records of its own since. Then fewer are set aside if its history stays. */
     if (leader_high_watermark >= p->high_watermark || MUTANT("follower_never_refuses")) return false;
     *report_part(replica) = (struct report_part){.has_refused = true, .refused_epoch = p->leader_epoch};

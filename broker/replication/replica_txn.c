@@ -2,6 +2,7 @@
 #include "broker/replication/replica_txn.h"
 
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "proto/records/record_batch.h"
 
 /* NULL: the replica does not lead, or the truncation from its time as a follower has not ended. */
@@ -32,7 +33,8 @@ enum kafka_error replica_manager_guard(const struct replica_manager *m, struct u
 static void on_replica_marker_produced(struct replica_produce *produce, int64_t now_us)
 {
     struct replica_marker *marker = CONTAINER_OF(produce, struct replica_marker, produce);
-    marker->error = marker->part.error;
+    /* A linked partition gets its markers from the source. A coordinator here must still be able to end its transaction. */
+    marker->error = marker->part.error == KAFKA_POLICY_VIOLATION ? KAFKA_NONE : marker->part.error;
     marker->offset = marker->part.base_offset;
     marker->done(marker, now_us);
 }
@@ -74,7 +76,7 @@ void replica_manager_each_open_txn(const struct replica_manager *m, void (*each)
                                    void *context)
 {
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
-        const struct producer_state *producers = producers_of_leader(replica);
+        const struct producer_state *producers = replica_is_linked(replica) ? NULL : producers_of_leader(replica);
         for (uint32_t i = 0; producers && i < producers->open_transactions; i++) {
             struct replica_open_txn txn = open_txn_of_producer(replica, producers->open[i]);
             each(context, &txn);

@@ -17,6 +17,7 @@
 #include "common/env.h"
 #include "common/uuid.h"
 #include "controller/security/audit.h"
+#include "proto/net/login_settings.h"
 
 struct broker_node;
 struct image;
@@ -32,6 +33,8 @@ struct broker_node_options {
     void (*count_descriptors)(int64_t *used, int64_t *max);
     /* How busy a shard's loop has been lately. Called on that loop. Optional. */
     int32_t (*busy_percent)(struct env *env);
+    /* For the logins of links. Optional. */
+    credentials_reader *read_credentials;
     /* Makes the loop of one more shard, during broker_node_open(). It must run only after that, and end before the node is destroyed. */
     struct env *(*create_loop)(void *user);
     /* The broker is active: clients are served from now on. Optional. */

@@ -5,6 +5,7 @@
 #include "broker/handlers/faults.h"
 #include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
+#include "broker/link/links.h"
 #include "broker/server/broker_metrics.h"
 #include "broker/server/catalog.h"
 #include "broker/server/server_internal.h"
@@ -189,6 +190,7 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     group_coordinator_apply(shard->groups, &shard->delta, now_us);
     txn_coordinator_apply(shard->transactions, &shard->delta, now_us);
     queues_apply(shard->queues, &shard->delta, now_us);
+    links_apply(shard->links, &shard->delta);
     note_late_brokers(shard, now_us);
     if (is_first_shard(shard)) health_check_on_metadata(shard->node->health);
     image_delta_clear(&shard->delta, &shard->image);
@@ -237,6 +239,7 @@ static void on_broker_active(void *user, bool is_active, int64_t now_us)
     shard->state = BROKER_RUNNING;
     node_security_authorizer(shard->security)->is_loaded = true;
     start_fence_check(shard);
+    links_start(shard->links);
     if (is_first_shard(shard)) broker_node_on_active(shard->node, now_us);
     serve_early(shard);
 }
@@ -388,6 +391,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->transactions = shard->transactions;
     dispatch->queues = shard->queues;
     dispatch->hanging = shard->hanging;
+    dispatch->links = shard->links;
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);
     dispatch->faults = shard->node->options.allows_faults ? shard_faults_create() : NULL;
@@ -417,6 +421,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
                                                config_node_id(shard->config), replicas_of_shard, create_topic_of_queues, shard});
     shard->catalog = catalog_create(
         &(struct catalog_sources){shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups});
+    shard->links =
+        links_create(&(struct links_options){shard->env, shard->config, &shard->image, shard->replicas, node->options.read_credentials});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
     /* The first shard is created before the default of num.shards is known. */
@@ -432,6 +438,7 @@ void broker_shard_stop_coordinators(struct broker_shard *shard)
 {
     catalog_destroy(shard->catalog);
     shard->catalog = NULL;
+    links_stop(shard->links);
     hanging_watch_stop(shard->hanging);
     txn_coordinator_stop(shard->transactions, env_now_us(shard->env));
     group_coordinator_stop(shard->groups, env_now_us(shard->env));
@@ -451,6 +458,7 @@ void broker_shard_destroy(struct broker_shard *shard)
     fence_check_stop(&shard->fence);
     if (shard->controller) {
         broker_shard_stop_coordinators(shard);
+        links_destroy(shard->links);
         dispatch_deinit(&shard->dispatch);
         controller_channel_destroy(shard->controller);
     }
@@ -521,6 +529,7 @@ void broker_shard_measure(const struct broker_shard *shard, struct metrics *metr
     txn_coordinator_measure(shard->transactions, metrics);
     measure_groups(shard->groups, metrics);
     queues_measure(shard->queues, metrics);
+    links_measure(shard->links, metrics);
     if (shard->node->layout.count == 1) broker_shard_measure_lags(shard, metrics);
 }
 

@@ -39,6 +39,7 @@ struct broker_shard {
     struct txn_coordinator *transactions;
     struct queues *queues;
     struct hanging_watch *hanging;
+    struct links *links;
     struct catalog *catalog; /* NULL: there is no object store, or the shard has stopped */
     struct node_security *security;
     struct dispatch dispatch;
@@ -46,8 +47,8 @@ struct broker_shard {
     struct local_calls local;
     struct fence_check fence;
     bool has_stale_metadata; /* health_check.h */
-    struct list early;     /* struct early_request */
-    struct env_timer calm; /* gives memory back after a change of many partitions */
+    struct list early;       /* struct early_request */
+    struct env_timer calm;   /* gives memory back after a change of many partitions */
 };
 
 /* Belongs to the first shard's thread. The others read only what does not change after the start. */
@@ -61,7 +62,7 @@ struct broker_node {
     struct shard_layout layout;
     struct broker_shard *shards[SHARDS_MAX];
     struct dispatch *dispatches[SHARDS_MAX];
-    struct node_disks *disks; /* shard_rounds.c; NULL with one shard */
+    struct node_disks *disks;    /* shard_rounds.c; NULL with one shard */
     struct health_check *health; /* NULL until the broker is active */
     bool is_listening;
     enum kafka_error refusal_error;

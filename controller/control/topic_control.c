@@ -10,6 +10,7 @@
 #include "controller/control/partition_edit.h"
 #include "controller/control/placement.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/links.h"
 #include "controller/metadata/quota.h"
 #include "controller/metadata/topic_rules.h"
 
@@ -285,6 +286,12 @@ static int64_t partitions_of(const struct control *control, const struct create_
 
 void topic_create(struct control *control, const struct create_topics_request *request, struct create_topics_response *response)
 {
+    topic_create_linked(control, request, NULL, response);
+}
+
+void topic_create_linked(struct control *control, const struct create_topics_request *request, const char *const *notes,
+                         struct create_topics_response *response)
+{
     struct creation creation = {.control = control, .defaults = topic_defaults_find(control)};
     map_init(&creation.names, image_seed(control->image));
     map_init(&creation.taken, image_seed(control->image));
@@ -302,6 +309,9 @@ void topic_create(struct control *control, const struct create_topics_request *r
         struct refusal refusal = is_refused(too_large) ? too_large : create_one(&creation, &request->topics[i], result);
         result->error_code = (int16_t)refusal.error;
         result->error_message = refusal.message;
+        if (notes)
+            records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, arena_text(control->arena, result->name),
+                               NOTE_LINKED, notes[i]);
         if (is_refused(refusal) || request->validate_only) records_rollback(control->records);
         records_cut(control->records);
     }
@@ -444,6 +454,9 @@ static struct refusal grow_one(struct control *control, struct placement *placem
         return (struct refusal){KAFKA_TOPIC_AUTHORIZATION_FAILED, SLICE_NULL};
     const struct image_topic *now = image_topic_by_name(control->image, topic->name);
     if (!now) return REFUSE(control, UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition.");
+    const Skiff__LinkedTopic *linked = linked_topic_read(now, control->arena);
+    if (linked && !linked->has_ended && control->access)
+        return REFUSE(control, POLICY_VIOLATION, "Link %s copies this topic: add the partitions at its source.", linked->link);
     if (topic->count == now->partition_count)
         return REFUSE(control, INVALID_PARTITIONS, "Topic already has %d partition(s).", now->partition_count);
     if (topic->count < now->partition_count)

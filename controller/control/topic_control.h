@@ -9,6 +9,9 @@
 /* Refuses the name of an existing topic, and one that collides with it in metrics. */
 struct refusal topic_check_name_is_free(struct control *control, struct slice name);
 void topic_create(struct control *control, const struct create_topics_request *request, struct create_topics_response *response);
+/* Gives each topic its NOTE_LINKED in the same batch, so that it never takes a producer's records. */
+void topic_create_linked(struct control *control, const struct create_topics_request *request, const char *const *notes,
+                         struct create_topics_response *response);
 /* `version` says which of the request's two forms is used (by name before 6). */
 void topic_delete(struct control *control, int16_t version, const struct delete_topics_request *request,
                   struct delete_topics_response *response);

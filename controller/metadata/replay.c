@@ -1,6 +1,7 @@
 #include "controller/metadata/replay.h"
 
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -134,7 +135,8 @@ static const char *change_partition(struct replay *replay, struct image_topic *t
     if (body->n_replicas > REPLICAS_MAX || !has_no_duplicates(replicas)) return "a partition without valid replicas";
     const char *wrong = check_replay_state(body->state, replicas);
     if (wrong) return wrong;
-    if (body->state->partition_epoch != partition->partition_epoch + 1) return "a partition epoch that is not the next one";
+    int64_t step = max_i64((int64_t)body->state->leader_epoch - partition->leader_epoch, 1); /* a link raises both by more */
+    if (body->state->partition_epoch != partition->partition_epoch + step) return "a partition epoch that is not the next one";
     if (body->state->leader_epoch < partition->leader_epoch) return "a leader epoch that goes back";
     if (body->state->leader != partition->leader && body->state->leader_epoch == partition->leader_epoch)
         return "two leaders in one leader epoch";

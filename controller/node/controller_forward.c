@@ -4,6 +4,7 @@
 #include "common/assert.h"
 #include "controller/control/config_control.h"
 #include "controller/control/feature_control.h"
+#include "controller/control/link_control.h"
 #include "controller/control/quota_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/topic_control.h"
@@ -344,9 +345,16 @@ static void decide_update_features(struct operation *operation)
     struct control control = operation_control(operation);
     struct update_features_response response;
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
-    control.controllers = voters_lowest_level(operation->controller);
-    feature_update(&control, (int16_t)forwarded->request->api_version, forwarded->kafka, &response);
-    operation->change = change_features(&operation->arena, forwarded->kafka);
+    const struct update_features_request *request = forwarded->kafka;
+    if (slice_is_null(request->skiff_link)) {
+        control.controllers = voters_lowest_level(operation->controller);
+        feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
+        operation->change = change_features(&operation->arena, request);
+    } else {
+        struct refusal refusal = link_change(&control, request->skiff_link, &operation->change.summary);
+        response.error_code = (int16_t)refusal.error;
+        response.error_message = refusal.message;
+    }
     forward_answer(operation, &response);
 }
 

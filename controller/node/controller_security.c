@@ -10,7 +10,8 @@ void security_lock(struct operation *operation) { operation_lock_name(operation,
 /* As in Kafka, nobody can store ACLs that would have no effect. */
 static bool refuse_without_authorizer(struct operation *operation)
 {
-    if (operation->access && operation->access->has_authorizer) return false;
+    const struct authorizer *own = operation->controller->authorizer; /* decides for the requests of a link, which have no client */
+    if (operation->access ? operation->access->has_authorizer : own && own->is_on) return false;
     forward_answer_error(operation, KAFKA_SECURITY_DISABLED, SLICE_LITERAL("No Authorizer is configured."));
     return true;
 }

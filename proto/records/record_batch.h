@@ -82,6 +82,13 @@ static inline bool record_batch_is_thinned(const struct record_batch *b)
 {
     return b->count <= b->last_offset_delta && (b->count > 0 || b->max_timestamp != NO_TIMESTAMP);
 }
+/* A gap with this in place of a sequence number makes the log forget its producers: those before it are another cluster's. */
+#define SEQUENCE_FORGETS_PRODUCERS (-2)
+static inline bool record_batch_forgets_producers(const struct record_batch *b)
+{
+    return b->base_sequence == SEQUENCE_FORGETS_PRODUCERS && b->count == 0 && b->max_timestamp == NO_TIMESTAMP &&
+           !record_batch_has_producer(b);
+}
 /* Sequences wrap from INT32_MAX to 0. */
 int32_t record_batch_last_sequence(const struct record_batch *batch);
 

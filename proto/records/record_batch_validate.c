@@ -35,7 +35,7 @@ struct record_batch_verdict record_batch_parse_produced(struct slice records, st
 static bool is_gap(const struct record_batch *b)
 {
     return b->count == 0 && b->attributes == 0 && record_batch_size(b) == RECORD_BATCH_HEADER && b->last_offset_delta >= 0 &&
-           b->last_offset_delta < INT32_MAX;
+           b->last_offset_delta < INT32_MAX && !record_batch_forgets_producers(b);
 }
 
 /* Refuses what a client may not send. */

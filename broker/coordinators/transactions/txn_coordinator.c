@@ -7,6 +7,7 @@
 #include "common/metrics.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/links.h"
 
 /* An office's core. */
 struct txn_desk {
@@ -242,6 +243,13 @@ static struct office *find_txn_office(const struct txn_coordinator *c, struct sl
     return NULL;
 }
 
+/* Each transaction that joined a read-only topic would add a marker, and the promotion of its copy would never see the end. */
+static bool is_topic_moving_away(const struct image *image, struct slice name)
+{
+    const struct image_topic *topic = image_topic_by_name(image, name);
+    return topic && image_configs_get(&topic->configs, NOTE_READ_ONLY);
+}
+
 static enum kafka_error look_up_txn_partitions(const struct image *image, struct txn_request *request)
 {
     enum kafka_error error = KAFKA_NONE;
@@ -249,6 +257,7 @@ static enum kafka_error look_up_txn_partitions(const struct image *image, struct
         struct txn_partition *wanted = &request->partitions[i];
         wanted->is_missing = !txn_find_partition(image, wanted->topic, wanted->partition);
         if (wanted->is_missing) error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (!error && is_topic_moving_away(image, wanted->topic)) error = KAFKA_POLICY_VIOLATION;
     }
     return error;
 }

@@ -1,6 +1,6 @@
 // Shows the page that the address names, and keeps it fresh.
 // A page is { title, path, everyMs, content, show(answer) }: show() gets the JSON of `path` again and again.
-import { groupPage, groupsPage, topicPage, topicsPage } from './lists.js';
+import { groupPage, groupsPage, linksPage, topicPage, topicsPage } from './lists.js';
 import { overviewPage } from './overview.js';
 import { ask, el, fill } from './parts.js';
 
@@ -18,7 +18,7 @@ function decoded(name) {
 function pageOf(section, name) {
   if (section === 'topics') return name ? topicPage(decoded(name)) : topicsPage();
   if (section === 'groups') return name === undefined ? groupsPage() : groupPage(decoded(name));
-  return overviewPage();
+  return section === 'links' ? linksPage() : overviewPage();
 }
 
 function showTrouble(text) {
@@ -49,7 +49,7 @@ function refreshIfWatched() {
 }
 
 function open() {
-  const [, section = 'overview', name] = location.hash.match(/^#(topics|groups)(?:\/(.*))?$/) ?? [];
+  const [, section = 'overview', name] = location.hash.match(/^#(topics|groups|links)(?:\/(.*))?$/) ?? [];
   current = pageOf(section, name);
   document.title = `${current.title} · Skiff`;
   for (const a of document.querySelectorAll('nav a')) a.setAttribute('aria-current', a.hash === `#${section}`);

@@ -1,5 +1,5 @@
 // The pages of topics and groups.
-import { badge, count, duration, el, field, fill, link, notice, patch, perSecond, rate, set, size, table, tile } from './parts.js';
+import { badge, count, counted, duration, el, field, fill, link, notice, patch, perSecond, rate, set, size, table, tile } from './parts.js';
 import { recordBrowser } from './records.js';
 
 const TOPICS_EVERY_MS = 5000;
@@ -149,4 +149,42 @@ export function groupPage(name) {
     );
   // Not in the path, where a browser would drop a name such as "..".
   return { title: name, path: `groups?name=${encodeURIComponent(name)}`, everyMs: GROUPS_EVERY_MS, content, show };
+}
+
+const linkState = (row) => badge({ stuck: 'critical', copying: 'good', own: 'good' }[row.state] ?? 'warning', row.state);
+const age = (ms) => (ms == null ? null : duration(ms / 1000));
+const LINKED_COLUMNS = [
+  ['Topic', (row) => link('topics', row.name)],
+  ['State', linkState],
+  ['Partitions', (row) => count(row.partitions), 'number'],
+  ['Lag, records', (row) => count(row.lag_records), 'number'],
+  ['Lag, time', (row) => age(row.lag_ms), 'number'],
+];
+
+function linkSection(each) {
+  const lines = (texts) => el('ul', texts.map((text) => el('li', text)));
+  const blockers = [...each.blockers, ...each.problems];
+  return el(
+    'section',
+    el('h2', each.name),
+    el('p.soft', `From ${each.source}`),
+    each.source_growth > 0 && notice('critical', `The source has grown by ${counted(each.source_growth, 'offset')} since the link ended.`),
+    el(
+      'div.tiles',
+      tile('State', linkState(each)),
+      tile('Lag, records', count(each.lag_records)),
+      tile('Lag, time', age(each.lag_ms)),
+      tile('Age of group offsets', age(each.offsets_age_ms)),
+    ),
+    each.state !== 'own' && blockers.length > 0 && notice('warning', 'A promotion is blocked:', lines(blockers)),
+    each.notes.length > 0 && lines(each.notes),
+    table(LINKED_COLUMNS, each.topics, 'No topic of the source matches yet.'),
+  );
+}
+
+export function linksPage() {
+  const content = el('div');
+  const none = 'No links. “skiff link create” copies topics from another cluster.';
+  const show = ({ links }) => patch(content, links.length ? links.map(linkSection) : el('p.soft', none));
+  return { title: 'Links', path: 'links', everyMs: GROUPS_EVERY_MS, content, show };
 }

@@ -28,7 +28,7 @@
  *   FLUSHED         durable_end     durable_end              durable_end, watermark            on_flushed
  *   TRUNCATED       ends, watermark back                     asserts                           on_truncated
  *   TRIMMED         log_start       log_start, watermark up  log_start                         on_trimmed
- *   RESET           all at offset   all at offset            asserts                           on_reset
+ *   RESET           all at offset   all at offset            only forward, if empty (a link)   on_reset
  *   FETCHED_BY      -               -                        progress, watermark, ISR joins    on_fetched_by
  *   FETCHED         -               watermark                -                                 on_fetched
  *   WAITING         asserts         asserts                  wait, or complete at once         on_waiting
@@ -501,7 +501,7 @@ static void on_trimmed(struct partition *p, const struct partition_event *event,
 
 static void on_reset(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
-    ASSERT(p->role != PARTITION_LEADER);
+    ASSERT(p->role != PARTITION_LEADER || (p->log_start == p->log_end && event->log.offset > p->log_end));
     p->log_start = p->log_end = p->durable_end = p->allowed_end = p->high_watermark = event->log.offset;
     p->truncations++;
     p->is_truncation_durable = false;

@@ -328,7 +328,8 @@ enum err compaction_filter(struct compaction *c, const struct record_batch *batc
     /* A new replica learns from the batches where each epoch begins. As a leader it needs that to tell followers where to cut. */
     bool begins_epoch = batch->partition_leader_epoch != c->leader_epoch && !MUTANT("cleaner_forgets_epochs");
     c->leader_epoch = batch->partition_leader_epoch;
-    if (batch->base_offset >= c->result.end || (record_batch_is_control(batch) && take_control_batch(c, batch))) {
+    if (batch->base_offset >= c->result.end || record_batch_forgets_producers(batch) ||
+        (record_batch_is_control(batch) && take_control_batch(c, batch))) {
         writer_bytes(out, batch->bytes);
         return ERR_OK;
     }

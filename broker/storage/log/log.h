@@ -89,9 +89,9 @@ struct plog_claims {
     int64_t kafka_cleaned_end; /* Apache Kafka has compacted the log up to here, so segments may lack their last batches */
     bool is_clean;             /* .kafka_cleanshutdown existed: no batches are read */
     bool is_from_kafka;        /* the directory may be Apache Kafka's, whose checkpoint leaves out a start at the first segment */
-    bool cut_damage; /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
-    bool are_offsets_lost;                  /* the checkpoints are gone, so what looks like a torn write may have been committed */
-    uint64_t aside_seed;                    /* random, for plog_aside_name(). 0: what recovery cuts off is deleted */
+    bool cut_damage;       /* cut at the first damage, whatever follows: only if an operator wants it, or the leader fills the log again */
+    bool are_offsets_lost; /* the checkpoints are gone, so what looks like a torn write may have been committed */
+    uint64_t aside_seed;   /* random, for plog_aside_name(). 0: what recovery cuts off is deleted */
     const struct journal_contents *journal; /* what the journal of the log directory holds; NULL: nothing */
     /* Optional: is told again and again how many more bytes of batches were read. */
     void (*on_scanned)(void *user, int64_t bytes);
@@ -106,11 +106,11 @@ struct plog_recovery {
     enum plog_found found;
     int64_t end; /* where the good batches end */
     int64_t scanned_bytes;
-    int64_t redone_bytes; /* that the files lacked and the journal had */
+    int64_t redone_bytes;     /* that the files lacked and the journal had */
     size_t unwritten_entries; /* so many of its last entries in the journal do not continue the log. The caller sets them aside */
     int64_t cut_bytes;
-    bool is_padding;  /* with PLOG_CUT: they were only the zeros after a direct write */
-    char reason[160]; /* why the log was cut or is damaged, for the operator */
+    bool is_padding;               /* with PLOG_CUT: they were only the zeros after a direct write */
+    char reason[160];              /* why the log was cut or is damaged, for the operator */
     struct removal_counts removed; /* by plog_open_apart(); the owner adds them to those of `shared` */
 };
 /* Opens the log in `log_dir`/`name` and recovers it, waiting for the disk: start-up only. ERR_CORRUPT comes with PLOG_DAMAGED: *log is then
@@ -226,6 +226,9 @@ struct plog_follower_append {
 };
 NODISCARD enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
                                         struct plog_follower_append *out);
+/* As plog_append_follower(), for a leader that copies from another cluster. It keeps the buffer for its followers. */
+NODISCARD enum err plog_append_linked(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
+                                      struct plog_follower_append *out);
 
 /* ---- read ---------------------------------------------------------------------------------------------------------- */
 
@@ -244,10 +247,10 @@ struct plog_read {
     int64_t limit;      /* only batches that end at or below this offset: HW, LSO or the log end */
     int64_t file_limit; /* the high watermark: batches below it may be returned as ranges of a file, those above it are copied */
     int32_t bytes_max;
-    bool is_first_whole; /* the first batch is returned even when it is larger than bytes_max (KIP-74) */
-    bool is_in_memory;   /* return buffers only, for example for TLS */
-    bool refuses_zstd;   /* the client cannot read zstd: return only batches before the first one with zstd */
-    bool is_doubted;     /* the client may have found these bytes wrong: check them, even if they were good before */
+    bool is_first_whole;  /* the first batch is returned even when it is larger than bytes_max (KIP-74) */
+    bool is_in_memory;    /* return buffers only, for example for TLS */
+    bool refuses_zstd;    /* the client cannot read zstd: return only batches before the first one with zstd */
+    bool is_doubted;      /* the client may have found these bytes wrong: check them, even if they were good before */
     bool may_check_async; /* the CRCs of a large read may be checked on another thread, with ERR_AGAIN */
     /* Out: whole batches, the first one contains `offset`. The references are the caller's. */
     struct env_piece pieces[PLOG_READ_PIECES_MAX];
@@ -432,7 +435,7 @@ void plog_note_watermark(struct plog *log, int64_t high_watermark);
 struct plog_aborted {
     struct plog_aborted_txn {
         int64_t producer_id, first_offset;
-    } * txns; /* by first offset; the caller frees them */
+    } *txns; /* by first offset; the caller frees them */
     size_t count;
 };
 /* The aborted transactions that overlap the batches of a read below the last stable offset. ERR_AGAIN as in plog_read(). ERR_CORRUPT: an

@@ -23,6 +23,7 @@ struct group {
     int64_t bytes;
     int64_t next_offset;
     int64_t wall_ms; /* when the call began */
+    bool keeps_tail;
 };
 
 static void group_begin(struct plog *log, struct group *group)
@@ -33,8 +34,9 @@ static void group_begin(struct plog *log, struct group *group)
 }
 
 /* Begins the first group of a call. All batches of the call get the same time. */
-static void group_begin_call(struct plog *log, struct group *group)
+static void group_begin_call(struct plog *log, struct group *group, bool keeps_tail)
 {
+    group->keeps_tail = keeps_tail;
     group->wall_ms = env_wall_ms(log->shared->env);
     group_begin(log, group);
 }
@@ -63,6 +65,8 @@ static void group_add(struct plog *log, struct group *group, const struct record
 static void count_in(struct plog *log, struct segment *active, const struct record_batch *head, struct buf *buf)
 {
     int64_t position = active->size;
+    if (head->base_offset > plog_end(log)) tail_truncate(&log->tail, INT64_MIN); /* the tail has no gaps */
+    if (record_batch_forgets_producers(head)) producer_state_forget_all(&log->producers);
     segment_add(active, head, record_batch_size(head), log->config.index_interval_bytes);
     if (epoch_cache_assign(&log->epochs, head->partition_leader_epoch, head->base_offset)) plog_epochs_changed(log, head->base_offset);
     if (buf)
@@ -114,7 +118,7 @@ static enum err group_write(struct plog *log, struct group *group)
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);
     for (uint32_t i = 0; i < group->count; i++) {
-        count_in(log, active, &group->heads[i], group->batches[i] ? group->bufs[i] : NULL);
+        count_in(log, active, &group->heads[i], group->keeps_tail ? group->bufs[i] : NULL);
         if (group->batches[i]) group->batches[i]->verdict = PLOG_APPENDED;
     }
     for (uint32_t i = 0; i < group->ended_count; i++) plog_note_ended_txn(log, group->ended[i]);
@@ -235,7 +239,7 @@ enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t
         batches[i].base_offset = batches[i].append_time_ms = -1;
     }
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
-    group_begin_call(log, &group);
+    group_begin_call(log, &group, true);
     for (size_t i = 0; !err && i < count; i++) err = lead_one(log, &group, &batches[i], leader_epoch);
     if (!err) err = group_write(log, &group);
     /* A batch may be a duplicate of another one in this call. If that was not written, the duplicate has failed, too. */
@@ -303,11 +307,11 @@ static enum err follow_one(struct plog *log, struct group *group, struct buf *bu
     err = make_room_in_segment(log, group, head, head->base_offset);
     if (err) return err;
     group_add(log, group, head, buf, NULL);
-    return ERR_OK;
+    return record_batch_forgets_producers(head) ? group_write(log, group) : ERR_OK; /* later producers must stay */
 }
 
-enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
-                              struct plog_follower_append *out)
+static enum err append_stamped(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, bool keeps_tail,
+                               struct plog_follower_append *out)
 {
     ASSERT(!plog_is_busy(log) && !log->is_deleted);
     ASSERT(at + size <= buf->size);
@@ -316,11 +320,11 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
     struct slice left = slice_make(buf->data + at, size);
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     *out = (struct plog_follower_append){.first_offset = end_before};
-    group_begin_call(log, &group);
+    group_begin_call(log, &group, keeps_tail);
     /* A follower keeps nothing in the tail, because hardly anybody reads the newest batches of a follower. The leader's answer is freed at
      * once, and the next one gets memory that is still in the processor's cache. Batches in the tail from the time as leader must go,
      * because a gap would follow them. */
-    tail_truncate(&log->tail, INT64_MIN);
+    if (!keeps_tail) tail_truncate(&log->tail, INT64_MIN);
     while (!err) {
         struct record_batch head;
         err = record_batch_parse(left, &head);
@@ -343,4 +347,15 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
     out->bytes = plog_size(log) - size_before;
     plog_invariants(log);
     return err;
+}
+
+enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
+                              struct plog_follower_append *out)
+{
+    return append_stamped(log, buf, at, size, max_epoch, false, out);
+}
+
+enum err plog_append_linked(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, struct plog_follower_append *out)
+{
+    return append_stamped(log, buf, at, size, max_epoch, true, out);
 }

@@ -142,6 +142,7 @@ static bool replay_log_batch(struct producer_replay *replay, struct record_batch
     }
     if (head->base_offset < replay->from) return true;
     struct ended_txn ended = {.first_offset = -1};
+    if (record_batch_forgets_producers(head)) producer_state_forget_all(&replay->producers);
     if (plog_producer_event(head, &event)) ended = producer_state_append(&replay->producers, &event, plog_producer_time_us(replay->log));
     if (replay->log->truncation == TRUNCATION_NONE) note_replayed_txn(replay, head, ended);
     return true;

@@ -57,6 +57,7 @@ static bool take_rebuild_batch(struct abort_rebuild *r)
     struct producer_event event;
     const uint8_t *bytes = batch_walk_judge(walk, 0) == BATCH_GOOD ? batch_walk_bytes(walk, walk->position, walk->batch_size) : NULL;
     if (!bytes || record_batch_parse(slice_make(bytes, (size_t)walk->batch_size), &batch) != ERR_OK) return false;
+    if (record_batch_forgets_producers(&batch)) producer_state_forget_all(&r->producers);
     if (!plog_producer_event(&batch, &event)) return batch_walk_step(walk);
     r->has_met_txn |= event.is_transactional;
     if (r->is_for_producers)

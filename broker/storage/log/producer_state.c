@@ -238,13 +238,23 @@ void producer_state_undo(struct producer_state *state, const struct producer_und
     }
 }
 
+static void forget_unless_in_txn(struct producer_state *state, struct producer *producer)
+{
+    if (producer->txn_first_offset >= 0) return;
+    state->forgotten_marker_end = max_i64(state->forgotten_marker_end, producer->marker_end);
+    (void)map_remove(&state->producers, MAP_KEY(&producer->id));
+    mem_free(producer);
+}
+
 void producer_state_expire(struct producer_state *state, int64_t now_us, int64_t expiration_ms)
 {
     ASSERT(expiration_ms > 0);
-    MAP_FOR_EACH (&state->producers, struct producer, producer) {
-        if (producer->txn_first_offset >= 0 || clock_age_ms(producer->seen_us, now_us) < expiration_ms) continue;
-        state->forgotten_marker_end = max_i64(state->forgotten_marker_end, producer->marker_end);
-        (void)map_remove(&state->producers, MAP_KEY(&producer->id));
-        mem_free(producer);
-    }
+    MAP_FOR_EACH (&state->producers, struct producer, producer)
+        if (clock_age_ms(producer->seen_us, now_us) >= expiration_ms) forget_unless_in_txn(state, producer);
+}
+
+void producer_state_forget_all(struct producer_state *state)
+{
+    if (MUTANT("link_keeps_producers")) return;
+    MAP_FOR_EACH (&state->producers, struct producer, producer) forget_unless_in_txn(state, producer);
 }

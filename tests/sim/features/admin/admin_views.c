@@ -32,7 +32,7 @@ void admin_describe_cluster(struct admin_session *session)
     /* Controllers that have met at zookeeper.connect name the brokers, too. */
     const bool is_wrong = session_one_in(session, 5) && !cluster_has(session->cluster, WITH(NODES));
     const struct describe_cluster_request request = {true, session->is_direct != is_wrong ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS,
-                                                     !session->is_direct && !is_wrong};
+                                                     .include_fenced_brokers = !session->is_direct && !is_wrong};
     if (is_wrong)
         session_send_invalid(session, API_DESCRIBE_CLUSTER, 1, &request, KAFKA_MISMATCHED_ENDPOINT_TYPE);
     else

@@ -1,0 +1,25 @@
+/* Reads the batches of a partition of either cluster one by one, in constant memory. */
+#ifndef SKIFF_BROKER_CLI_LINK_BATCH_READER_INTERNAL_H
+#define SKIFF_BROKER_CLI_LINK_BATCH_READER_INTERNAL_H
+
+#include "broker/cli/link/link_cluster.h"
+#include "proto/records/record_batch.h"
+
+struct batch_reader {
+    /* The caller sets these, and leaves the rest zero. */
+    struct link_cluster *cluster;
+    struct log_place place;
+    int64_t end; /* it also stops at the high watermark */
+
+    struct record_batch batch; /* valid until the next call */
+    bool has_failed;           /* client_reason() says why */
+    int64_t high_watermark;
+    struct buf *bytes;
+    struct slice rest;
+};
+
+/* False at the end, and after a failure. */
+bool batch_reader_next(struct batch_reader *reader);
+void batch_reader_deinit(struct batch_reader *reader);
+
+#endif

@@ -1,0 +1,162 @@
+/* `skiff link`: the options, and the verbs that are one change. */
+#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/command/cli.h"
+#include "broker/cli/link/link_run_internal.h"
+#include "common/array.h"
+#include "common/mem.h"
+
+#define TIMEOUT_S       10
+#define LINK_CONNECT_MS 5000
+
+static bool steer_selected(struct link_run *run, enum link_action action, const char *done)
+{
+    if (!link_run_change(run, &run->own, link_run_new_change(run, action))) return false;
+    link_print(run, "%s link %s, for %zu topic%s", done, run->selection.name, run->view.topic_count, run->view.topic_count == 1 ? "" : "s");
+    return true;
+}
+
+static bool link_pause(struct link_run *run) { return steer_selected(run, LINK_PAUSE, "paused"); }
+static bool link_delete(struct link_run *run) { return steer_selected(run, LINK_DELETE, "deleted"); }
+
+/* A promotion that was interrupted may have left a Skiff source read-only. */
+static bool link_resume(struct link_run *run)
+{
+    if (!steer_selected(run, LINK_RESUME, "resumed")) return false;
+    if (!run->view.link->is_skiff || !link_run_load(run) || !run->view.link || !link_run_load_source(run)) return true;
+    enum kafka_error error = link_run_set_access(run, &run->source, LINK_MAKE_WRITABLE);
+    if (error && error != KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        (void)link_run_fail(run, "if a promotion has made the source read-only, it stays so");
+    return true;
+}
+
+/* At a source, `resume` ends what another cluster's link of this name has done there. */
+static bool take_unknown_link(struct link_run *run)
+{
+    run->selection.wants_read_only = true;
+    if (!link_run_load(run)) return false;
+    if (!cli_has(run->command, "resume") || run->view.topic_count == 0) {
+        cli_note(run->command, "this cluster has no link %s: %s", run->selection.name,
+                 run->view.topic_count ? "it is that link's source, and commands go to the destination" : "see `skiff link list`");
+        return false;
+    }
+    if (link_run_set_access(run, &run->own, LINK_MAKE_WRITABLE)) return link_run_fail(run, "the topics stay read-only");
+    LINKED_EACH (topic, &run->view) link_print(run, "%s takes records again", topic->name);
+    return true;
+}
+
+static bool is_each_pattern_used(const struct link_run *run)
+{
+    for (size_t i = 0; i < run->selection.pattern_count; i++) {
+        bool is_used = false;
+        LINKED_EACH (topic, &run->view) is_used |= link_patterns_match(&run->selection.patterns[i], 1, slice_str(topic->name));
+        if (is_used) continue;
+        cli_note(run->command, "link %s has no topic %s; nothing was changed", run->selection.name, run->selection.patterns[i]);
+        return false;
+    }
+    return true;
+}
+
+static bool run_link_verb(struct link_run *run)
+{
+    static const struct {
+        const char *name;
+        bool (*run)(struct link_run *run);
+    } verbs[] = {{"status", link_status},   {"promote", link_promote}, {"failover", link_failover},
+                 {"reverse", link_reverse}, {"pause", link_pause},     {"resume", link_resume},
+                 {"resync", link_resync},   {"verify", link_verify},   {"delete", link_delete}};
+    if (!link_run_load(run)) return false;
+    if (!*run->selection.name) return link_list(run);
+    if (cli_has(run->command, "create")) return link_create(run);
+    if (!run->view.link) return take_unknown_link(run);
+    for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
+        if (cli_has(run->command, verbs[i].name)) return is_each_pattern_used(run) && verbs[i].run(run);
+    return link_alter(run);
+}
+
+static int connect_and_run_link(struct link_run *run, const struct cli_texts *topics, const char *servers, const char *config_path)
+{
+    const struct cli_command *command = run->command;
+    const char *reason = NULL;
+    bool is_list = command->word_count == 1 && cli_count(command, "list status");
+    if (!cli_count(command, command->verbs)) return cli_misused(command, "give one of these verbs: %s", command->verbs);
+    if (!is_list && (command->word_count != 2 || cli_has(command, "list")))
+        return cli_misused(command, "give one link's name, except to list; quote a pattern, as in --topic '*'");
+    if (!is_list && !link_is_valid_name(command->words[1])) return cli_misused(command, LINK_NAME_RULE);
+    if (cli_has(command, "create") && cli_count(command, "--source --topic") < 2)
+        return cli_misused(command, "create needs --source, and --topic NAME or --topic '*'");
+    if (!bootstrap_resolve(command, config_path, &servers)) return CLI_FAILED;
+    run->client = client_create(servers, LINK_CONNECT_MS, &reason);
+    if (!run->client) return cli_failed(command, "%s", reason);
+    run->arena = client_arena(run->client);
+    run->own = (struct link_cluster){.client = run->client};
+    run->source = (struct link_cluster){run->client, &run->own, .via_broker = ANY_BROKER};
+    run->selection =
+        (struct link_selection){is_list ? "" : command->words[1], link_texts_of(run->arena, topics), .pattern_count = topics->count};
+    bool has_succeeded = run_link_verb(run);
+    link_cluster_deinit(&run->source);
+    link_cluster_deinit(&run->own);
+    client_destroy(run->client);
+    return has_succeeded ? CLI_OK : CLI_FAILED;
+}
+
+static const char link_usage[] =
+    "usage: skiff link VERB NAME [OPTION]...\n\n"
+    "Copies topics with their offsets from a Kafka or Skiff cluster, the source. All commands go to the destination.\n\n"
+    "  create    begin to copy; the topics here are read-only\n"
+    "  alter     change the options that are given; topics that are linked stay so\n"
+    "  list      all links\n"
+    "  status    the lag, and what blocks a promotion\n"
+    "  verify    compare the copy with the source\n"
+    "  promote   make the topics writable without any loss, or refuse\n"
+    "  failover  make them writable as they are, when the source is gone\n"
+    "  reverse   promote, and have a Skiff source copy from here\n"
+    "  pause     stop copying\n"
+    "  resume    go on, also after an interrupted promotion\n"
+    "  resync    have stuck partitions follow the source; what differs is set aside\n"
+    "  delete    forget a link that has ended; its topics stay";
+
+int command_link(int argc, char **argv)
+{
+    size_t room = (size_t)argc;
+    const char **texts = mem_calloc(4 * room, sizeof *texts), *servers = NULL, *config_path = NULL;
+    struct cli_texts topics = {.at = texts};
+    struct link_run run = {
+        .excluded.at = texts + room, .groups.at = texts + 2 * room, .settings.at = texts + 3 * room, .timeout_s = TIMEOUT_S};
+    const struct cli_option options[] = {
+        CLI_OPTION_BOOTSTRAP(&servers),
+        CLI_OPTION_CLIENT_CONFIG(&config_path),
+        {"--topic", "TOPIC", "only this topic; * stands for any text; may be repeated", .texts = &topics, .not_with = "list"},
+        {"--source", "HOST:PORT,...", "brokers of the source; for reverse, of this cluster", .only_with = "create alter reverse"},
+        {"--source-config", "FILE", "client settings for it; each broker that copies reads this file", .only_with = "create alter reverse"},
+        {"--exclude-topic", "PATTERN", "not this topic; may be repeated", .texts = &run.excluded, .only_with = "create alter"},
+        {"--group", "PATTERN", "copy the offsets of this group; may be repeated (*)", .texts = &run.groups, .only_with = "create alter"},
+        {"--config", "KEY=VALUE", "a topic setting in place of the source's; may be repeated", .texts = &run.settings,
+         .only_with = "create alter"},
+        {"--replication-factor", "N", "of new topics (default.replication.factor if above 1, or up to 3)",
+         .number = &run.replication_factor, .only_with = "create alter"},
+        {"--rate", "BYTES", "a second, for the whole link, such as 50M", .bytes = &run.rate, .only_with = "create alter"},
+        {"--no-rate", NULL, "remove that limit", .only_with = "alter", .not_with = "--rate"},
+        {"--acls", NULL, "add the source's ACLs, except those on its cluster", .only_with = "create alter"},
+        {"--quotas", NULL, "set the source's quotas", .only_with = "create alter"},
+        {"--follow-start", NULL, "follow the source's DeleteRecords and shorter retention", .only_with = "create alter"},
+        {"--set-aside", NULL, "also if the old source must give up records that only it has", .only_with = "reverse"},
+        {"--dry-run", NULL, "say what would be done", .only_with = "create resync"},
+        {"--quiet-seconds", "N", "a Kafka source must have been without new records for so long (1.5)", .number = &run.quiet_s,
+         .only_with = "promote"},
+        {"--timeout", "SECONDS", "give up after so long without progress (10)", .number = &run.timeout_s,
+         .only_with = "create promote failover reverse"},
+        {"--json", NULL, "print JSON, one object a line", .only_with = "list status"},
+    };
+    struct cli_command command = {
+        "link",
+        link_usage,
+        options,
+        ARRAY_COUNT(options),
+        .example = "create old --source kafka1:9092 --source-config client.properties --topic '*'\nstatus old\npromote old",
+        .verbs = "create alter list status verify promote failover reverse pause resume resync delete"};
+    int status = CLI_OK;
+    run.command = &command;
+    if (cli_parse(&command, argc, argv, &status)) status = connect_and_run_link(&run, &topics, servers, config_path);
+    mem_free(texts);
+    return status;
+}

@@ -1,0 +1,147 @@
+/* What a new link would copy, and what it cannot. */
+#include "broker/cli/command/table.h"
+#include "broker/cli/link/link_run_internal.h"
+#include "broker/link/core/copy.h"
+#include "broker/link/core/settings.h"
+#include "common/array.h"
+#include "common/checked.h"
+#include "controller/metadata/config_resource.h"
+
+#define LIST_GROUPS_VERSION 2
+
+struct link_plan {
+    struct link_run *run;
+    Skiff__LinkChange *change;
+    struct topic_offsets *starts, *ends, *own_ends;
+    size_t count;
+    struct link_lines obstacles;
+};
+
+static struct topic_offsets *list_planned_offsets(struct link_plan *plan, struct link_cluster *cluster, int64_t timestamp)
+{
+    const struct map *topics = &plan->run->source.view.by_name;
+    struct topic_offsets *offsets = arena_calloc(plan->run->arena, map_count(topics), sizeof *offsets);
+    plan->count = 0;
+    MAP_FOR_EACH (topics, const struct metadata_response_topics, topic)
+        if (link_wants_topic(plan->change->link, topic->name)) offsets[plan->count++].name = arena_text(plan->run->arena, topic->name);
+    return link_cluster_offsets(cluster, offsets, plan->count, timestamp) ? offsets : NULL;
+}
+
+/* An empty topic is taken over, so that an operator can create it with other replicas or settings. */
+static void plan_existing_topic(struct link_plan *plan, const struct topic_offsets *here, const struct metadata_response_topics *source)
+{
+    struct arena *arena = plan->run->arena;
+    const struct metadata_response_topics *own = source_topic(&plan->run->own.view, source->name);
+    Skiff__LinkTopicChange *entry = link_change_add_topic(arena, plan->change, here->name, &source->topic_id);
+    const char *why = here->count > source->partitions_count ? "more partitions" : NULL;
+    for (int32_t i = 0; i < here->count; i++) {
+        if (here->of[i] > 0) why = "records";
+        link_change_add_cut(arena, entry, i, own->partitions[i].leader_epoch, 0);
+    }
+    if (why)
+        link_lines_add(&plan->obstacles,
+                       ARENA_TEXT(arena, "topic %s exists here, with %s: delete it, or give --exclude-topic", here->name, why));
+}
+
+/* Shows a missing right to read, and old formats, which are at the start of a log. Only a dry run takes the time for all partitions. */
+static void try_first_batches(struct link_plan *plan, const struct topic_offsets *starts, const struct topic_offsets *ends)
+{
+    struct link_run *run = plan->run;
+    for (int32_t i = 0; i < starts->count; i++) {
+        if (starts->of[i] >= ends->of[i]) continue;
+        struct arena_mark mark = arena_mark(run->arena);
+        const struct fetch_response_partitions *first =
+            link_cluster_fetch(&run->source, (struct log_place){starts->name, i, starts->of[i]}, 1, false);
+        bool is_old = first && first->records.n > RECORD_BATCH_MAGIC_AT && first->records.p[RECORD_BATCH_MAGIC_AT] < RECORD_BATCH_MAGIC;
+        bool is_forbidden = !first && strstr(client_reason(run->client), kafka_error_name(KAFKA_TOPIC_AUTHORIZATION_FAILED));
+        arena_rewind(run->arena, mark);
+        if (is_forbidden)
+            link_lines_add(&plan->obstacles, ARENA_TEXT(run->arena, "the link's login lacks permission to Read topic %s", starts->name));
+        if (is_old)
+            link_lines_add(&plan->obstacles,
+                           ARENA_TEXT(run->arena, "%s-%d has a format from before Kafka 0.11 at offset %lld: give --exclude-topic",
+                                      starts->name, i, (long long)starts->of[i]));
+        if (is_old || is_forbidden || !cli_has(run->command, "--dry-run")) return;
+    }
+}
+
+static const char *remark_on_settings(const struct link_plan *plan, struct slice topic)
+{
+    struct link_run *run = plan->run;
+    struct describe_configs_request_resources wanted = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic, .configuration_keys_count = -1};
+    struct describe_configs_request request = {.resources = &wanted, .resources_count = 1};
+    const struct describe_configs_response *response =
+        link_cluster_request(&run->source, ANY_BROKER, API_DESCRIBE_CONFIGS, LINK_CONFIGS_VERSION, &request);
+    if (!response || response->results_count != 1) return "its settings could not be read";
+    const char *remark = link_choose_settings(run->arena, plan->change->link, response->results, PB_NEW(run->arena, link_topic_change));
+    return remark ? remark : "";
+}
+
+static void print_planned_topics(struct link_plan *plan)
+{
+    static const char *const titles[] = {"TOPIC", "PARTITIONS", "OFFSETS", "REMARK"};
+    struct table table;
+    table_begin(&table, plan->run->arena, titles, ARRAY_COUNT(titles));
+    for (size_t t = 0; t < plan->count; t++) {
+        const struct metadata_response_topics *source = source_topic(&plan->run->source.view, slice_str(plan->starts[t].name));
+        int64_t offsets = 0;
+        for (int32_t i = 0; i < source->partitions_count; i++) offsets += plan->ends[t].of[i] - plan->starts[t].of[i];
+        if (plan->own_ends[t].count > 0) plan_existing_topic(plan, &plan->own_ends[t], source);
+        try_first_batches(plan, &plan->starts[t], &plan->ends[t]);
+        table_put(&table, source->name);
+        table_put_number(&table, source->partitions_count);
+        table_put_number(&table, offsets);
+        table_put(&table, slice_str(remark_on_settings(plan, source->name)));
+    }
+    if (plan->count > 0) table_print(&table);
+    for (size_t i = 0; i < plan->change->link->n_topics; i++) {
+        char **pattern = &plan->change->link->topics[i];
+        bool is_used = false;
+        for (size_t t = 0; t < plan->count; t++) is_used |= link_patterns_match(pattern, 1, slice_str(plan->starts[t].name));
+        if (!is_used) link_print(plan->run, "no topic of the source matches %s yet, as far as the link's login may see", *pattern);
+    }
+}
+
+static void print_planned_groups(struct link_run *run, const Skiff__Link *link)
+{
+    CODEC_EACH (broker, run->source.view.metadata, brokers) {
+        const struct list_groups_response *response =
+            link_cluster_request(&run->source, broker->node_id, API_LIST_GROUPS, LIST_GROUPS_VERSION, &(struct list_groups_request){0});
+        if (!response || response->error_code) link_print(run, "the groups of the source's broker %d could not be listed", broker->node_id);
+        for (int32_t i = 0; response && i < response->groups_count; i++)
+            if (link_patterns_match(link->groups, link->n_groups, response->groups[i].group_id))
+                link_print(run, "group %.*s: its offsets in these topics follow", SLICE_ARG(response->groups[i].group_id));
+    }
+}
+
+static void print_what_stays_behind(struct link_run *run, const Skiff__Link *link)
+{
+    const struct describe_user_scram_credentials_response *users =
+        link_cluster_request(&run->source, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+                             &(struct describe_user_scram_credentials_request){.users_count = -1});
+    for (int32_t i = 0; users && i < users->results_count; i++)
+        link_print(run, "user %.*s needs a password here", SLICE_ARG(users->results[i].user));
+    link_print(run, "not copied: passwords%s, transactional ids, settings of brokers and groups%s%s",
+               users && !users->error_code ? "" : " (the source does not list its users)", link->copies_acls ? "" : ", ACLs (--acls)",
+               link->copies_quotas ? "" : ", quotas (--quotas)");
+}
+
+bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_count)
+{
+    struct link_plan plan = {.run = run, .change = change};
+    int32_t brokers = run->own.view.metadata->brokers_count;
+    plan.starts = list_planned_offsets(&plan, &run->source, OFFSET_START);
+    plan.ends = plan.starts ? list_planned_offsets(&plan, &run->source, OFFSET_LOG_END) : NULL;
+    plan.own_ends = plan.ends ? list_planned_offsets(&plan, &run->own, OFFSET_LOG_END) : NULL;
+    if (!plan.own_ends) return link_run_fail(run, "nothing was changed");
+    print_planned_topics(&plan);
+    if (cli_has(run->command, "--dry-run")) print_planned_groups(run, change->link);
+    print_what_stays_behind(run, change->link);
+    if (change->link->replication_factor > brokers)
+        link_lines_add(&plan.obstacles, ARENA_TEXT(run->arena, "--replication-factor is above the number of brokers here, %d", brokers));
+    if (change->link->copies_quotas && source_version(run->source.view.versions, API_DESCRIBE_CLIENT_QUOTAS, 0) < 0)
+        link_lines_add(&plan.obstacles, "--quotas needs Kafka 2.6 or later");
+    *topic_count = plan.count;
+    return plan.obstacles.count == 0 || link_run_refuse(run, "the link cannot be created", &plan.obstacles);
+}

@@ -1,0 +1,97 @@
+/* `skiff link resync`: finds for each stuck partition how much of it the source still shares. */
+#include "broker/cli/link/batch_reader_internal.h"
+#include "broker/cli/link/link_run_internal.h"
+#include "broker/link/core/copy.h"
+#include "common/checked.h"
+
+/* Bisects from place.offset up to `end`. *shared_end is 0 if no batch is the same. */
+static bool find_shared_end(struct link_run *run, struct log_place place, int64_t end, int64_t *shared_end)
+{
+    bool has_failed = false;
+    for (int64_t low = place.offset; low < end && !has_failed;) {
+        place.offset = low + (end - low) / 2;
+        struct batch_reader ours = {&run->own, place, .end = place.offset + 1}, theirs = {&run->source, place, .end = place.offset + 1};
+        if (batch_reader_next(&ours) && batch_reader_next(&theirs) && copy_match_batches(&ours.batch, &theirs.batch) == BATCHES_EQUAL)
+            *shared_end = low = ours.place.offset;
+        else
+            end = place.offset;
+        has_failed = ours.has_failed || theirs.has_failed;
+        batch_reader_deinit(&ours);
+        batch_reader_deinit(&theirs);
+    }
+    return !has_failed || link_run_fail(run, "nothing was changed");
+}
+
+/* `end` is where the shorter of both logs ends. *cut is -1 if the partition stays as it is. */
+static bool find_resync_cut(struct link_run *run, const struct linked_view *topic, struct log_place start, int64_t end, int64_t *cut)
+{
+    const Skiff__LinkProgress *row = topic->rows[start.partition];
+    const char *difference = NULL;
+    if (row->state == LINK_STUCK)
+        return row->fault != LINK_DIVERGED || linked_view_is_compacted(topic) || find_shared_end(run, start, end, cut);
+    /* Compaction may have removed the batch by which the link would have noticed another history. */
+    if (row->state == LINK_COPYING && !link_compare(run, start, end, &difference)) return link_run_fail(run, "nothing was changed");
+    if (difference) link_print(run, "%s-%d: %s", topic->name, start.partition, difference);
+    *cut = difference ? 0 : -1;
+    return true;
+}
+
+static bool plan_resync(struct link_run *run, const struct linked_view *topic, Skiff__LinkChange *change, bool is_other_cluster)
+{
+    const struct metadata_response_topics *source = source_topic(&run->source.view, slice_str(topic->name));
+    struct topic_offsets starts = {.name = topic->name}, ends = starts;
+    Skiff__LinkTopicChange *entry = NULL;
+    if (!source) {
+        link_print(run, "%s stays as it is, because the source lacks it. `failover --topic %s` makes it writable", topic->name,
+                   topic->name);
+        return true;
+    }
+    if (!link_cluster_offsets(&run->source, &starts, 1, OFFSET_START) || !link_cluster_offsets(&run->source, &ends, 1, OFFSET_LOG_END))
+        return link_run_fail(run, "nothing was changed");
+    bool is_replaced = is_other_cluster || !linked_has_source(topic->linked, source->topic_id);
+    for (int32_t i = 0; i < topic->count; i++) {
+        const Skiff__LinkProgress *row = topic->rows[i];
+        bool may_share = !is_replaced && i < starts.count;
+        int64_t cut = 0;
+        if (!is_replaced && linked_view_state(topic, i) != LINK_STUCK && !(may_share && linked_view_is_compacted(topic))) continue;
+        if (!row) {
+            cli_note(run->command, "%s-%d has no leader here; nothing was changed", topic->name, i);
+            return false;
+        }
+        if (may_share && !find_resync_cut(run, topic, (struct log_place){topic->name, i, max_i64(starts.of[i], row->log_start)},
+                                          min_i64(ends.of[i], row->high_watermark), &cut))
+            return false;
+        if (cut < 0) continue;
+        if (!entry) entry = link_change_add_topic(run->arena, change, topic->name, &source->topic_id);
+        link_change_add_cut(run->arena, entry, i, row->leader_epoch, cut);
+        if (max_i64(cut, row->log_start) < row->log_end)
+            link_print(run, "%s-%d: each replica sets offsets %lld to %lld aside", topic->name, i, (long long)max_i64(cut, row->log_start),
+                       (long long)row->log_end - 1);
+    }
+    return true;
+}
+
+bool link_resync(struct link_run *run)
+{
+    Skiff__LinkChange *change = link_run_new_change(run, LINK_RESYNC);
+    bool is_stuck = link_lag_of(run->view.topics, run->view.topic_count).state == LINK_STUCK;
+    if (!(is_stuck ? link_run_reach_source(run) : link_run_load_source(run))) return false;
+    change->link = run->view.link;
+    bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, change->link->cluster_id);
+    change->link->cluster_id = arena_text(run->arena, run->source.view.metadata->cluster_id);
+    LINKED_EACH (topic, &run->view) {
+        enum link_state state = link_lag_of(topic, 1).state;
+        bool is_suspect = state == LINK_STUCK || (state == LINK_COPYING && linked_view_is_compacted(topic));
+        if (is_suspect && !plan_resync(run, topic, change, is_other_cluster)) return false;
+    }
+    if (change->n_topics == 0) {
+        cli_note(run->command, is_stuck ? "nothing can be resynced" : "no partition is stuck, and no compacted one differs");
+        return !is_stuck;
+    }
+    if (!cli_has(run->command, "--dry-run") && !(link_rewind_groups(run, &run->own, change) && link_run_change(run, &run->own, change)))
+        return false;
+    link_print(run, cli_has(run->command, "--dry-run")
+                        ? "dry run: nothing was changed"
+                        : "resyncing. Until that is done, a failover can skip input whose output was set aside");
+    return true;
+}

@@ -1,0 +1,133 @@
+#include "broker/cli/link/link_run_internal.h"
+
+#include "broker/cli/command/table.h"
+#include "common/checked.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <time.h>
+
+#define LINE_BYTES_MAX 2048
+
+bool link_run_fail(const struct link_run *run, const char *what)
+{
+    struct slice text = table_printable(run->arena, arena_printf(run->arena, "%s: %s", what, client_reason(run->client)));
+    cli_note(run->command, "%.*s", SLICE_ARG(text));
+    return false;
+}
+
+void link_print(const struct link_run *run, const char *format, ...)
+{
+    char line[LINE_BYTES_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    (void)puts(arena_text(run->arena, table_printable(run->arena, slice_str(line))));
+    (void)fflush(stdout);
+}
+
+bool link_run_refuse(const struct link_run *run, const char *what, const struct link_lines *reasons)
+{
+    cli_note(run->command, "%s:", what);
+    for (size_t i = 0; i < min_size(reasons->count, LINK_LINES_MAX); i++)
+        (void)fprintf(stderr, "  %s\n", arena_text(run->arena, table_printable(run->arena, slice_str(reasons->first[i]))));
+    if (reasons->count > LINK_LINES_MAX) (void)fprintf(stderr, "  and %zu more\n", reasons->count - LINK_LINES_MAX);
+    return false;
+}
+
+/* ---- views ---- */
+
+bool link_run_load(struct link_run *run)
+{
+    run->view = (struct link_view){0};
+    return (link_cluster_load(&run->own) && link_view_load(&run->view, &run->own, &run->selection)) ||
+           link_run_fail(run, "the status is unknown");
+}
+
+bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_ms)
+{
+    (void)nanosleep(&(struct timespec){pause_ms / 1000, pause_ms % 1000 * 1000000}, NULL);
+    arena_rewind(run->arena, mark);
+    if (!link_run_load(run)) return false;
+    if (!run->view.link) cli_note(run->command, "link %s is not there any more", run->selection.name);
+    return run->view.link != NULL;
+}
+
+bool link_run_reach_source(struct link_run *run)
+{
+    run->source.link = run->view.link;
+    return link_cluster_load(&run->source) || link_run_fail(run, "the source cannot be reached");
+}
+
+bool link_run_load_source(struct link_run *run)
+{
+    if (!link_run_reach_source(run)) return false;
+    struct slice found = run->source.view.metadata->cluster_id;
+    if (slice_equal_str(found, run->view.link->cluster_id)) return true;
+    client_complain(run->client, "its id is %.*s, not %s", SLICE_ARG(found), run->view.link->cluster_id);
+    return link_run_fail(run, "another cluster answers at the source's address");
+}
+
+struct topic_offsets *link_run_offsets(struct link_run *run, struct link_cluster *cluster, int64_t timestamp)
+{
+    struct topic_offsets *offsets = arena_calloc(run->arena, run->view.topic_count, sizeof *offsets);
+    for (size_t i = 0; i < run->view.topic_count; i++) offsets[i].name = run->view.topics[i].name;
+    return link_cluster_offsets(cluster, offsets, run->view.topic_count, timestamp) || link_run_fail(run, "an offset is unknown") ? offsets
+                                                                                                                                  : NULL;
+}
+
+/* ---- changes ---- */
+
+char **link_texts_of(struct arena *arena, const struct cli_texts *texts)
+{
+    char **lent = arena_calloc(arena, texts->count, sizeof *lent);
+    for (size_t i = 0; i < texts->count; i++) lent[i] = pb_lend(texts->at[i]);
+    return lent;
+}
+
+Skiff__LinkChange *link_run_new_change(const struct link_run *run, enum link_action action)
+{
+    Skiff__LinkChange *change = PB_NEW(run->arena, link_change);
+    change->action = action;
+    change->name = pb_lend(run->selection.name);
+    change->patterns = run->selection.patterns;
+    change->n_patterns = action == LINK_CREATE || action == LINK_ALTER ? 0 : run->selection.pattern_count;
+    return change;
+}
+
+Skiff__LinkTopicChange *link_change_add_topic(struct arena *arena, Skiff__LinkChange *change, const char *name,
+                                              const struct uuid *source_id)
+{
+    Skiff__LinkTopicChange *topic = PB_NEW(arena, link_topic_change);
+    topic->name = pb_lend(name);
+    if (source_id) topic->source_id = pb_lend_bytes(MAP_KEY(source_id));
+    PB_ADD(arena, change, topics, topic);
+    return topic;
+}
+
+void link_change_add_cut(struct arena *arena, Skiff__LinkTopicChange *topic, int32_t partition, int32_t leader_epoch, int64_t offset)
+{
+    Skiff__LinkPartitionChange *cut = PB_NEW(arena, link_partition_change);
+    cut->index = partition;
+    cut->leader_epoch = leader_epoch;
+    cut->to = PB_NEW(arena, linked_partition);
+    cut->to->offset = offset;
+    PB_ADD(arena, topic, partitions, cut);
+}
+
+bool link_run_change(struct link_run *run, struct link_cluster *cluster, const Skiff__LinkChange *change)
+{
+    enum kafka_error error = link_cluster_change(cluster, change);
+    if (error == KAFKA_NETWORK_EXCEPTION || error == KAFKA_REQUEST_TIMED_OUT)
+        return link_run_fail(run, "the outcome is unknown, so run the command again");
+    return !error || link_run_fail(run, cluster->via ? "the other cluster refuses" : "refused");
+}
+
+enum kafka_error link_run_set_access(struct link_run *run, struct link_cluster *cluster, enum link_action action)
+{
+    Skiff__LinkChange *change = link_run_new_change(run, action);
+    LINKED_EACH (topic, &run->view)
+        if (!topic->linked || !topic->linked->has_ended) (void)link_change_add_topic(run->arena, change, topic->name, NULL);
+    return link_cluster_change(cluster, change);
+}

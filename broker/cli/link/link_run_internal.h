@@ -1,0 +1,69 @@
+/* One run of `skiff link`: what its verbs share. A function that returns false has printed why. */
+#ifndef SKIFF_BROKER_CLI_LINK_LINK_RUN_INTERNAL_H
+#define SKIFF_BROKER_CLI_LINK_LINK_RUN_INTERNAL_H
+
+#include "broker/cli/command/options.h"
+#include "broker/cli/link/link_view.h"
+
+struct link_run {
+    struct cli_command *command;
+    struct link_selection selection;
+    struct cli_texts excluded, groups, settings;
+    int64_t rate, replication_factor, quiet_s, timeout_s;
+    struct client *client;
+    struct arena *arena;
+    struct link_cluster own, source;
+    struct link_view view;
+};
+
+/* Prints "WHAT: client_reason()", and returns false. */
+bool link_run_fail(const struct link_run *run, const char *what);
+/* These two print what comes from other clusters and their clients without its control characters. */
+void link_print(const struct link_run *run, const char *format, ...) PRINTF_LIKE(2, 3);
+bool link_run_refuse(const struct link_run *run, const char *what, const struct link_lines *reasons);
+
+/* Loads the metadata and the link's view. */
+bool link_run_load(struct link_run *run);
+/* Frees what came after the mark, and does that again after a moment. */
+bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_ms);
+/* Loads the source's view. */
+bool link_run_reach_source(struct link_run *run);
+/* Also demands that it is the cluster that was linked. */
+bool link_run_load_source(struct link_run *run);
+/* The offsets of the view's topics, in its order. NULL: it has printed why. */
+struct topic_offsets *link_run_offsets(struct link_run *run, struct link_cluster *cluster, int64_t timestamp);
+
+char **link_texts_of(struct arena *arena, const struct cli_texts *texts);
+/* For the selected topics. */
+Skiff__LinkChange *link_run_new_change(const struct link_run *run, enum link_action action);
+Skiff__LinkTopicChange *link_change_add_topic(struct arena *arena, Skiff__LinkChange *change, const char *name,
+                                              const struct uuid *source_id);
+void link_change_add_cut(struct arena *arena, Skiff__LinkTopicChange *topic, int32_t partition, int32_t leader_epoch, int64_t offset);
+bool link_run_change(struct link_run *run, struct link_cluster *cluster, const Skiff__LinkChange *change);
+/* LINK_MAKE_READ_ONLY or LINK_MAKE_WRITABLE, for the view's topics whose link has not ended. */
+enum kafka_error link_run_set_access(struct link_run *run, struct link_cluster *cluster, enum link_action action);
+
+/* ---- the verbs ---- */
+
+bool link_create(struct link_run *run);
+bool link_alter(struct link_run *run);
+bool link_reverse(struct link_run *run);
+bool link_list(struct link_run *run);
+bool link_status(struct link_run *run);
+bool link_promote(struct link_run *run);
+bool link_failover(struct link_run *run);
+bool link_resync(struct link_run *run);
+bool link_verify(struct link_run *run);
+
+/* link_promote.c: ends the link for the selected topics, and waits until they take records. */
+bool link_end(struct link_run *run);
+/* link_verify.c: compares a partition from place.offset up to `end`. *difference is NULL if there is none. False: a read has failed. */
+NODISCARD bool link_compare(struct link_run *run, struct log_place place, int64_t end, const char **difference);
+/* link_verify.c: warns of records that the source has below the copy's log start. `starts` are the source's. */
+void link_print_missing_starts(const struct link_run *run, const struct topic_offsets *starts);
+/* link_rewind.c: for the cuts that the change lists. */
+bool link_rewind_groups(struct link_run *run, struct link_cluster *cluster, const Skiff__LinkChange *change);
+/* link_plan.c: prints what a new link would copy, and what it cannot. Adds the empty topics that it takes over to the change. */
+bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_count);
+
+#endif

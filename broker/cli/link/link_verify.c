@@ -1,0 +1,214 @@
+/* `skiff link verify`: compares the batches that both clusters have, byte for byte.
+ *
+ * Each side compacts by itself. So a record that only one side has is no difference if its key has a later one, or it was aborted. */
+#include "broker/cli/command/progress.h"
+#include "broker/cli/link/batch_reader_internal.h"
+#include "broker/cli/link/link_run_internal.h"
+#include "broker/link/core/copy.h"
+#include "common/checked.h"
+#include "common/mem.h"
+
+#define OPENED_BYTES_MAX (1 << 30)
+
+/* A record that only one side has. */
+struct lone_record {
+    struct list_node in_txn;
+    int64_t offset, producer_id;
+    const char *side;
+    size_t key_size;
+    uint8_t key[];
+};
+
+struct comparison {
+    int64_t start, end; /* records above `end` only replace earlier ones */
+    struct map lone;    /* key -> struct lone_record */
+    struct list in_txns;
+    int64_t differs_at; /* -1: nowhere */
+    const char *difference;
+};
+
+static void note_difference(struct comparison *c, int64_t offset, const char *what)
+{
+    if (c->differs_at >= 0 && c->differs_at <= offset) return;
+    c->differs_at = offset;
+    c->difference = what;
+}
+
+static void forget_lone_record(struct comparison *c, struct slice key)
+{
+    struct lone_record *lone = map_remove(&c->lone, key);
+    if (lone && list_is_linked(&lone->in_txn)) list_remove(&lone->in_txn);
+    mem_free(lone);
+}
+
+static void take_lone_record(struct comparison *c, const struct record_batch *batch, const struct record *record, const char *side)
+{
+    bool is_compared = record->offset >= c->start && record->offset < c->end;
+    if (slice_is_null(record->key)) {
+        if (is_compared) note_difference(c, record->offset, side);
+        return;
+    }
+    forget_lone_record(c, record->key);
+    if (!is_compared || slice_is_null(record->value)) return;
+    struct lone_record *lone = mem_alloc(sizeof *lone + record->key.n);
+    *lone = (struct lone_record){.offset = record->offset, .producer_id = batch->producer_id, .side = side, .key_size = record->key.n};
+    memcpy(lone->key, record->key.p, record->key.n);
+    map_put(&c->lone, slice_make(lone->key, lone->key_size), lone);
+    if (record_batch_is_transactional(batch)) list_push_back(&c->in_txns, &lone->in_txn);
+}
+
+static void take_compared_marker(struct comparison *c, int64_t producer_id, bool is_abort)
+{
+    LIST_FOR_EACH (&c->in_txns, node) {
+        struct lone_record *lone = CONTAINER_OF(node, struct lone_record, in_txn);
+        if (lone->producer_id != producer_id) continue;
+        list_remove(node);
+        if (is_abort) forget_lone_record(c, slice_make(lone->key, lone->key_size));
+    }
+}
+
+static bool are_records_equal(const struct record *a, const struct record *b)
+{
+    return a->timestamp == b->timestamp && slice_equal(a->key, b->key) && slice_equal(a->value, b->value) &&
+           slice_equal(a->headers, b->headers);
+}
+
+/* One of the two may be NULL. */
+static void compare_records(struct comparison *c, const struct record_batch *batches[static 2])
+{
+    static const char *const sides[] = {"only the copy has the record", "only the source has the record"};
+    struct record_iterator iterators[2] = {0};
+    struct record records[2] = {0};
+    bool has[2] = {false, false};
+    for (int i = 0; i < 2; i++) {
+        struct txn_marker marker;
+        if (batches[i] && record_batch_read_marker(batches[i], &marker)) take_compared_marker(c, batches[i]->producer_id, marker.is_abort);
+        if (!batches[i] || batches[i]->count == 0 || record_batch_is_control(batches[i])) continue;
+        has[i] =
+            record_iterator_init(&iterators[i], batches[i], OPENED_BYTES_MAX) == ERR_OK && record_iterator_next(&iterators[i], &records[i]);
+        if (!has[i]) note_difference(c, batches[i]->base_offset, "a batch cannot be opened");
+    }
+    while (has[0] || has[1]) {
+        int first = has[0] && (!has[1] || records[0].offset <= records[1].offset) ? 0 : 1;
+        if (has[0] && has[1] && records[0].offset == records[1].offset) {
+            if (!are_records_equal(&records[0], &records[1])) note_difference(c, records[0].offset, "the records differ");
+            if (!slice_is_null(records[0].key)) forget_lone_record(c, records[0].key);
+            has[1] = record_iterator_next(&iterators[1], &records[1]);
+        } else {
+            take_lone_record(c, batches[first], &records[first], sides[first]);
+        }
+        has[first] = record_iterator_next(&iterators[first], &records[first]);
+    }
+    for (int i = 0; i < 2; i++) record_iterator_deinit(&iterators[i]);
+}
+
+/* The leader epoch is left out, since the link corrects one that goes back. */
+static bool are_batches_identical(const struct record_batch *a, const struct record_batch *b)
+{
+    return a->bytes.n == b->bytes.n &&
+           memcmp(a->bytes.p + RECORD_BATCH_MAGIC_AT, b->bytes.p + RECORD_BATCH_MAGIC_AT, a->bytes.n - RECORD_BATCH_MAGIC_AT) == 0;
+}
+
+static void compare_batch_pair(struct comparison *c, const struct record_batch *ours, const struct record_batch *theirs)
+{
+    bool is_pair = ours && theirs && ours->base_offset < c->end, is_identical = is_pair && are_batches_identical(ours, theirs);
+    if (is_pair && !is_identical && copy_match_batches(ours, theirs) != BATCHES_COMPACTED)
+        note_difference(c, ours->base_offset, "the batches differ");
+    if (is_identical && map_count(&c->lone) == 0) return;
+    compare_records(c, (const struct record_batch *[]){ours, is_pair ? theirs : NULL});
+    if (!is_pair) compare_records(c, (const struct record_batch *[]){NULL, theirs});
+}
+
+static void compare_logs(struct comparison *c, struct batch_reader *ours, struct batch_reader *theirs)
+{
+    bool has_ours = batch_reader_next(ours), has_theirs = batch_reader_next(theirs);
+    while ((has_ours || has_theirs) && c->differs_at < 0 && !ours->has_failed && !theirs->has_failed) {
+        int64_t our_base = has_ours ? ours->batch.base_offset : INT64_MAX, their_base = has_theirs ? theirs->batch.base_offset : INT64_MAX;
+        if (min_i64(our_base, their_base) >= c->end && map_count(&c->lone) == 0) break;
+        compare_batch_pair(c, our_base <= their_base ? &ours->batch : NULL, their_base <= our_base ? &theirs->batch : NULL);
+        if (our_base <= their_base) has_ours = batch_reader_next(ours);
+        if (their_base <= our_base) has_theirs = batch_reader_next(theirs);
+    }
+    bool is_complete = c->differs_at < 0;
+    MAP_FOR_EACH (&c->lone, const struct lone_record, lone) {
+        if (is_complete) note_difference(c, lone->offset, lone->side);
+        forget_lone_record(c, slice_make(lone->key, lone->key_size));
+    }
+}
+
+bool link_compare(struct link_run *run, struct log_place place, int64_t end, const char **difference)
+{
+    struct comparison c = {.start = place.offset, .end = end, .differs_at = -1};
+    struct batch_reader ours = {&run->own, place, .end = INT64_MAX}, theirs = {&run->source, place, .end = INT64_MAX};
+    map_init(&c.lone, env_random64(client_env(run->client)));
+    list_init(&c.in_txns);
+    if (c.start < c.end) compare_logs(&c, &ours, &theirs);
+    map_deinit(&c.lone);
+    batch_reader_deinit(&ours);
+    batch_reader_deinit(&theirs);
+    *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;
+    return !ours.has_failed && !theirs.has_failed;
+}
+
+void link_print_missing_starts(const struct link_run *run, const struct topic_offsets *starts)
+{
+    LINKED_EACH (topic, &run->view) {
+        const struct topic_offsets *theirs = &starts[topic - run->view.topics];
+        int64_t missing = 0;
+        for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++)
+            if (topic->rows[i]) missing += max_i64(topic->rows[i]->log_start - theirs->of[i], 0);
+        if (missing > 0 && !topic->linked->has_ended)
+            link_print(run, "warning: %s lacks the source's oldest %lld offsets, which retention or a request has deleted here",
+                       topic->name, (long long)missing);
+    }
+}
+
+struct verification {
+    struct link_run *run;
+    const struct topic_offsets *starts, *ends;
+    int64_t compared, uncopied, partitions;
+};
+
+/* Returns what is wrong, or NULL. */
+static const char *verify_partition(struct verification *v, size_t t, int32_t i)
+{
+    struct link_run *run = v->run;
+    const struct linked_view *topic = &run->view.topics[t];
+    const Skiff__LinkProgress *row = topic->rows[i];
+    if (!row) return "could not check: it has no leader here";
+    int64_t end = row->high_watermark;
+    if (linked_state(topic->linked, i) == LINK_OWN)
+        end = (size_t)i < topic->linked->n_partitions ? topic->linked->partitions[i]->offset : 0;
+    if (i >= v->ends[t].count) return end > 0 ? "the source lacks it" : NULL;
+    if (v->ends[t].of[i] < end)
+        return ARENA_TEXT(run->arena, "the source ends at offset %lld, the copy at %lld", (long long)v->ends[t].of[i], (long long)end);
+    if (row->state == LINK_STUCK) return row->problem;
+    struct log_place place = {topic->name, i, max_i64(v->starts[t].of[i], row->log_start)};
+    const char *difference = NULL;
+    v->compared += max_i64(end - place.offset, 0);
+    v->uncopied += v->ends[t].of[i] - end;
+    if (!link_compare(run, place, end, &difference)) return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
+    return difference;
+}
+
+bool link_verify(struct link_run *run)
+{
+    struct verification v = {.run = run};
+    struct link_lines findings = {0};
+    v.starts = link_run_load_source(run) ? link_run_offsets(run, &run->source, OFFSET_START) : NULL;
+    v.ends = v.starts ? link_run_offsets(run, &run->source, OFFSET_LOG_END) : NULL;
+    if (!v.ends) return false;
+    struct progress *progress = progress_begin("comparing partitions");
+    for (size_t t = 0; t < run->view.topic_count; t++)
+        for (int32_t i = 0; i < run->view.topics[t].count; i++) {
+            const char *wrong = verify_partition(&v, t, i);
+            if (wrong) link_lines_add(&findings, ARENA_TEXT(run->arena, "%s-%d: %s", run->view.topics[t].name, i, wrong));
+            progress_update(progress, ++v.partitions, 0);
+        }
+    progress_end(progress);
+    link_print_missing_starts(run, v.starts);
+    if (findings.count > 0) return link_run_refuse(run, "the copy is not verified", &findings);
+    link_print(run, "the copy equals the source: %lld offsets in %lld partitions; the source has %lld more", (long long)v.compared,
+               (long long)v.partitions, (long long)v.uncopied);
+    return true;
+}

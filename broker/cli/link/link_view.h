@@ -1,0 +1,63 @@
+/* The state of a link, put together from all brokers and shards. For `skiff link` and the dashboard. */
+#ifndef SKIFF_BROKER_CLI_LINK_LINK_VIEW_H
+#define SKIFF_BROKER_CLI_LINK_LINK_VIEW_H
+
+#include "broker/cli/link/link_cluster.h"
+#include "common/json.h"
+
+#define LINK_QUIET_MS 1500
+
+struct linked_view {
+    const char *name;
+    const Skiff__LinkedTopic *linked; /* NULL for a topic that is merely read-only */
+    const Skiff__LinkProgress **rows; /* NULL where no leader has answered */
+    int32_t count;
+};
+
+struct link_view {
+    Skiff__Link *link;                 /* NULL: there is none of this name */
+    const Skiff__LinkSyncStatus *sync; /* may be NULL */
+    struct linked_view *topics;        /* by name */
+    size_t topic_count;
+};
+#define LINKED_EACH(topic, view)                                                                                                           \
+    for (const struct linked_view *topic = (view)->topics; (topic) < (view)->topics + (view)->topic_count; (topic)++)
+
+struct link_selection {
+    const char *name;
+    char **patterns; /* none: all topics */
+    size_t pattern_count;
+    bool is_urgent, wants_read_only; /* see LinkQuery */
+};
+static inline bool link_selects(const struct link_selection *selection, struct slice topic)
+{
+    return selection->pattern_count == 0 || link_patterns_match(selection->patterns, selection->pattern_count, topic);
+}
+
+/* Fails only if no broker answers. */
+NODISCARD bool link_view_load(struct link_view *view, struct link_cluster *cluster, const struct link_selection *selection);
+const struct linked_view *link_view_find(const struct link_view *view, const char *topic);
+bool linked_view_is_compacted(const struct linked_view *topic);
+enum link_state linked_view_state(const struct linked_view *topic, int32_t partition);
+
+/* -1 means unknown. */
+struct link_lag {
+    int64_t records, ms;
+    enum link_state state; /* the one that needs most attention */
+};
+struct link_lag link_lag_of(const struct linked_view *topics, size_t count);
+
+#define LINK_LINES_MAX 20
+struct link_lines {
+    const char *first[LINK_LINES_MAX];
+    size_t count; /* may be more */
+};
+void link_lines_add(struct link_lines *lines, const char *line);
+/* Why a promotion would not succeed now. Records that came in the last `quiet_ms` are a reason. */
+struct link_lines link_view_blockers(const struct link_view *view, int64_t quiet_ms, struct arena *arena);
+/* Those that are groups. */
+void link_view_active_groups(const struct link_view *view, struct link_lines *lines, struct arena *arena);
+/* The members of an object. */
+void link_view_put_json(const struct link_view *view, struct json *json, struct arena *arena);
+
+#endif

@@ -1,0 +1,189 @@
+#include "broker/link/core/copy.h"
+
+#include "common/checked.h"
+#include "common/mutant.h"
+
+#define GAP_SPAN_MAX (INT32_MAX / 2)
+
+static void find_copy_fault(struct copy *copy, enum link_fault fault, int64_t offset)
+{
+    copy->fault = fault;
+    copy->fault_offset = offset;
+    copy->is_verified = false;
+}
+
+bool copy_allows_epoch(struct copy *copy, int32_t source_epoch)
+{
+    if (source_epoch < copy->leader_epoch - LINK_EPOCH_JUMP / 2 || MUTANT("link_ignores_epochs")) return true;
+    copy->outgrown_by = max_i32(source_epoch, 0);
+    return false;
+}
+
+/* ---- history ---- */
+
+static bool may_be_compacted(const struct record_batch *batch)
+{
+    return record_batch_is_thinned(batch) || (batch->attributes & RECORD_BATCH_DELETE_HORIZON);
+}
+
+enum batch_match copy_match_batches(const struct record_batch *ours, const struct record_batch *theirs)
+{
+    bool is_in_place = ours->base_offset == theirs->base_offset && ours->last_offset_delta == theirs->last_offset_delta &&
+                       ours->partition_leader_epoch >= theirs->partition_leader_epoch;
+    if (is_in_place && ours->crc == theirs->crc) return BATCHES_EQUAL;
+    if (record_batch_forgets_producers(ours) || record_batch_forgets_producers(theirs)) return BATCHES_DIFFER;
+    if (ours->count == 0 || theirs->count == 0) return BATCHES_COMPACTED;
+    bool is_alike = is_in_place && ours->producer_id == theirs->producer_id && ours->base_sequence == theirs->base_sequence;
+    return is_alike && (may_be_compacted(ours) || may_be_compacted(theirs)) ? BATCHES_COMPACTED : BATCHES_DIFFER;
+}
+
+/* Epochs come second to the checksum: a source can lose records without a new epoch, and some of ours are stamped here. */
+static void verify_by_epoch(struct copy *copy)
+{
+    copy->is_verified = true;
+    if (copy->last_epoch >= 0 && copy->epoch_end >= 0 && copy->epoch_end < copy->end) find_copy_fault(copy, LINK_DIVERGED, copy->epoch_end);
+}
+
+void copy_take_range(struct copy *copy, struct source_range range)
+{
+    copy->is_verified = MUTANT("link_believes_source");
+    copy->epoch_end = range.epoch_end;
+    if (range.log_end < copy->end)
+        find_copy_fault(copy, LINK_DIVERGED, range.log_end);
+    else if (range.start > copy->end)
+        find_copy_fault(copy, LINK_OVERTAKEN, range.start);
+    else if (!copy->has_last || range.start == copy->end)
+        verify_by_epoch(copy);
+}
+
+/* Takes the first batch of the fetch that begins with our last offset. */
+static void verify_by_batch(struct copy *copy, const struct record_batch *first)
+{
+    switch (first->base_offset < copy->end ? copy_match_batches(&copy->last, first) : BATCHES_COMPACTED) {
+    case BATCHES_EQUAL: copy->is_verified = true; break;
+    case BATCHES_COMPACTED: verify_by_epoch(copy); break;
+    case BATCHES_DIFFER: find_copy_fault(copy, LINK_DIVERGED, copy->last.base_offset); break;
+    }
+}
+
+/* ---- batches ---- */
+
+static bool may_have_missed_tombstones(const struct copy *copy, int64_t now_us)
+{
+    return copy->last_epoch >= 0 && (now_us - copy->caught_up_us) / 1000 > copy->delete_retention_ms && !MUTANT("link_misses_tombstones");
+}
+
+static bool is_irregular(const struct copy *copy, const struct record_batch *batch, int64_t next, int64_t now_us)
+{
+    bool is_compacted = batch->base_offset > next || record_batch_is_thinned(batch);
+    bool overlaps = batch->base_offset < next && (copy->last_epoch >= 0 || next > copy->end);
+    return overlaps || batch->base_offset - next > GAP_SPAN_MAX || (is_compacted && may_have_missed_tombstones(copy, now_us));
+}
+
+/* Returns copy_step.gap. */
+static int32_t take_irregular(struct copy *copy, const struct record_batch *batch, int64_t now_us)
+{
+    if (batch->base_offset < copy->end && batch->count > 0)
+        find_copy_fault(copy, LINK_DIVERGED, batch->base_offset);
+    else if (may_have_missed_tombstones(copy, now_us))
+        find_copy_fault(copy, LINK_MISSED_TOMBSTONES, copy->end);
+    return copy->fault ? 0 : (int32_t)min_i64(record_batch_next_offset(batch) - copy->end, GAP_SPAN_MAX);
+}
+
+/* ERR_INVALID: it has one of the formats before Kafka 0.11. */
+static enum err parse_source_batch(struct slice bytes, struct record_batch *batch)
+{
+    if (bytes.n > RECORD_BATCH_MAGIC_AT && bytes.p[RECORD_BATCH_MAGIC_AT] < RECORD_BATCH_MAGIC) return ERR_INVALID;
+    enum err err = record_batch_parse(bytes, batch);
+    return !err && (batch->base_offset < 0 || batch->base_offset > INT64_MAX / 2 || batch->last_offset_delta < 0) ? ERR_CORRUPT : err;
+}
+
+struct copy_step copy_plan(struct copy *copy, uint8_t *records, size_t size, int64_t now_us)
+{
+    struct copy_step step = {0};
+    struct record_batch batch;
+    int32_t epoch = max_i32(copy->last_epoch, 0);
+    int64_t next = copy->end;
+    enum err err = ERR_OK;
+    for (size_t at = 0; (err = parse_source_batch(slice_make(records + at, size - at), &batch)) == ERR_OK; at += batch.bytes.n) {
+        if (!copy->is_verified) verify_by_batch(copy, &batch);
+        if (copy->fault) break;
+        if (step.size == 0 && record_batch_next_offset(&batch) <= next) {
+            step.skip += batch.bytes.n;
+            continue;
+        }
+        if (!copy_allows_epoch(copy, batch.partition_leader_epoch)) break;
+        if (is_irregular(copy, &batch, next, now_us)) {
+            if (step.size == 0) step.gap = take_irregular(copy, &batch, now_us);
+            break;
+        }
+        epoch = max_i32(epoch, batch.partition_leader_epoch);
+        if (epoch != batch.partition_leader_epoch) record_batch_stamp(records + at, batch.base_offset, epoch);
+        next = record_batch_next_offset(&batch);
+        step.size += batch.bytes.n;
+    }
+    if (step.size == 0 && err == ERR_INVALID) find_copy_fault(copy, LINK_OLD_FORMAT, next);
+    step.is_corrupt = step.size == 0 && err == ERR_CORRUPT;
+    return step;
+}
+
+void copy_on_appended(struct copy *copy, struct slice batches, int64_t now_us)
+{
+    struct record_batch batch;
+    for (; record_batch_parse(batches, &batch) == ERR_OK; batches = slice_make(batches.p + batch.bytes.n, batches.n - batch.bytes.n)) {
+        if (copy->last_epoch < 0) copy->caught_up_us = now_us; /* tombstones that went before took their keys with them */
+        copy->end = record_batch_next_offset(&batch);
+        copy->last_epoch = batch.partition_leader_epoch;
+        copy->has_last = true;
+        copy->last = batch;
+        copy->last.bytes = SLICE_NULL;
+    }
+}
+
+void copy_note_progress(struct copy *copy, int64_t at_us)
+{
+    if (copy->end >= copy->source_end) copy->caught_up_us = at_us;
+    if (copy->end < copy->marked_end) return;
+    if (copy->marked_end > 0) copy->caught_up_us = max_i64(copy->caught_up_us, copy->marked_us);
+    copy->marked_end = copy->source_end;
+    copy->marked_us = at_us;
+}
+
+/* ---- texts ---- */
+
+#define KEEP_IT "`failover` keeps the copy and makes it writable"
+
+const char *link_fault_text(struct arena *arena, enum link_fault fault, int64_t end, int64_t fault_offset)
+{
+    long long at = fault_offset, last = end - 1;
+    switch (fault) {
+    case LINK_NO_FAULT: break;
+    case LINK_DIVERGED:
+        return ARENA_TEXT(arena,
+                          "the source has lost or replaced offsets %lld to %lld, and perhaps earlier ones. `resync` sets ours aside "
+                          "and follows the source; " KEEP_IT,
+                          at, last);
+    case LINK_OVERTAKEN:
+        return ARENA_TEXT(arena,
+                          "the source has deleted offsets %lld to %lld before they were copied. `resync` sets the copy aside and "
+                          "begins at the source's start; " KEEP_IT,
+                          last + 1, at - 1);
+    case LINK_MISSED_TOMBSTONES:
+        return ARENA_TEXT(arena,
+                          "the link was behind for longer than delete.retention.ms, and the source is compacted from offset %lld, so "
+                          "deleted keys could stay. `resync` sets the copy aside and copies anew; " KEEP_IT,
+                          at);
+    case LINK_OLD_FORMAT:
+        return ARENA_TEXT(arena,
+                          "offset %lld has a format from before Kafka 0.11. Run `resync` when the source has deleted such records, or "
+                          "move this topic with MirrorMaker",
+                          at);
+    case LINK_TOPIC_GONE: return "the source no longer has this partition. Copying goes on if it is restored; " KEEP_IT;
+    case LINK_TOPIC_REPLACED:
+        return "the source's topic was deleted and created again. `resync` sets the copy aside and copies the new one; " KEEP_IT;
+    case LINK_OTHER_CLUSTER:
+        return "another cluster answers at the source's address. `alter --source` corrects the address; `resync` sets the copy aside and "
+               "copies that cluster; " KEEP_IT;
+    }
+    return "";
+}

@@ -1,0 +1,66 @@
+/* The copy of one partition: decides whether the source still has its history, which batches continue it, and how far it is behind.
+ * The caller does the reading and appending. */
+#ifndef SKIFF_BROKER_LINK_CORE_COPY_H
+#define SKIFF_BROKER_LINK_CORE_COPY_H
+
+#include "controller/metadata/links.h"
+#include "proto/records/record_batch.h"
+
+struct copy {
+    /* The caller sets these from the log. */
+    int64_t end;
+    int32_t last_epoch; /* -1: the log has never had a batch */
+    int32_t leader_epoch;
+    bool has_last;
+    struct record_batch last; /* only the header's fields */
+    int64_t delete_retention_ms;
+    int64_t caught_up_us; /* the copy has all that the source had at this time */
+
+    bool is_verified; /* on this connection, with this leader of the source */
+    int64_t epoch_end;
+    int64_t source_end;            /* -1: unknown */
+    int64_t marked_end, marked_us; /* a source_end that is not reached yet, and its time */
+
+    /* With one of these, nothing more is copied. */
+    enum link_fault fault;
+    int64_t fault_offset;
+    int32_t outgrown_by; /* an epoch of the source that leader_epoch must be raised above; otherwise -1 */
+};
+
+/* What the source's leader says. */
+struct source_range {
+    int64_t start, log_end;
+    int64_t epoch_end; /* of the copy's last epoch; -1: unknown */
+};
+
+/* X-EPOCH. Returns false if the leader's epoch must be raised first. */
+bool copy_allows_epoch(struct copy *copy, int32_t source_epoch);
+/* Begins to verify the history. A copy that has never had a batch must be at the source's start, or above. */
+void copy_take_range(struct copy *copy, struct source_range range);
+/* Until the history is verified, the last batch is fetched again. */
+static inline int64_t copy_fetch_offset(const struct copy *copy) { return copy->is_verified ? copy->end : copy->end - 1; }
+
+/* At most one of `size`, `gap` and `is_corrupt` is set. */
+struct copy_step {
+    size_t skip; /* bytes that the copy has already */
+    size_t size; /* of the batches after those, which are to be appended */
+    int32_t gap; /* so many offsets need an empty batch: a segment cannot span what compaction has removed here */
+    bool is_corrupt;
+};
+/* Takes the records of a fetch. Gives a batch whose epoch goes back that of the one before. */
+struct copy_step copy_plan(struct copy *copy, uint8_t *records, size_t size, int64_t now_us);
+void copy_on_appended(struct copy *copy, struct slice batches, int64_t now_us);
+/* source_end was the source's end at this time, or later. */
+void copy_note_progress(struct copy *copy, int64_t at_us);
+
+enum batch_match {
+    BATCHES_EQUAL,
+    BATCHES_COMPACTED, /* they may have been equal before one of them was compacted */
+    BATCHES_DIFFER,
+};
+/* Compares the headers of two batches that share an offset. */
+enum batch_match copy_match_batches(const struct record_batch *ours, const struct record_batch *theirs);
+/* For the operator: what has happened, and the ways on. */
+const char *link_fault_text(struct arena *arena, enum link_fault fault, int64_t end, int64_t fault_offset);
+
+#endif

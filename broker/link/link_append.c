@@ -1,0 +1,114 @@
+/* Between the copy of a partition (core/copy.h) and its log. */
+#include "broker/link/link_internal.h"
+#include "common/checked.h"
+#include "common/mem.h"
+
+#define WINDOW_BYTES (4 << 20) /* the leader is at most twice this ahead of its followers, so that they stay in sync */
+
+struct last_batch_read {
+    struct plog_disk_read disk;
+    struct link_partition *part; /* NULL: it has ended */
+};
+
+void link_partition_cancel_read(struct link_partition *part)
+{
+    if (part->read) part->read->part = NULL;
+}
+
+static void on_last_batch_read(struct plog_disk_read *disk, enum err err, int64_t now_us)
+{
+    struct last_batch_read *read = CONTAINER_OF(disk, struct last_batch_read, disk);
+    (void)err, (void)now_us;
+    if (read->part) read->part->read = NULL;
+    mem_free(read);
+}
+
+/* An earlier leader's progress is not stored. The time of the last record stands in for it. */
+static int64_t guess_caught_up_us(const struct link_partition *part)
+{
+    const Skiff__LinkedTopic *linked = part->topic->linked;
+    struct env *env = part->topic->link->links->env;
+    size_t index = (size_t)part->leader.target.partition;
+    int64_t wall_ms = max_i64(linked->began_ms, index < linked->n_partitions ? linked->partitions[index]->began_ms : 0);
+    if (part->copy.has_last) wall_ms = max_i64(wall_ms, part->copy.last.max_timestamp);
+    return env_now_us(env) - max_i64(env_wall_ms(env) - wall_ms, 0) * 1000;
+}
+
+static bool read_last_batch(struct link_partition *part)
+{
+    struct plog_want want = {0};
+    if (part->read) return false;
+    enum err err = linked_log_last_batch(&part->leader, &part->copy.last, &want);
+    if (err == ERR_AGAIN) {
+        part->read = mem_alloc(sizeof *part->read);
+        *part->read = (struct last_batch_read){.disk.done = on_last_batch_read, .part = part};
+        plog_fetch_from_disk(part->topic->link->links->env, &part->read->disk, &want);
+    }
+    if (err == ERR_CORRUPT || err == ERR_IO) part->problem = "the last batch here cannot be read";
+    if (err && err != ERR_NOT_FOUND) return false;
+    part->copy.has_last = !err;
+    part->copy.caught_up_us = guess_caught_up_us(part);
+    return true;
+}
+
+static bool has_window(struct link_partition *part, const struct linked_log *log)
+{
+    if (part->window_bytes < WINDOW_BYTES) return true;
+    if (log->high_watermark < part->window_end) return false;
+    part->window_end = log->end;
+    part->window_bytes = 0;
+    return true;
+}
+
+bool link_partition_prepare(struct link_partition *part)
+{
+    struct linked_log log;
+    if (!linked_log_describe(&part->leader, &log)) return false;
+    part->copy.end = log.end;
+    part->copy.last_epoch = log.last_epoch;
+    part->copy.delete_retention_ms = log.delete_retention_ms;
+    if (!part->has_read_last) part->has_read_last = read_last_batch(part);
+    return part->has_read_last && log.takes_batches && has_window(part, &log);
+}
+
+static enum err append_copied(struct link_partition *part, struct buf *buf, struct slice batches, size_t *bytes)
+{
+    struct link *link = part->topic->link;
+    enum err err = linked_log_append(&part->leader, buf, batches, part->copy.source_end, bytes);
+    copy_on_appended(&part->copy, slice_make(batches.p, *bytes), link_now_us(link));
+    part->appended_us = link_now_us(link);
+    part->window_bytes += (int64_t)*bytes;
+    link->copied_bytes += *bytes;
+    return err;
+}
+
+static enum err append_filling_gap(struct link_partition *part, int32_t span)
+{
+    struct buf *gap = record_batch_make_gap(span);
+    size_t bytes = 0;
+    record_batch_stamp(gap->data, part->copy.end, max_i32(part->copy.last_epoch, 0));
+    enum err err = append_copied(part, gap, buf_slice(gap), &bytes);
+    buf_unref(gap);
+    return err;
+}
+
+enum link_append link_partition_append(struct link_partition *part, struct buf *frame)
+{
+    enum err err = ERR_OK;
+    while (!err && part->records.n > 0) {
+        uint8_t *records = frame->data + (part->records.p - frame->data);
+        struct copy_step step = copy_plan(&part->copy, records, part->records.n, link_now_us(part->topic->link));
+        size_t bytes = 0;
+        if (part->copy.fault || part->copy.outgrown_by >= 0) return LINK_APPEND_FAILED;
+        if (step.is_corrupt) err = ERR_CORRUPT;
+        if (step.size == 0 && step.gap == 0) break;
+        if (!link_partition_prepare(part)) return LINK_APPEND_LATER;
+        err =
+            step.gap ? append_filling_gap(part, step.gap) : append_copied(part, frame, slice_make(records + step.skip, step.size), &bytes);
+        part->records = slice_make(records + step.skip + bytes, part->records.n - step.skip - bytes);
+    }
+    if (err == ERR_AGAIN) return LINK_APPEND_LATER;
+    part->records = SLICE_NULL;
+    if (err) part->problem = err == ERR_CORRUPT ? "the source's next batch is corrupt" : err_text(err);
+    return err ? LINK_APPEND_FAILED : LINK_APPEND_DONE;
+}

@@ -1,0 +1,141 @@
+/* What a shard knows of its links, for `skiff link` and for the metrics. */
+#include "broker/link/link_internal.h"
+#include "common/checked.h"
+#include "common/metrics.h"
+#include "proto/pb_build.h"
+
+#define CURRENT_US 2000000 /* a copy that was complete so recently has no lag */
+
+/* NULL: this shard does not lead the partition. */
+static Skiff__LinkProgress *progress_of_log(const struct links *links, struct uuid topic_id, int32_t index, struct arena *arena)
+{
+    struct replica_info info;
+    if (!replica_manager_info(links->options.replicas, topic_id, index, &info) || info.role != PARTITION_LEADER) return NULL;
+    Skiff__LinkProgress *row = PB_NEW(arena, link_progress);
+    row->index = index;
+    row->leader_epoch = info.leader_epoch;
+    row->log_start = info.log_start;
+    row->log_end = info.log_end;
+    row->high_watermark = info.high_watermark;
+    row->stable_end = info.last_stable_offset;
+    row->source_end = row->lag_ms = row->confirmed_ms = -1;
+    row->state = LINK_OWN;
+    if (info.is_under_min_isr) row->problem = pb_lend("it has too few replicas in sync here");
+    if (replica_manager_lacks_space(links->options.replicas, topic_id, index)) row->problem = pb_lend("its disk here is full");
+    return row;
+}
+
+/* NULL: it has none. */
+static const char *problem_of_copy(const struct link_partition *part, struct arena *arena)
+{
+    const struct link *link = part->topic->link;
+    int32_t awaited = part->state == LINK_CUTTING ? linked_log_awaited_broker(&part->leader) : NO_BROKER;
+    if (awaited != NO_BROKER) return ARENA_TEXT(arena, "it waits for its replica on broker %d", awaited);
+    if (part->state != LINK_COPYING || part->confirmed_us >= 0) return NULL;
+    if (!link->note) return "its link was deleted; `failover` makes it writable";
+    if (part->fetcher && link_fetcher_problem(part->fetcher)) return link_fetcher_problem(part->fetcher);
+    return *link->source.problem ? link->source.problem : part->problem;
+}
+
+static void describe_copy(const struct link_partition *part, Skiff__LinkProgress *row, struct arena *arena)
+{
+    const struct copy *copy = &part->copy;
+    const Skiff__LinkedPartition *stored = row->state == LINK_STUCK ? part->topic->linked->partitions[row->index] : NULL;
+    int64_t now_us = link_now_us(part->topic->link), lag_us = now_us - copy->caught_up_us;
+    const char *problem = problem_of_copy(part, arena);
+    row->idle_ms = (now_us - part->appended_us) / 1000;
+    if (part->has_read_last)
+        row->lag_ms = part->confirmed_us >= 0 && copy->end >= copy->source_end && lag_us < CURRENT_US ? 0 : lag_us / 1000;
+    row->source_end = copy->source_end;
+    if (part->confirmed_us >= 0) row->confirmed_ms = (now_us - part->confirmed_us + 999) / 1000;
+    row->fault = stored ? stored->fault : copy->fault ? copy->fault : part->passing_fault;
+    if (row->fault) {
+        row->state = LINK_STUCK;
+        problem = link_fault_text(arena, (enum link_fault)row->fault, copy->end, stored ? stored->source_offset : copy->fault_offset);
+    }
+    if (problem) row->problem = pb_lend(problem);
+}
+
+static Skiff__LinkProgress *progress_of_partition(const struct link_topic *topic, int32_t index, struct arena *arena)
+{
+    const struct link_partition *part = index < topic->partition_count ? topic->partitions[index] : NULL;
+    Skiff__LinkProgress *row = progress_of_log(topic->link->links, topic->id, index, arena);
+    if (!row) return NULL;
+    row->state = linked_state(topic->linked, index);
+    if (part && part->state == row->state && part->leader.leader_epoch == row->leader_epoch) describe_copy(part, row, arena);
+    return row;
+}
+
+static Skiff__LinkSyncStatus *describe_link_jobs(const struct link *link, struct arena *arena)
+{
+    if (!link || !link->topics_job) return NULL;
+    Skiff__LinkSyncStatus *status = PB_NEW(arena, link_sync_status);
+    topics_job_describe(link->topics_job, arena, status);
+    offsets_job_describe(link->offsets_job, arena, status);
+    return status;
+}
+
+/* `topic` is NULL for one that is read-only for a link of another cluster. */
+static Skiff__LinkTopicStatus *describe_link_topic(const struct links *links, const struct image_topic *own, const struct link_topic *topic,
+                                                   struct arena *arena)
+{
+    Skiff__LinkTopicStatus *status = PB_NEW(arena, link_topic_status);
+    status->name = own->name;
+    status->partition_count = own->partition_count;
+    for (int32_t i = 0; i < own->partition_count; i++) {
+        Skiff__LinkProgress *row = topic ? progress_of_partition(topic, i, arena) : progress_of_log(links, own->id, i, arena);
+        if (row) PB_ADD(arena, status, partitions, row);
+    }
+    return status;
+}
+
+Skiff__LinkAnswer *links_answer(struct links *links, const Skiff__LinkQuery *query, struct arena *arena)
+{
+    Skiff__LinkAnswer *answer = PB_NEW(arena, link_answer);
+    struct link *link = query->wants_read_only ? NULL : map_get(&links->by_name, slice_str(query->name));
+    const struct image_topic *own = NULL;
+    answer->shard_count = replica_manager_share(links->options.replicas).count;
+    MAP_FOR_EACH (&links->by_name, const struct link, each) PB_ADD(arena, answer, links, each->options);
+    for (uint32_t at = 0; links->is_running && (own = image_next_topic(links->options.image, &at));) {
+        const struct link_topic *topic = link ? map_get(&link->topics, slice_str(own->name)) : NULL;
+        bool is_read_only =
+            query->wants_read_only && slice_equal_str(slice_str(query->name), image_configs_get(&own->configs, NOTE_READ_ONLY));
+        if (!topic && !is_read_only) continue;
+        Skiff__LinkTopicStatus *status = describe_link_topic(links, own, topic, arena);
+        if (topic && query->wants_topics) status->linked = topic->linked;
+        if (status->n_partitions > 0 || query->wants_topics) PB_ADD(arena, answer, topics, status);
+    }
+    if (link && link->offsets_job && query->is_urgent) offsets_job_hurry(link->offsets_job);
+    answer->sync = describe_link_jobs(link, arena);
+    return answer;
+}
+
+static void measure_link(const struct link *link, struct metrics *metrics, struct arena *arena)
+{
+    struct slice name = slice_str(link->options->name);
+    int64_t lag = 0, lag_ms = 0, stuck = 0;
+    MAP_FOR_EACH (&link->topics, const struct link_topic, topic)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const Skiff__LinkProgress *row = topic->partitions[i] ? progress_of_partition(topic, i, arena) : NULL;
+            if (!row) continue;
+            lag = saturating_add_i64(lag, max_i64(topic->partitions[i]->copy.source_end, row->high_watermark) - row->high_watermark);
+            lag_ms = max_i64(lag_ms, row->lag_ms);
+            stuck += row->state == LINK_STUCK;
+        }
+    metrics_put_labelled(metrics, METRIC_LINK_LAG_RECORDS, &name, (double)lag);
+    metrics_put_labelled(metrics, METRIC_LINK_LAG_SECONDS, &name, (double)lag_ms / 1e3);
+    metrics_put_labelled(metrics, METRIC_LINK_STUCK, &name, (double)stuck);
+    metrics_put_labelled(metrics, METRIC_LINK_BYTES, &name, (double)link->copied_bytes);
+    const Skiff__LinkSyncStatus *jobs = describe_link_jobs(link, arena);
+    if (!jobs) return;
+    metrics_put_labelled(metrics, METRIC_LINK_OFFSETS_AGE, &name, (double)offsets_job_age_us(link->offsets_job) / 1e6);
+    metrics_put_labelled(metrics, METRIC_LINK_SOURCE_GROWTH, &name, (double)jobs->source_growth);
+}
+
+void links_measure(const struct links *links, struct metrics *metrics)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    MAP_FOR_EACH (&links->by_name, const struct link, link) measure_link(link, metrics, &arena);
+    arena_deinit(&arena);
+}

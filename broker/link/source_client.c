@@ -1,0 +1,283 @@
+#include "broker/link/source_client.h"
+
+#include "common/checked.h"
+#include "common/limits.h"
+#include "common/mem.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+
+#include <stdio.h>
+
+#define SOURCE_CONNECT_US      5000000
+#define SOURCE_CALL_US         15000000
+#define SOURCE_FRAME_BYTES_MAX (256 << 20)
+#define RELOAD_US              1000000 /* at least, between two readings of the file */
+
+struct source_connection {
+    struct list_node node;
+    struct source_client *client;
+    char host[HOST_MAX + 1];
+    uint16_t port;
+    bool is_fetcher;
+    uint64_t serial;
+    struct channel *channel; /* NULL: its calls wait for the login's settings */
+    struct list calls;
+};
+
+/* All but `client` belongs to another thread until done(). */
+struct source_login {
+    struct env_op op;
+    struct source_client *client; /* NULL: it was destroyed meanwhile */
+    credentials_reader *read;
+    struct arena arena;
+    const char *path, *wrong;
+    struct credentials credentials;
+};
+
+struct source_client {
+    struct env *env;
+    char *config_path;
+    credentials_reader *read;
+    struct source_login *login, *loading;
+    int64_t reload_at_us;
+    struct dialer dialer;
+    struct list connections;
+    uint64_t connection_count;
+    struct list failed; /* calls whose done() is due */
+    struct env_timer timer;
+    char problem[LINK_PROBLEM_MAX];
+};
+
+const char *source_client_problem(const struct source_client *client) { return client->problem; }
+const char *source_client_config_path(const struct source_client *client) { return client->config_path; }
+
+/* ---- failures ---- */
+
+void source_cancel(struct source_call *call)
+{
+    if (!source_call_is_pending(call)) return;
+    list_remove(&call->node);
+    channel_cancel(&call->raw);
+    buf_unref(call->unsent);
+    call->unsent = NULL;
+}
+
+static void fail_source_call(struct source_client *client, struct source_call *call)
+{
+    source_cancel(call);
+    list_push_back(&client->failed, &call->node);
+    env_timer_set(client->env, &client->timer, env_now_us(client->env));
+}
+
+static void on_source_failures(struct env_timer *timer, int64_t now_us)
+{
+    struct source_client *client = CONTAINER_OF(timer, struct source_client, timer);
+    (void)now_us;
+    for (struct list_node *node; (node = list_pop_front(&client->failed));) {
+        struct source_call *call = CONTAINER_OF(node, struct source_call, node);
+        call->done(call, NULL, SLICE_NULL);
+    }
+}
+
+static void close_source_connection(struct source_connection *connection)
+{
+    LIST_FOR_EACH (&connection->calls, node) fail_source_call(connection->client, CONTAINER_OF(node, struct source_call, node));
+    if (connection->channel) channel_close(connection->channel);
+    list_remove(&connection->node);
+    mem_free(connection);
+}
+
+static void on_source_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+{
+    struct source_connection *connection = user;
+    struct source_client *client = connection->client;
+    (void)channel;
+    if (err == ERR_TLS || err == ERR_LOGIN)
+        (void)snprintf(client->problem, sizeof client->problem, "%.500s", client->dialer.failure);
+    else
+        (void)snprintf(client->problem, sizeof client->problem, "%s:%u does not answer: %s", connection->host, connection->port,
+                       err_text(err));
+    bool is_only_one = list_first(&client->connections) == list_last(&client->connections);
+    if (*client->config_path && (err == ERR_TLS || err == ERR_LOGIN || is_only_one))
+        client->reload_at_us = min_i64(client->reload_at_us, now_us + RELOAD_US);
+    close_source_connection(connection);
+}
+
+/* ---- calls ---- */
+
+static void on_source_response(struct channel_call *raw, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    struct source_call *call = CONTAINER_OF(raw, struct source_call, raw);
+    if (err == ERR_TIMEOUT) on_source_closed(raw->user, NULL, err, now_us);
+    if (err) return; /* after any other error the channel calls on_source_closed() */
+    list_remove(&call->node);
+    call->done(call, frame, body);
+}
+
+static void transmit_source_call(struct source_connection *connection, struct source_call *call)
+{
+    struct source_client *client = connection->client;
+    struct channel_handler handler = {.on_closed = on_source_closed, .user = connection};
+    struct env_piece piece = env_piece_buf(call->unsent);
+    if (!connection->channel)
+        connection->channel = channel_open(client->env, &client->dialer, connection->host, connection->port, "skiff-link",
+                                           SOURCE_CONNECT_US, SOURCE_FRAME_BYTES_MAX, &handler);
+    call->unsent = NULL;
+    call->connection_serial = connection->serial;
+    call->raw = (struct channel_call){.api_key = call->api_key,
+                                      .api_version = call->api_version,
+                                      .is_flexible = call->api_version >= api_flexible_min(call->api_key),
+                                      .done = on_source_response,
+                                      .user = connection};
+    channel_send(connection->channel, &call->raw, &piece, 1, SOURCE_CALL_US);
+}
+
+/* ---- the login ---- */
+
+static void free_source_login(struct env_op *op)
+{
+    struct source_login *login = CONTAINER_OF(op, struct source_login, op);
+    if (login->client && login->client->loading == login) login->client->loading = NULL;
+    arena_deinit(&login->arena);
+    mem_free(login);
+}
+
+/* Open channels use the dialer's texts, so they end, too. */
+static void drop_source_login(struct source_client *client)
+{
+    LIST_FOR_EACH (&client->connections, node) {
+        struct source_connection *connection = CONTAINER_OF(node, struct source_connection, node);
+        if (connection->channel) close_source_connection(connection);
+    }
+    if (client->dialer.tls) env_tls_destroy(client->env, client->dialer.tls);
+    if (client->login) free_source_login(&client->login->op);
+    client->dialer.tls = NULL;
+    client->login = NULL;
+}
+
+static const char *take_source_login(struct source_client *client, struct source_login *login, int64_t now_us)
+{
+    const struct credentials *credentials = &login->credentials;
+    struct env_tls *tls = NULL;
+    if (login->wrong) return login->wrong;
+    if (credentials->has_tls && env_tls_create(client->env, &credentials->tls, &tls, client->dialer.failure)) return client->dialer.failure;
+    (void)snprintf(client->problem, sizeof client->problem, "the login is being renewed");
+    drop_source_login(client);
+    client->login = login;
+    client->dialer.tls = tls;
+    client->dialer.login = credentials->login;
+    int64_t token_us = (credentials->token_expiry_s * 1000 - env_wall_ms(client->env)) * 1000;
+    client->reload_at_us = credentials->token_expiry_s ? now_us + max_i64(token_us / 2, RELOAD_US) : INT64_MAX;
+    return NULL;
+}
+
+static void on_source_login(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct source_login *login = CONTAINER_OF(op, struct source_login, op);
+    struct source_client *client = login->client;
+    (void)err;
+    if (!client) {
+        free_source_login(op);
+        return;
+    }
+    client->loading = NULL;
+    client->reload_at_us = now_us + RELOAD_US;
+    const char *wrong = take_source_login(client, login, now_us);
+    if (wrong) {
+        (void)snprintf(client->problem, sizeof client->problem, "%.200s: %.300s", client->config_path, wrong);
+        free_source_login(op);
+    }
+    LIST_FOR_EACH (&client->connections, node) {
+        struct source_connection *connection = CONTAINER_OF(node, struct source_connection, node);
+        if (!client->login)
+            close_source_connection(connection);
+        else if (!connection->channel)
+            LIST_FOR_EACH (&connection->calls, waiting) transmit_source_call(connection, CONTAINER_OF(waiting, struct source_call, node));
+    }
+}
+
+static void read_source_login(void *arg)
+{
+    struct source_login *login = arg;
+    login->wrong = login->read ? login->read(login->path, &login->arena, &login->credentials) : "this node reads no such files";
+}
+
+static void load_source_login(struct source_client *client)
+{
+    struct source_login *login = client->loading = mem_alloc(sizeof *login);
+    *login = (struct source_login){.op = {.done = on_source_login, .dropped = free_source_login}, .client = client, .read = client->read};
+    arena_init(&login->arena, SIZE_MAX);
+    login->path = arena_text(&login->arena, slice_str(client->config_path));
+    client->env->ops->network_work(client->env, &login->op, read_source_login, login);
+}
+
+void source_client_forget_login(struct source_client *client)
+{
+    LIST_FOR_EACH (&client->connections, node)
+        if (!list_is_empty(&CONTAINER_OF(node, struct source_connection, node)->calls)) return;
+    if (client->login) drop_source_login(client);
+}
+
+/* ---- the owner's side ---- */
+
+static struct source_connection *connection_to_source(struct source_client *client, struct slice host, uint16_t port, bool is_fetcher)
+{
+    LIST_FOR_EACH (&client->connections, node) {
+        struct source_connection *known = CONTAINER_OF(node, struct source_connection, node);
+        if (known->port == port && known->is_fetcher == is_fetcher && slice_equal_str(host, known->host)) return known;
+    }
+    struct source_connection *connection = mem_alloc(sizeof *connection);
+    *connection =
+        (struct source_connection){.client = client, .port = port, .is_fetcher = is_fetcher, .serial = ++client->connection_count};
+    (void)snprintf(connection->host, sizeof connection->host, "%.*s", SLICE_ARG(host));
+    list_init(&connection->calls);
+    list_push_back(&client->connections, &connection->node);
+    return connection;
+}
+
+void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body)
+{
+    struct source_connection *connection = connection_to_source(client, host, (uint16_t)port, call->is_fetcher);
+    call->unsent = body;
+    list_push_back(&connection->calls, &call->node);
+    if (*client->config_path && !client->loading && (!client->login || env_now_us(client->env) >= client->reload_at_us))
+        load_source_login(client);
+    if (connection->channel || !client->loading) transmit_source_call(connection, call);
+}
+
+void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request)
+{
+    struct writer w;
+    writer_init(&w, 256);
+    if (api_has_version(call->api_key, call->api_version) &&
+        codec_encode(api_request(call->api_key), call->api_version, request, &w) == ERR_OK) {
+        source_send_encoded(client, call, host, port, writer_take(&w));
+        return;
+    }
+    writer_deinit(&w);
+    (void)snprintf(client->problem, sizeof client->problem, "the source does not support %s", api_name(call->api_key));
+    fail_source_call(client, call);
+}
+
+struct source_client *source_client_create(struct env *env, const char *config_path, credentials_reader *read)
+{
+    struct source_client *client = mem_alloc(sizeof *client);
+    client->env = client->dialer.env = env;
+    client->config_path = mem_strdup(config_path);
+    client->read = read;
+    list_init(&client->connections);
+    list_init(&client->failed);
+    env_timer_init(&client->timer, on_source_failures);
+    return client;
+}
+
+void source_client_destroy(struct source_client *client)
+{
+    LIST_FOR_EACH (&client->connections, node) close_source_connection(CONTAINER_OF(node, struct source_connection, node));
+    on_source_failures(&client->timer, 0);
+    drop_source_login(client);
+    if (client->loading) client->loading->client = NULL;
+    env_timer_clear(client->env, &client->timer);
+    mem_free(client->config_path);
+    mem_free(client);
+}

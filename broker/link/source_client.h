@@ -1,0 +1,43 @@
+/* Calls to the brokers of another cluster, with the login from a client's properties file. That file is read on another thread, and again
+ * after a failed login and before a token expires. One owner thread. */
+#ifndef SKIFF_BROKER_LINK_SOURCE_CLIENT_H
+#define SKIFF_BROKER_LINK_SOURCE_CLIENT_H
+
+#include "proto/net/channel.h"
+#include "proto/net/login_settings.h"
+
+#define LINK_PROBLEM_MAX 512
+
+struct source_client;
+
+/* A part of the caller's state, which must live until done() or source_cancel(). */
+struct source_call {
+    int16_t api_key, api_version;
+    bool is_fetcher; /* long polls have a connection of their own */
+    /* `body` lies in `frame`. Null: there is no response, and source_client_problem() says why. Never called inside source_send(). */
+    void (*done)(struct source_call *call, struct buf *frame, struct slice body);
+    void *user;
+    uint64_t connection_serial; /* out */
+    /* For the client. */
+    struct list_node node;
+    struct channel_call raw;
+    struct buf *unsent;
+};
+
+/* `config_path` is empty for PLAINTEXT. `read` may be NULL where there are no files. */
+struct source_client *source_client_create(struct env *env, const char *config_path, credentials_reader *read);
+/* Calls that are left fail. Not from inside a done(). */
+void source_client_destroy(struct source_client *client);
+const char *source_client_problem(const struct source_client *client);
+const char *source_client_config_path(const struct source_client *client);
+
+/* Takes over `body`. */
+void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body);
+void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request);
+/* Does nothing if the call is not under way. */
+void source_cancel(struct source_call *call);
+static inline bool source_call_is_pending(const struct source_call *call) { return list_is_linked(&call->node); }
+/* The next call reads the file again, unless one is pending now. */
+void source_client_forget_login(struct source_client *client);
+
+#endif

@@ -1,0 +1,112 @@
+#include "broker/link/source_metadata.h"
+
+#include "common/backoff.h"
+#include "common/str.h"
+#include "proto/codec_build.h"
+
+#include <stdio.h>
+
+static const struct backoff refresh_pause_us = {20000, 1000000};
+
+static void plan_source_refresh(struct source_metadata *source)
+{
+    if (source->requested_us >= source->wanted_us || source_call_is_pending(&source->call)) return;
+    env_timer_set(source->env, &source->timer,
+                  max_i64(source->wanted_us, source->began_us + backoff_after(refresh_pause_us, source->failures)));
+}
+
+bool source_metadata_is_since(struct source_metadata *source, int64_t since_us)
+{
+    since_us = max_i64(since_us, 0);
+    source->wanted_us = max_i64(source->wanted_us, since_us);
+    plan_source_refresh(source);
+    return source->requested_us >= since_us;
+}
+
+static void end_source_refresh(struct source_metadata *source, const char *problem)
+{
+    (void)snprintf(source->problem, sizeof source->problem, "%s", problem);
+    source->failures = *problem ? source->failures + 1 : 0;
+    arena_deinit(&source->next_arena);
+    arena_init(&source->next_arena, SIZE_MAX);
+    plan_source_refresh(source);
+    source->on_refreshed(source);
+}
+
+static const char *take_source_metadata(struct source_metadata *source, struct metadata_response *metadata)
+{
+    if (metadata->brokers_count == 0 || metadata->cluster_id.n == 0) return "the source is starting";
+    source->is_other_cluster = !slice_equal_str(metadata->cluster_id, source->cluster_id);
+    if (source->is_other_cluster)
+        return ARENA_TEXT(&source->next_arena, "the cluster at %.*s:%u has the id %.*s, not %s", SLICE_ARG(source->host), source->port,
+                          SLICE_ARG(metadata->cluster_id), source->cluster_id);
+    struct arena old = source->arena;
+    source->arena = source->next_arena;
+    source->next_arena = old;
+    source_view_deinit(&source->view);
+    source_view_init(&source->view, source->next_versions, metadata, env_random64(source->env));
+    source->requested_us = source->began_us;
+    return "";
+}
+
+static void on_refresh_response(struct source_call *call, struct buf *frame, struct slice body)
+{
+    struct source_metadata *source = CONTAINER_OF(call, struct source_metadata, call);
+    struct metadata_request request;
+    void *response =
+        frame ? codec_decode_response(&source->next_arena, call->api_key, call->api_version, arena_copy(&source->next_arena, body)) : NULL;
+    if (!response) {
+        end_source_refresh(source, frame ? "the source's response is malformed" : source_client_problem(source->client));
+    } else if (call->api_key == API_METADATA) {
+        end_source_refresh(source, take_source_metadata(source, response));
+    } else {
+        source->next_versions = response;
+        call->api_key = API_METADATA;
+        call->api_version = source_metadata_request(response, &request);
+        source_send(source->client, call, source->host, source->port, &request);
+    }
+}
+
+/* After a failure, known brokers and the bootstrap list take turns. */
+static void choose_metadata_broker(struct source_metadata *source)
+{
+    const struct metadata_response *known = source->view.metadata;
+    if (known && source->failures % 2 == 0) {
+        const struct metadata_response_brokers *broker = &known->brokers[source->turn++ % (uint32_t)known->brokers_count];
+        source->host = broker->host;
+        source->port = (uint16_t)broker->port;
+        return;
+    }
+    struct slice rest = slice_str(source->bootstrap), address;
+    for (uint64_t count = 1; str_split(&rest, ',', &address); count++)
+        if (env_random64(source->env) % count == 0) (void)str_parse_host_port(str_trim(address), &source->host, &source->port);
+}
+
+static void on_refresh_due(struct env_timer *timer, int64_t now_us)
+{
+    struct source_metadata *source = CONTAINER_OF(timer, struct source_metadata, timer);
+    struct api_versions_request request;
+    CODEC_INIT(api_versions_request, &request);
+    source->began_us = now_us;
+    source->host = SLICE_LITERAL("");
+    choose_metadata_broker(source);
+    source->call = (struct source_call){.api_key = API_API_VERSIONS, .done = on_refresh_response};
+    source_send(source->client, &source->call, source->host, source->port, &request);
+}
+
+void source_metadata_init(struct source_metadata *source)
+{
+    source->requested_us = source->wanted_us = -1;
+    arena_init(&source->arena, SIZE_MAX);
+    arena_init(&source->next_arena, SIZE_MAX);
+    env_timer_init(&source->timer, on_refresh_due);
+}
+
+void source_metadata_deinit(struct source_metadata *source)
+{
+    source_cancel(&source->call);
+    env_timer_clear(source->env, &source->timer);
+    source_view_deinit(&source->view);
+    arena_deinit(&source->arena);
+    arena_deinit(&source->next_arena);
+}

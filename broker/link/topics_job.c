@@ -1,0 +1,279 @@
+/* Copies new topics, partitions, settings, ACLs and quotas, and watches the source of topics whose link has ended. */
+#include "broker/link/core/settings.h"
+#include "broker/link/link_job_internal.h"
+#include "common/checked.h"
+#include "common/mem.h"
+#include "controller/metadata/config_resource.h"
+
+#define TOPICS_INTERVAL_US 2000000
+#define TOPICS_PER_REQUEST 200
+#define ACLS_PER_REQUEST   1000
+#define ACLS_VERSION       1
+#define FILTER_ANY         1
+
+struct topics_job {
+    struct link_job job;
+    uint64_t copied_quotas; /* a hash */
+    /* Of this round. */
+    uint64_t quotas;
+    struct describe_configs_response *described;
+    int32_t described_count;
+    int64_t new_partitions;
+};
+
+/* ---- topics ---- */
+
+static void on_topics_synced(struct link_job *job, void *context, const void *message)
+{
+    const struct update_features_response *response = message;
+    (void)context;
+    if (response->error_code) link_job_note(job, response->error_message);
+}
+
+static bool has_settings_of(const struct link_topic *topic, const Skiff__LinkTopicChange *change)
+{
+    const Skiff__LinkedTopic *linked = topic->linked;
+    const struct image_topic *own = image_topic_by_id(topic->link->links->options.image, topic->id);
+    for (size_t i = 0; i < change->n_settings; i++) {
+        const Skiff__LinkSetting *wanted = change->settings[i];
+        if (!image_configs_get(&own->configs, wanted->name)) return false;
+        if (!slice_equal_str(slice_str(wanted->value), link_setting_find(linked->settings, linked->n_settings, wanted->name))) return false;
+    }
+    return linked->n_settings == change->n_settings;
+}
+
+/* The settings of a source that has another history must not delete the copy. */
+static bool is_followed(const struct link *link, const struct metadata_response_topics *source)
+{
+    const struct link_topic *topic = map_get(&link->topics, source->name);
+    if (!topic) return link_wants_topic(link->options, source->name) && !image_topic_by_name(link->links->options.image, source->name);
+    for (size_t i = 0; i < topic->linked->n_partitions; i++)
+        if (topic->linked->partitions[i]->state == LINK_STUCK) return false;
+    return !topic->linked->has_ended && !topic->linked->is_paused && linked_has_source(topic->linked, source->topic_id);
+}
+
+static void keep_own_retention(struct link_job *job, const struct link_topic *topic, Skiff__LinkTopicChange *change)
+{
+    static const char *const names[] = {"retention.ms", "retention.bytes"};
+    int64_t own[2];
+    replica_manager_retention(job->link->links->options.replicas, topic->id, &own[0], &own[1]);
+    for (int i = 0; i < 2; i++) {
+        const char *theirs = link_keep_retention(&job->arena, job->link->options, change, names[i], own[i]);
+        if (theirs)
+            link_job_note(job, arena_explain(&job->arena, "topic %s keeps more than the source, until you set %s=%s here", topic->name,
+                                             names[i], theirs));
+    }
+}
+
+/* NULL: nothing is to be done now. */
+static Skiff__LinkTopicChange *change_of_topic(struct topics_job *topics, const struct describe_configs_response_results *described)
+{
+    struct link_job *job = &topics->job;
+    const struct metadata_response_topics *source = source_topic(link_job_view(job), described->resource_name);
+    const struct link_topic *topic = map_get(&job->link->topics, described->resource_name);
+    if (!source || !is_followed(job->link, source) || (described->error_code && described->error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED))
+        return NULL;
+    Skiff__LinkTopicChange *change = PB_NEW(&job->arena, link_topic_change);
+    change->name = arena_text(&job->arena, source->name);
+    change->source_id = pb_lend_bytes(MAP_KEY(&source->topic_id));
+    change->partition_count = source->partitions_count;
+    const char *remark = link_choose_settings(&job->arena, job->link->options, described, change);
+    if (remark) link_job_note(job, arena_explain(&job->arena, "topic %s: %s", change->name, remark));
+    if (topic) keep_own_retention(job, topic, change);
+    if (topic && described->error_code && topic->linked->n_settings > 0) {
+        change->settings = topic->linked->settings;
+        change->n_settings = topic->linked->n_settings;
+    }
+    int32_t own_count = topic ? topic->partition_count : 0;
+    int64_t added = min_i64(max_i32(change->partition_count - own_count, 0), METADATA_RECORDS_PER_OPERATION_MAX - topics->new_partitions);
+    topics->new_partitions += added;
+    change->partition_count = own_count + (int32_t)added;
+    return added > 0 || (topic && !has_settings_of(topic, change)) ? change : NULL;
+}
+
+static void sync_described_topics(struct link_job *job, const struct describe_configs_response *response)
+{
+    Skiff__LinkChange change;
+    skiff__link_change__init(&change);
+    change.action = LINK_SYNC_TOPICS;
+    change.name = job->link->options->name;
+    CODEC_EACH (described, response, results) {
+        Skiff__LinkTopicChange *topic = change_of_topic(CONTAINER_OF(job, struct topics_job, job), described);
+        if (topic) PB_ADD(&job->arena, &change, topics, topic);
+    }
+    struct update_features_request request = {.timeout_ms = LINK_OWN_CALL_MS, .skiff_link = pb_pack_in(&job->arena, &change.base)};
+    if (change.n_topics > 0) link_job_call_own(job, job->link->links->node_id, API_UPDATE_FEATURES, 0, &request, on_topics_synced, NULL);
+}
+
+static void on_topics_described(struct link_job *job, void *context, const void *response)
+{
+    struct topics_job *topics = CONTAINER_OF(job, struct topics_job, job);
+    (void)context;
+    *CODEC_ADD(&job->arena, topics, described, describe_configs_response) = *(const struct describe_configs_response *)response;
+}
+
+/* The metadata is newer than the settings, so those of a topic that was just created again do not reach the old copy. */
+static void sync_topics(struct link_job *job)
+{
+    struct topics_job *topics = CONTAINER_OF(job, struct topics_job, job);
+    topics->new_partitions = 0;
+    CODEC_EACH (response, topics, described) sync_described_topics(job, response);
+}
+
+static void describe_source_topics(struct link_job *job)
+{
+    struct describe_configs_request all = {0};
+    CONTAINER_OF(job, struct topics_job, job)->described_count = 0;
+    MAP_FOR_EACH (&link_job_view(job)->by_name, const struct metadata_response_topics, source)
+        if (is_followed(job->link, source))
+            *CODEC_ADD(&job->arena, &all, resources, describe_configs_request_resources) = (struct describe_configs_request_resources){
+                .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = source->name, .configuration_keys_count = -1};
+    for (int32_t at = 0; at < all.resources_count; at += TOPICS_PER_REQUEST) {
+        struct describe_configs_request some = {.resources = all.resources + at,
+                                                .resources_count = min_i32(all.resources_count - at, TOPICS_PER_REQUEST)};
+        link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_CONFIGS, LINK_CONFIGS_VERSION, &some, on_topics_described, NULL);
+    }
+}
+
+/* ---- the source after the end ---- */
+
+static bool is_watched(const struct link_topic *topic) { return linked_is_all_own(topic->linked); }
+
+static void on_watched_ends(struct link_job *job, void *context, const void *message)
+{
+    const struct list_offsets_response *response = message;
+    (void)context;
+    CODEC_EACH (listed, response, topics) {
+        const struct link_topic *topic = map_get(&job->link->topics, listed->name);
+        CODEC_EACH (partition, listed, partitions) {
+            if (!topic || !link_job_check(job, partition->error_code, "the source's topic ", listed->name)) break;
+            size_t index = (size_t)partition->partition_index;
+            int64_t copied_end = index < topic->linked->n_partitions ? topic->linked->partitions[index]->offset : 0;
+            if (partition->offset <= copied_end) continue;
+            job->findings.source_growth = saturating_add_i64(job->findings.source_growth, partition->offset - copied_end);
+            link_job_note(job, arena_printf(&job->arena, "%s-%zu: only the source has its offsets %lld to %lld", topic->name, index,
+                                            (long long)copied_end, (long long)partition->offset - 1));
+        }
+    }
+}
+
+static void watch_ended_topics(struct link_job *job) { link_job_list_offsets(job, is_watched, LIST_OFFSETS_LATEST, on_watched_ends); }
+
+/* ---- ACLs and quotas: nothing is removed ---- */
+
+static void note_copy_error(struct link_job *job, const char *what, int16_t error, struct slice message)
+{
+    if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), SLICE_ARG(message)));
+}
+
+static void on_acls_created(struct link_job *job, void *context, const void *message)
+{
+    const struct create_acls_response *response = message;
+    (void)context;
+    CODEC_EACH (result, response, results) note_copy_error(job, "an ACL is not copied", result->error_code, result->error_message);
+}
+
+/* Rights on the source cluster itself are none on this one. */
+static void on_source_acls(struct link_job *job, void *context, const void *message)
+{
+    const struct describe_acls_response *response = message;
+    struct create_acls_request all = {0};
+    note_copy_error(job, "the source's ACLs cannot be read", response->error_code, response->error_message);
+    CODEC_EACH (resource, response, resources)
+        CODEC_EACH (acl, resource, acls)
+            if (resource->resource_type != ACL_CLUSTER)
+                *CODEC_ADD(&job->arena, &all, creations, create_acls_request_creations) =
+                    (struct create_acls_request_creations){.resource_type = resource->resource_type,
+                                                           .resource_name = resource->resource_name,
+                                                           .resource_pattern_type = resource->pattern_type,
+                                                           .principal = acl->principal,
+                                                           .host = acl->host,
+                                                           .operation = acl->operation,
+                                                           .permission_type = acl->permission_type};
+    for (int32_t at = 0; at < all.creations_count; at += ACLS_PER_REQUEST) {
+        struct create_acls_request some = {.creations = all.creations + at,
+                                           .creations_count = min_i32(all.creations_count - at, ACLS_PER_REQUEST)};
+        link_job_call_own(job, job->link->links->node_id, API_CREATE_ACLS, ACLS_VERSION, &some, on_acls_created, context);
+    }
+}
+
+static void on_quotas_altered(struct link_job *job, void *context, const void *message)
+{
+    const struct alter_client_quotas_response *response = message;
+    struct topics_job *topics = context;
+    topics->copied_quotas = topics->quotas;
+    CODEC_EACH (entry, response, entries) {
+        note_copy_error(job, "a quota is not copied", entry->error_code, entry->error_message);
+        if (entry->error_code) topics->copied_quotas = 0;
+    }
+}
+
+/* The controller logs a quota again each time that it is set, so only changes are sent. */
+static uint64_t hash_quotas(const struct describe_client_quotas_response *response)
+{
+    uint64_t sum = 0;
+    CODEC_EACH (entry, response, entries) {
+        uint64_t entity = 0;
+        CODEC_EACH (part, entry, entity) entity += map_hash(map_hash(0, part->entity_type), part->entity_name);
+        CODEC_EACH (value, entry, values) sum += map_hash(map_hash(entity, value->key), MAP_KEY(&value->value));
+    }
+    return sum;
+}
+
+static void on_source_quotas(struct link_job *job, void *context, const void *message)
+{
+    const struct describe_client_quotas_response *response = message;
+    struct alter_client_quotas_request request = {0};
+    struct topics_job *topics = context;
+    note_copy_error(job, "the source's quotas cannot be read", response->error_code, response->error_message);
+    topics->quotas = hash_quotas(response);
+    if (topics->quotas == topics->copied_quotas) return;
+    CODEC_EACH (theirs, response, entries) {
+        struct alter_client_quotas_request_entries *entry = CODEC_ADD(&job->arena, &request, entries, alter_client_quotas_request_entries);
+        CODEC_EACH (part, theirs, entity)
+            *CODEC_ADD(&job->arena, entry, entity, alter_client_quotas_request_entity) =
+                (struct alter_client_quotas_request_entity){.entity_type = part->entity_type, .entity_name = part->entity_name};
+        CODEC_EACH (value, theirs, values)
+            *CODEC_ADD(&job->arena, entry, ops, alter_client_quotas_request_ops) =
+                (struct alter_client_quotas_request_ops){.key = value->key, .value = value->value};
+    }
+    if (request.entries_count > 0)
+        link_job_call_own(job, job->link->links->node_id, API_ALTER_CLIENT_QUOTAS, 0, &request, on_quotas_altered, context);
+}
+
+static void copy_acls_and_quotas(struct link_job *job)
+{
+    const Skiff__Link *options = job->link->options;
+    struct describe_acls_request acls = {
+        .resource_type_filter = FILTER_ANY, .pattern_type_filter = FILTER_ANY, .operation = FILTER_ANY, .permission_type = FILTER_ANY};
+    struct describe_client_quotas_request quotas = {0};
+    if (link_has_ended(options)) return;
+    if (options->copies_acls)
+        link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_ACLS, ACLS_VERSION, &acls, on_source_acls, NULL);
+    if (options->copies_quotas)
+        link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_CLIENT_QUOTAS, 0, &quotas, on_source_quotas,
+                             CONTAINER_OF(job, struct topics_job, job));
+}
+
+/* ---- life ---- */
+
+struct topics_job *topics_job_create(struct link *link)
+{
+    static link_step_fn *const steps[] = {link_job_await_metadata, describe_source_topics, link_job_await_metadata, sync_topics,
+                                          copy_acls_and_quotas,    watch_ended_topics,     link_job_publish,        NULL};
+    struct topics_job *topics = mem_alloc(sizeof *topics);
+    topics->job = (struct link_job){.link = link, .subject = "topics", .steps = steps, .interval_us = TOPICS_INTERVAL_US};
+    link_job_start(&topics->job);
+    return topics;
+}
+
+void topics_job_destroy(struct topics_job *job)
+{
+    link_job_stop(&job->job);
+    mem_free(job);
+}
+
+void topics_job_describe(const struct topics_job *job, struct arena *arena, Skiff__LinkSyncStatus *status)
+{
+    link_job_describe(&job->job, arena, status);
+}

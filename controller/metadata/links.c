@@ -1,0 +1,112 @@
+#include "controller/metadata/links.h"
+
+#include "common/array.h"
+#include "common/base64.h"
+#include "common/str.h"
+#include "proto/pb_build.h"
+
+static void *read_link_note(const char *text, const ProtobufCMessageDescriptor *descriptor, struct arena *arena)
+{
+    return text ? pb_unpack_in(arena, descriptor, base64_decode(arena, BASE64_PADDED, slice_str(text))) : NULL;
+}
+
+const char *link_note_text(const ProtobufCMessage *message, struct arena *arena)
+{
+    return arena_text(arena, base64_encode(arena, BASE64_PADDED, pb_pack_in(arena, message)));
+}
+
+bool link_is_valid_name(const char *name)
+{
+    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return size > 0 && size <= LINK_NAME_MAX && !name[size];
+}
+
+Skiff__Link *link_next(const struct image *image, uint32_t *at, struct arena *arena)
+{
+    const struct image_configs *notes = image_broker_configs(image, NO_BROKER);
+    while (*at < notes->count) {
+        const struct image_config *note = &notes->items[(*at)++];
+        if (str_begins_with(slice_str(note->name), NOTE_LINK)) return read_link_note(note->value, &skiff__link__descriptor, arena);
+    }
+    return NULL;
+}
+
+Skiff__Link *link_find(const struct image *image, const char *name, struct arena *arena)
+{
+    return read_link_note(note_of_broker(image, NO_BROKER, ARENA_TEXT(arena, NOTE_LINK "%s", name)), &skiff__link__descriptor, arena);
+}
+
+Skiff__LinkedTopic *linked_topic_read(const struct image_topic *topic, struct arena *arena)
+{
+    return read_link_note(image_configs_get(&topic->configs, NOTE_LINKED), &skiff__linked_topic__descriptor, arena);
+}
+
+enum link_state linked_state(const Skiff__LinkedTopic *linked, int32_t partition)
+{
+    if (!linked) return LINK_OWN;
+    enum link_state state = linked->has_ended ? LINK_OWN : LINK_COPYING;
+    if ((size_t)partition < linked->n_partitions) state = (enum link_state)linked->partitions[partition]->state;
+    return state == LINK_COPYING && linked->is_paused ? LINK_PAUSED : state;
+}
+
+bool linked_is_all_own(const Skiff__LinkedTopic *linked)
+{
+    for (size_t i = 0; linked && i < linked->n_partitions; i++)
+        if (linked->partitions[i]->state != LINK_OWN) return false;
+    return !linked || linked->has_ended;
+}
+
+bool linked_has_source(const Skiff__LinkedTopic *linked, struct uuid source_id)
+{
+    struct uuid copied = UUID_ZERO;
+    return !pb_uuid(linked->source_id, &copied) || uuid_is_zero(copied) || uuid_is_zero(source_id) || uuid_equal(copied, source_id);
+}
+
+const char *link_state_name(enum link_state state)
+{
+    static const char *const names[] = {"copying", "stuck", "resyncing", "ending", "own", "paused"};
+    return (size_t)state < ARRAY_COUNT(names) ? names[state] : "unknown";
+}
+
+static bool link_pattern_matches(const char *pattern, struct slice name)
+{
+    const char *after_star = NULL;
+    for (size_t at = 0, star_end = 0; at < name.n;) {
+        if (*pattern == '*') {
+            after_star = ++pattern;
+            star_end = at;
+        } else if (*pattern && (uint8_t)*pattern == name.p[at]) {
+            pattern++;
+            at++;
+        } else if (after_star) {
+            pattern = after_star;
+            at = ++star_end;
+        } else {
+            return false;
+        }
+    }
+    while (*pattern == '*') pattern++;
+    return !*pattern;
+}
+
+bool link_patterns_match(char *const *patterns, size_t count, struct slice name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (link_pattern_matches(patterns[i], name)) return true;
+    return false;
+}
+
+bool link_wants_topic(const Skiff__Link *link, struct slice name)
+{
+    static const char internal[] = "__consumer_offsets,__transaction_state,__share_group_state,__remote_log_metadata,__cluster_metadata";
+    return !str_list_has(slice_str(internal), name) && link_patterns_match(link->topics, link->n_topics, name) &&
+           !link_patterns_match(link->excluded_topics, link->n_excluded_topics, name) &&
+           !link_patterns_match(link->ended_topics, link->n_ended_topics, name);
+}
+
+const char *link_setting_find(Skiff__LinkSetting *const *settings, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(settings[i]->name, name) == 0) return settings[i]->value;
+    return NULL;
+}

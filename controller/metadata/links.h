@@ -1,0 +1,83 @@
+/* Links in the metadata (broker/link/DESIGN.md). Each link is a note of the cluster, and each linked topic has a note of its own. Both
+ * are messages of proto/link.proto in base64. */
+#ifndef SKIFF_CONTROLLER_METADATA_LINKS_H
+#define SKIFF_CONTROLLER_METADATA_LINKS_H
+
+#include "common/arena.h"
+#include "controller/metadata/notes.h"
+#include "gen/link.pb-c.h"
+
+#define NOTE_LINK      NOTE_PREFIX "link."     /* of the cluster, followed by the link's name */
+#define NOTE_LINKED    NOTE_PREFIX "linked"    /* of a topic */
+#define NOTE_READ_ONLY NOTE_PREFIX "read.only" /* of a topic whose copy in another cluster is promoted: the name of that link */
+
+#define LINKS_MAX             32
+#define LINK_NAME_MAX         64
+#define LINK_BYTES_MAX        65536
+#define LINK_EPOCH_JUMP       1000000
+#define LINK_PRODUCER_ID_JUMP INT64_C(1000000000000)
+
+/* The numbers of these three are stored or sent. */
+enum link_state {
+    LINK_COPYING,
+    LINK_STUCK,
+    LINK_CUTTING, /* each replica sets its records from an offset on aside */
+    LINK_ENDING,  /* the leader aborts open transactions, and has the log forget its producers */
+    LINK_OWN,
+    LINK_PAUSED, /* never stored: copying, in a paused topic */
+};
+enum link_fault {
+    LINK_NO_FAULT,
+    LINK_DIVERGED,
+    LINK_OVERTAKEN,
+    LINK_MISSED_TOMBSTONES,
+    LINK_OLD_FORMAT,
+    /* The source's metadata shows the next three. So they are not stored, and end by themselves. */
+    LINK_TOPIC_GONE,
+    LINK_TOPIC_REPLACED,
+    LINK_OTHER_CLUSTER,
+};
+enum link_action {
+    LINK_CREATE = 1, /* these two also take over the existing topics that the change lists */
+    LINK_ALTER,
+    LINK_DELETE,
+    LINK_PAUSE,
+    LINK_RESUME,
+    LINK_END,
+    LINK_RESYNC,
+    LINK_MAKE_READ_ONLY, /* these two go to the source */
+    LINK_MAKE_WRITABLE,
+    LINK_SYNC_TOPICS, /* these two come from brokers */
+    LINK_REPORT,
+};
+
+#define LINK_NAME_RULE "the name of a link has 1 to 64 letters, digits, dots, underscores or hyphens"
+bool link_is_valid_name(const char *name);
+/* Iterates over the links; *at begins at 0. */
+Skiff__Link *link_next(const struct image *image, uint32_t *at, struct arena *arena);
+/* Both return NULL if there is none. */
+Skiff__Link *link_find(const struct image *image, const char *name, struct arena *arena);
+Skiff__LinkedTopic *linked_topic_read(const struct image_topic *topic, struct arena *arena);
+/* The value of a note. */
+const char *link_note_text(const ProtobufCMessage *message, struct arena *arena);
+
+/* `linked` may be NULL. */
+enum link_state linked_state(const Skiff__LinkedTopic *linked, int32_t partition);
+bool linked_is_all_own(const Skiff__LinkedTopic *linked);
+/* False if the source's topic has another id than the one that was copied. */
+bool linked_has_source(const Skiff__LinkedTopic *linked, struct uuid source_id);
+const char *link_state_name(enum link_state state);
+
+/* Whether one of the patterns, in which * stands for any text, is the name. */
+bool link_patterns_match(char *const *patterns, size_t count, struct slice name);
+/* Whether it was promoted or failed over as a whole. */
+static inline bool link_has_ended(const Skiff__Link *link)
+{
+    return link_patterns_match(link->ended_topics, link->n_ended_topics, SLICE_LITERAL(""));
+}
+/* Whether the link would begin to copy this topic. */
+bool link_wants_topic(const Skiff__Link *link, struct slice name);
+/* NULL: the list lacks it. */
+const char *link_setting_find(Skiff__LinkSetting *const *settings, size_t count, const char *name);
+
+#endif

@@ -1,0 +1,19 @@
+/* What a client's properties file says of TLS and SASL. */
+#ifndef SKIFF_PROTO_NET_LOGIN_SETTINGS_H
+#define SKIFF_PROTO_NET_LOGIN_SETTINGS_H
+
+#include "common/arena.h"
+#include "proto/net/dialer.h"
+
+struct credentials {
+    const char *protocol; /* "SASL_SSL"; NULL: PLAINTEXT */
+    bool has_tls;
+    struct tls_options tls;
+    struct sasl_login login; /* user NULL: no SASL */
+    int64_t token_expiry_s;  /* of OAUTHBEARER, by the wall clock */
+};
+
+/* May wait for the disk and for a token's issuer. Returns NULL, or what is wrong, without a secret. Texts are in the arena. Any thread. */
+typedef const char *credentials_reader(const char *path, struct arena *arena, struct credentials *out);
+
+#endif
