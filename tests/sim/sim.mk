@@ -1,15 +1,16 @@
 # Simulated clusters.
 # The real commands wait in the simulation (features/operator/command.c).
-SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run stop drop_operations destroy) nanosleep clock_gettime fsync bootstrap_resolve)
+SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run stop drop_operations destroy) nanosleep clock_gettime fsync bootstrap_resolve \
+                      progress_begin)
 # programs/crypto_model.c, and the login of commands.
 SIM_SECURITY_WRAP := $(call wrap,crypto_pbkdf2 $(addprefix public_key_,of_curve destroy verifies) credentials_get)
-$(call program, sim, tests/sim/programs/*.c tests/sim/tier_scenario/*.c broker/registry/rest_queue.c broker/registry/schemas_topic.c, \
-  $(SIM_ARCHIVES) $(PURE_ARCHIVES) $(foreach f,admin backup nodes,$(call archives,broker/cli/$f)), $(SIM_WRAP) $(SIM_COMMAND_WRAP) \
+$(call program, sim, tests/sim/programs/*.c tests/sim/*_scenario/*.c broker/registry/rest_queue.c broker/registry/schemas_topic.c, \
+  $(SIM_ARCHIVES) $(PURE_ARCHIVES) $(foreach f,admin backup link nodes,$(call archives,broker/cli/$f)), $(SIM_WRAP) $(SIM_COMMAND_WRAP) \
   $(SIM_SECURITY_WRAP))
 sim: $(B)/sim
 
 # PRESET:SEEDS:SEEDS, in `make check` with sanitizers, and in a tenth of the long run.
-SIM_PRESETS := all:8:300 logs:2:40 groups:1:15 transactions:1:15 shares:1:10 tiers:1:15 mistakes:4:40 undeletes:1:10 store:2:5 raft:10:50
+SIM_PRESETS := all:8:300 logs:2:40 groups:1:15 transactions:1:15 shares:1:10 tiers:1:15 mistakes:4:40 undeletes:1:10 store:2:5 link:1:15 raft:10:50
 SIM_FIELD = $(word $1,$(subst :, ,$(preset)))
 # $(call SIM_RUNS,MODE,FIRST SEED,FIELD,FACTOR)
 SIM_RUNS = $(foreach preset,$(SIM_PRESETS),"build/$1/sim $(call SIM_FIELD,1) --seed $2 --runs $$(($(call SIM_FIELD,$3) * $4))")

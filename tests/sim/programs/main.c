@@ -58,7 +58,7 @@ static void print_usage(const char *program)
                   "  --verbose                 print the story of each seed\n"
                   "  --no-shrink               do not shrink the first seed that fails\n"
                   "  --only LIST, --timing N   repeat a run as it was shrunk\n"
-                  "with all presets but store and raft:\n"
+                  "with all presets but store, link and raft:\n"
                   "  --with FEATURE,...        always draw these\n"
                   "  --without FEATURE,...     never draw these\n"
                   "  --faults FAULT,...        draw from these; --calm: none\n"

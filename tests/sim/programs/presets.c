@@ -1,6 +1,7 @@
 #include "tests/sim/programs/presets.h"
 
 #include "tests/sim/cluster/raft_cluster.h"
+#include "tests/sim/link_scenario/sites.h"
 #include "tests/sim/tier_scenario/scenario.h"
 
 #define BIT(name) FAULT_BIT(FAULT_##name)
@@ -119,6 +120,7 @@ const struct preset PRESETS[] = {
     {"mistakes", "operators' mistakes", 60, narrow_mistakes, NULL},
     {"undeletes", "undeletes", 20, narrow_undeletes, NULL},
     {"store", "clusters and clones with one object store", 30, NULL, scenario_run},
+    {"link", "two clusters and a link", 12, NULL, sites_run},
     {"raft", "the controllers' Raft", 100, NULL, run_raft},
     {0},
 };

@@ -8,6 +8,7 @@
 #include "broker/client/credentials.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "tests/sim/features/operator/command.h"
 #include "tests/sim/kernel/sim_internal.h"
 
 #include <setjmp.h>
@@ -23,15 +24,13 @@
 
 /* The one process. The replaced calls have no argument that could lead to it. */
 static struct tool_process {
-    struct cluster *cluster; /* NULL: none runs */
+    struct command_host host; /* host.sim NULL: none runs */
     struct env *env;
     FILE *other_stdout, *other_stderr; /* the command's while the simulation runs, and the other way round */
     char *output, *errors;
     size_t output_size, errors_size;
-    char brokers[WORKLOAD_NODES_MAX * 24];
-    struct credentials credentials;
     bool is_woken;
-    int64_t waits_left, killed_at_us;
+    int64_t killed_at_us;
     jmp_buf killed;
 } tool;
 
@@ -43,21 +42,21 @@ static void switch_to(struct sim_node *owner)
     (void)sim_memory_enter(owner);
 }
 
-static bool is_tool_woken(void *cluster) { return tool.is_woken || ((struct cluster *)cluster)->verdict.id; }
+static bool is_tool_woken(void *verdict) { return tool.is_woken || ((struct verdict *)verdict)->id; }
 
 static void wait_in_tool(void)
 {
-    struct cluster *cluster = tool.cluster;
-    const int64_t now_us = sim_now_us(cluster->sim), lag_us = prng_range(&cluster->ops.prng, 0, cluster->ops.lag_us);
-    if (--tool.waits_left == 0) tool.killed_at_us = now_us + lag_us + prng_range(&cluster->ops.prng, 0, SIM_MS);
+    struct command_host *host = &tool.host;
+    const int64_t now_us = sim_now_us(host->sim), lag_us = prng_range(host->prng, 0, host->lag_us);
+    if (--host->waits_left == 0) tool.killed_at_us = now_us + lag_us + prng_range(host->prng, 0, SIM_MS);
     switch_to(NULL);
     sim_env_hold_up(tool.env, lag_us);
-    if (!sim_wait(cluster->sim, is_tool_woken, cluster, tool.killed_at_us - now_us) || cluster->verdict.id) {
-        sim_node_crash(cluster->ops.host, SIM_CRASH_PROCESS);
+    if (!sim_wait(host->sim, is_tool_woken, host->verdict, tool.killed_at_us - now_us) || host->verdict->id) {
+        sim_node_crash(host->node, SIM_CRASH_PROCESS);
         longjmp(tool.killed, 1);
     }
     tool.is_woken = false;
-    switch_to(cluster->ops.host);
+    switch_to(host->node);
 }
 
 /* ---- what the linker puts in the place of the system ---- */
@@ -72,6 +71,7 @@ int __wrap_nanosleep(const struct timespec *duration, struct timespec *left);
 int __real_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_fsync(int descriptor);
+struct progress *__wrap_progress_begin(const char *format, ...);
 const struct credentials *__wrap_credentials_get(void);
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);
 
@@ -93,7 +93,7 @@ int __wrap_nanosleep(const struct timespec *duration, struct timespec *left)
 {
     struct env_timer timer;
     (void)left;
-    ASSERT(tool.cluster);
+    ASSERT(tool.host.sim);
     env_timer_init(&timer, wake_tool);
     env_timer_set(tool.env, &timer, env_now_us(tool.env) + duration->tv_sec * SIM_SECOND + duration->tv_nsec / 1000);
     wait_in_tool();
@@ -102,8 +102,8 @@ int __wrap_nanosleep(const struct timespec *duration, struct timespec *left)
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
-    if (!tool.cluster) return __real_clock_gettime(clock, now);
-    const int64_t now_us = sim_now_us(tool.cluster->sim);
+    if (!tool.host.sim) return __real_clock_gettime(clock, now);
+    const int64_t now_us = sim_now_us(tool.host.sim);
     *now = (struct timespec){.tv_sec = now_us / SIM_SECOND, .tv_nsec = now_us % SIM_SECOND * 1000};
     return 0;
 }
@@ -111,51 +111,56 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 /* A command's files are real, and their host never loses power. */
 int __wrap_fsync(int descriptor) { return (void)descriptor, 0; }
 
+/* Its thread would run on the real clock. */
+struct progress *__wrap_progress_begin(const char *format, ...) { return (void)format, NULL; }
+
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers)
 {
     (void)command, (void)config_path;
-    *servers = tool.brokers;
+    *servers = tool.host.brokers;
     return true;
 }
 
-const struct credentials *__wrap_credentials_get(void)
-{
-    const struct workload *workload = &tool.cluster->workload;
-    tool.credentials = (struct credentials){
-        .protocol = workload_protocol(workload),
-        .has_tls = workload->has_tls,
-        .tls = {.texts = {[TLS_KEYSTORE_LOCATION] = (CLIENT_KEYSTORES SUPER_USER), [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
-                .checks_host = true},
-        .login = {.mechanism = SASL_PLAIN, .user = workload->has_sasl ? SUPER_USER : NULL, .password = PLAIN_PASSWORD}};
-    return workload->has_tls || workload->has_sasl ? &tool.credentials : NULL;
-}
+const struct credentials *__wrap_credentials_get(void) { return tool.host.credentials.protocol ? &tool.host.credentials : NULL; }
 
 /* ---- the process ---- */
 
-static void start_tool(struct cluster *cluster)
+static struct command_host host_of_operator(struct cluster *cluster)
 {
     struct cluster_operator *ops = &cluster->ops;
     const struct workload *workload = &cluster->workload;
     const uint64_t count = workload->node_count - workload->first_broker, first = prng_below(&ops->prng, count);
-    sim_node_start(ops->host);
-    tool = (struct tool_process){.cluster = cluster, .killed_at_us = sim_now_us(cluster->sim) + LIFE_MAX_US};
-    if (cluster->injects && prng_chance(&ops->prng, 1, 4)) tool.waits_left = prng_range(&ops->prng, 2, 16 << prng_below(&ops->prng, 3));
+    struct command_host host = {cluster->sim, ops->host, &ops->prng, &cluster->verdict, .lag_us = ops->lag_us};
+    if (cluster->injects && prng_chance(&ops->prng, 1, 4)) host.waits_left = prng_range(&ops->prng, 2, 16 << prng_below(&ops->prng, 3));
     for (uint64_t i = 0, used = 0; i < count; i++) {
         const uint64_t id = workload->first_broker + (first + i) % count;
         if (workload->absent >> id & 1) continue;
-        used += (size_t)snprintf(tool.brokers + used, sizeof tool.brokers - used, "%s:%u,", workload->hosts[id], workload->port);
+        used += (size_t)snprintf(host.brokers + used, sizeof host.brokers - used, "%s:%u,", workload->hosts[id], workload->port);
     }
+    host.credentials = (struct credentials){
+        .protocol = workload->has_tls || workload->has_sasl ? workload_protocol(workload) : NULL,
+        .has_tls = workload->has_tls,
+        .tls = {.texts = {[TLS_KEYSTORE_LOCATION] = (CLIENT_KEYSTORES SUPER_USER), [TLS_TRUSTSTORE_LOCATION] = CLIENT_TRUSTSTORE},
+                .checks_host = true},
+        .login = {.mechanism = SASL_PLAIN, .user = workload->has_sasl ? SUPER_USER : NULL, .password = PLAIN_PASSWORD}};
+    return host;
+}
+
+static void start_tool(const struct command_host *host)
+{
+    sim_node_start(host->node);
+    tool = (struct tool_process){.host = *host, .killed_at_us = sim_now_us(host->sim) + LIFE_MAX_US};
     tool.other_stdout = open_memstream(&tool.output, &tool.output_size);
     tool.other_stderr = open_memstream(&tool.errors, &tool.errors_size);
     ASSERT(tool.other_stdout && tool.other_stderr);
-    switch_to(ops->host);
-    tool.env = sim_env_create(ops->host);
+    switch_to(host->node);
+    tool.env = sim_env_create(host->node);
 }
 
 static void exit_tool(void)
 {
     switch_to(NULL);
-    sim_node_crash(tool.cluster->ops.host, SIM_CRASH_PROCESS);
+    sim_node_crash(tool.host.node, SIM_CRASH_PROCESS);
 }
 
 static void close_tool_output(void)
@@ -164,7 +169,7 @@ static void close_tool_output(void)
     if (getenv("SIM_LOG")) (void)fprintf(stderr, "%s%s", tool.output, tool.errors);
     free(tool.output);
     free(tool.errors);
-    tool.cluster = NULL;
+    tool.host.sim = NULL;
 }
 
 static int call_command(const char *line)
@@ -175,6 +180,7 @@ static int call_command(const char *line)
     ASSERT(count > 0);
     if (strcmp(words[0], "node") == 0) return command_node(count, words);
     if (strcmp(words[0], "quorum") == 0) return command_quorum(count, words);
+    if (strcmp(words[0], "link") == 0) return command_link(count, words);
     if (strcmp(words[0], "backup") == 0) return command_backup(count, words);
     ASSERT(strcmp(words[0], "restore") == 0);
     return command_restore(count, words);
@@ -189,6 +195,20 @@ static int run_until_killed(const char *line)
     return status;
 }
 
+bool command_run(const struct command_host *host, const char *line, char complaint[static COMMAND_COMPLAINT_MAX])
+{
+    start_tool(host);
+    const int status = run_until_killed(line);
+    (void)fflush(tool.other_stderr);
+    (void)snprintf(complaint, COMMAND_COMPLAINT_MAX, "%s",
+                   tool.errors + tool.errors_size - min_size(tool.errors_size, COMMAND_COMPLAINT_MAX - 1));
+    for (char *at; (at = strchr(complaint, '\n')) != NULL;) *at = ' ';
+    if (status > CLI_OK && (status != CLI_FAILED || !strstr(tool.errors, "skiff ")))
+        verdict_fail(host->verdict, "N-SAYS", "skiff %s ends with status %d and '%s'", line, status, complaint);
+    close_tool_output();
+    return status == CLI_OK && !host->verdict->id;
+}
+
 bool operator_run(struct cluster *cluster, const char *format, ...)
 {
     struct cluster_operator *ops = &cluster->ops;
@@ -197,24 +217,17 @@ bool operator_run(struct cluster *cluster, const char *format, ...)
     const int length = vsnprintf(ops->command, sizeof ops->command, format, arguments);
     va_end(arguments);
     ASSERT(length < (int)sizeof ops->command);
-    start_tool(cluster);
-    const int status = run_until_killed(ops->command);
-    (void)fflush(tool.other_stderr);
-    (void)snprintf(ops->complaint, sizeof ops->complaint, "%s",
-                   tool.errors + tool.errors_size - min_size(tool.errors_size, sizeof ops->complaint - 1));
-    for (char *at; (at = strchr(ops->complaint, '\n')) != NULL;) *at = ' ';
-    if (status > CLI_OK && (status != CLI_FAILED || !strstr(tool.errors, "skiff ")))
-        verdict_fail(&cluster->verdict, "N-SAYS", "skiff %s ends with status %d and '%s'", ops->command, status, ops->complaint);
-    close_tool_output();
-    return status == CLI_OK && !cluster->verdict.id;
+    const struct command_host host = host_of_operator(cluster);
+    return command_run(&host, ops->command, ops->complaint);
 }
 
 void operator_ask(struct cluster *cluster, void (*ask)(struct cluster *cluster, struct client *client))
 {
-    start_tool(cluster);
+    const struct command_host host = host_of_operator(cluster);
+    start_tool(&host);
     if (!setjmp(tool.killed)) {
         const char *reason = NULL;
-        struct client *client = client_create(tool.brokers, ASK_TIMEOUT_MS, &reason);
+        struct client *client = client_create(tool.host.brokers, ASK_TIMEOUT_MS, &reason);
         if (client) ask(cluster, client);
         if (client) client_destroy(client);
         exit_tool();
