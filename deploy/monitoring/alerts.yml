@@ -145,6 +145,22 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in {{ $labels.topic }}."
           runbook: docs/operate/runbook.md#skiffgrouplag
 
+      - alert: SkiffLinkBehind
+        expr: max by (job, link) (skiff_link_stuck_partitions > 0 or skiff_link_lag_seconds > 60 or skiff_link_offsets_age_seconds > 300)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} is stuck or behind its source."
+          runbook: docs/operate/runbook.md#skifflinkbehind
+
+      - alert: SkiffLinkSourceGrows
+        expr: max by (job, link) (skiff_link_source_growth_records) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} has ended, but its source has {{ $value }} more offsets."
+          runbook: docs/operate/runbook.md#skifflinksourcegrows
+
       - alert: SkiffFewVoters
         expr: max by (job) (skiff_raft_voters) < 3 and count by (job) (up{job=~"skiff.*"}) >= 3
         for: 30m

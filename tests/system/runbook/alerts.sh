@@ -262,6 +262,24 @@ page_skiffgrouplag() {
   step 3 150001
 }
 
+page_skifflinkbehind() {
+  create_link standby
+  bootstrap=$link_source given admin topics --delete --topic standby
+  bootstrap=$link_source given produce standby 5
+  fires "standby is stuck"
+  step 1 "deleted and created again"
+  step 2 "offsets 0 to 9 aside"
+}
+
+page_skifflinksourcegrows() {
+  create_link moved
+  given admin link failover moved
+  bootstrap=$link_source given produce moved 5
+  fires "has 5 more"
+  step 1 "offsets 10 to 14"
+  step 2
+}
+
 page_skifffewvoters() {
   given admin quorum remove 1
   fires "Voters: 2\."

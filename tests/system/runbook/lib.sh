@@ -92,6 +92,18 @@ create_orders() {
 }
 has_orders() { cmp <(seq 1000) <(consume orders) && shows '^10$' "$tools/admin" "$bootstrap" committed billing orders; }
 
+# A link to a new node with one topic, which both have this name. Sets `link_source`.
+create_link() { # NAME
+  export LINK=$1
+  link_source=127.0.0.1:$(free_port)
+  "$tools/skiff" server --override "log.dirs=$work/$1" --override "listeners=PLAINTEXT://$link_source" >"$work/$1.log" 2>&1 &
+  background+=($!)
+  given await 30 "$probe" ready 1 "$link_source"
+  bootstrap=$link_source given produce "$1" 10
+  given admin link create "$1" --source "$link_source" --topic "$1"
+  given await 60 shows "^ready" admin link status "$1"
+}
+
 # Creates a partition on two nodes. Node `behind` has 10 records and runs. Node `ahead` has 15 and is killed.
 lose_the_complete_replica() { # TOPIC
   create_topic "$1" min.insync.replicas=1 --partitions 1 --replication-factor 2
