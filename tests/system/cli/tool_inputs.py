@@ -13,6 +13,7 @@ import urllib.parse
 import wire_cases
 from caller import Caller
 from issuer import SigningKey, bearer_settings, key_set
+from linked_copy import check_link_login
 from rig import TOOL, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
 KAFKA_TOOL = os.environ.get("KAFKA_TOOL")
@@ -96,6 +97,7 @@ def tokens():
     threading.Thread(target=server.serve_forever, daemon=True).start()
     endpoint = f"http://127.0.0.1:{server.server_port}/token"
     round_trip("a token from an issuer", settings(endpoint), "OAUTH")
+    check_link_login("a token", node.address("OAUTH"), properties("link.properties", settings(endpoint)), "t")
     for name, words, source in (("a wrong secret", "401", (endpoint, "wrong")),
                                 ("a file with a wrong token", "invalid_token", ("file://" + write("token", key.token(aud="other")),))):
         config = properties("client.properties", settings(*source))

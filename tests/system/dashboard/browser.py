@@ -12,7 +12,8 @@ import threading
 from urllib.parse import quote
 
 from chromium import Chromium
-from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, cluster, commit, create, run_cases, same, until
+from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, cluster, commit, create, run, run_cases, same, until
+from wire_peer import ROOT
 from wire_transact import transact
 
 SCREENS = {"phone": (360, 740, "dark"), "desktop": (1280, 800, "light")}
@@ -153,6 +154,19 @@ def case_a_form_of_another_site_sends_nothing():
         sees("other web sites are refused")
         server.shutdown()
     same(ask(f"/topics/{LONG_NAME}")["records"], 0)
+
+
+def case_a_link_shows_its_topics_and_what_blocks_it():
+    visit("links", "No links")
+    source = (f"{ROOT}/deploy/local-cluster.sh", "--dir", DIR.parent / "source")
+    stack.callback(run, source[0], "stop", *source[1:])
+    run(source[0], "start", "--nodes", 1, "--port", 0, "--wait", *source[1:])
+    brokers = run(source[0], "bootstrap", *source[1:]).decode().strip()
+    run("kcat", "-P", "-b", brokers, "-t", "copied", stdin=b"x\n")
+    for words in (["create", "old", "--source", brokers], ["pause", "old"]):
+        run(f"{ROOT}/build/release/skiff", "link", *words, "--topic", "copied", "--bootstrap-server", BOOTSTRAP)
+    sees(f"From {brokers}", "A promotion is blocked", "copied-0: paused")
+    check_screens("links")
 
 
 def case_a_lost_quorum_and_a_lost_node_are_explained():

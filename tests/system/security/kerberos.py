@@ -8,6 +8,7 @@ import sys
 from caller import Caller, Closed
 from gssapi_client import MUTUAL, Initiator
 from kdc import Kdc
+from linked_copy import check_link_login
 from rig import AUTHORIZER, SERVER, Node, check, eventually, finish, matches, properties, read, same, tool, write
 
 COMPAT = sys.argv[4] if sys.argv[4:] else None
@@ -164,6 +165,7 @@ def check_logins(node):
         tool("console-consumer", *cached, "--from-beginning", "--max-messages", 1)[1],
     )
     same(f"{node.name}: and so do the other tools", 0, tool("topics", *cached, "--describe")[0])
+    check_link_login(f"a keytab at {node.name}", node.address("SASL"), at(node, login("Alice"))[-1], "orders")
     check_tokens(node)
 
 
