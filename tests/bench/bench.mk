@@ -9,13 +9,15 @@ CHECK_NEEDS += $(B)/load
 
 bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
+bench-link: all $(B)/load
+	$(MEASURED) tests/bench/link.sh
 bench-security: all $(B)/load $(B)/acl-check
 	$(MEASURED) tests/bench/bench.sh --security
 bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	$(MEASURED) tests/bench/bench.sh $(BENCH)
 # Benchmarks measure the program that packages have (deploy/optimized.mk), unless SKIFF_SERVER names another.
-bench bench-security check-instructions: $(if $(SKIFF_SERVER),,$(PACKAGED))
+bench bench-link bench-security check-instructions: $(if $(SKIFF_SERVER),,$(PACKAGED))
 MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
 	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.sh
-.PHONY: check-instructions bench bench-security bench-record-checks
+.PHONY: check-instructions bench bench-link bench-security bench-record-checks
