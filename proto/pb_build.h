@@ -2,6 +2,7 @@
 #ifndef SKIFF_PROTO_PB_BUILD_H
 #define SKIFF_PROTO_PB_BUILD_H
 
+#include "common/checked.h"
 #include "proto/pb.h"
 
 static inline void *pb_new(struct arena *arena, const ProtobufCMessageDescriptor *descriptor)
@@ -33,11 +34,11 @@ static inline struct slice pb_pack_in(struct arena *arena, const ProtobufCMessag
     return slice_make(bytes, protobuf_c_message_pack(message, bytes));
 }
 
-/* pb_unpack() within its budget, in an arena that has another limit. */
+/* pb_unpack() in an arena that has another limit. It has room for lists of empty messages, which take two bytes each when packed. */
 static inline void *pb_unpack_in(struct arena *arena, const ProtobufCMessageDescriptor *descriptor, struct slice bytes)
 {
     size_t cap = arena->cap;
-    arena->cap = arena->used + pb_unpack_budget(bytes.n);
+    arena->cap = arena->used + pb_unpack_budget(bytes.n) + min_size(128 * bytes.n, 64 << 20);
     void *message = slice_is_null(bytes) ? NULL : pb_unpack(descriptor, bytes, arena);
     arena->cap = cap;
     return message;
