@@ -12,6 +12,7 @@
 #define FETCH_BY_ID_VERSION 13
 #define EPOCH_END_VERSION   2
 #define POLL_MS             200 /* a partition waits so long at most to enter the session */
+#define URGENT_POLL_MS      20  /* each round of group offsets waits for a whole fetch */
 #define APPEND_AGAIN_US     1000
 #define APPEND_WAIT_US      200000 /* then a partition whose log is busy leaves the session, and the others go on */
 
@@ -274,7 +275,7 @@ static void request_link_fetch(struct link_fetcher *f, struct arena *arena)
     CODEC_INIT(fetch_request, &request);
     if (f->has_lost_member) f->session_epoch = 0;
     request.replica_id = link->options->is_skiff ? DEBUGGING_CONSUMER : -1; /* Skiff spares consumers the empty batches */
-    request.max_wait_ms = POLL_MS;
+    request.max_wait_ms = link_now_us(link) < link->urgent_until_us ? URGENT_POLL_MS : POLL_MS;
     request.min_bytes = 1;
     request.max_bytes =
         rate_limit_cut(&link->throttle, (int32_t)config_number(link->links->options.config, CONFIG_REPLICA_FETCH_RESPONSE_MAX_BYTES));

@@ -33,6 +33,7 @@ struct link {
     struct map fetchers; /* id of a source's broker -> struct link_fetcher */
     struct rate_limit throttle;
     uint64_t copied_bytes;
+    int64_t urgent_until_us; /* a promotion waits */
     struct peer_call report;
     struct log_limit log_limit;
     /* Only one shard of the cluster has these. */

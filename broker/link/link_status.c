@@ -105,6 +105,7 @@ Skiff__LinkAnswer *links_answer(struct links *links, const Skiff__LinkQuery *que
         if (topic && query->wants_topics) status->linked = topic->linked;
         if (status->n_partitions > 0 || query->wants_topics) PB_ADD(arena, answer, topics, status);
     }
+    if (link && query->is_urgent) link->urgent_until_us = link_now_us(link) + CURRENT_US;
     if (link && link->offsets_job && query->is_urgent) offsets_job_hurry(link->offsets_job);
     answer->sync = describe_link_jobs(link, arena);
     return answer;
