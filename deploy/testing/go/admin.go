@@ -38,7 +38,8 @@ func (k *Kafka) request(method, path string, body, answer any) error {
 	}
 	var refusal struct{ Error string }
 	k.must(json.NewDecoder(response.Body).Decode(&refusal))
-	if response.StatusCode >= 500 {
+	// The rules of a resumed node are not found until it is unfenced.
+	if response.StatusCode >= 500 || method == "DELETE" {
 		return fmt.Errorf("%w: %s", errUnavailable, refusal.Error)
 	}
 	return errors.New(refusal.Error)

@@ -23,6 +23,7 @@ type Kafka struct {
 	commands io.WriteCloser
 	replies  *json.Decoder
 	running  []int
+	rules    map[int64]*rule // by id
 }
 
 // Node is one process of the cluster.
@@ -60,7 +61,7 @@ func Start(t testing.TB, options ...Option) *Kafka {
 	}
 	var stderr strings.Builder
 	process.Stderr = &stderr
-	k := &Kafka{t: t}
+	k := &Kafka{t: t, rules: map[int64]*rule{}}
 	stdout, err := process.StdoutPipe()
 	k.must(err)
 	k.replies = json.NewDecoder(stdout)
@@ -98,16 +99,16 @@ func (k *Kafka) RegistryURL() string { k.t.Helper(); return k.runningNode().Regi
 func (k *Kafka) Warnings() string { k.t.Helper(); return k.command("warnings") }
 
 // Kill ends the node with SIGKILL.
-func (n *Node) Kill() { n.kafka.t.Helper(); n.kafka.command("kill", n.ID) }
+func (n *Node) Kill() { n.kafka.t.Helper(); n.kafka.nodeCommand("kill", n.ID) }
 
 // Pause freezes the node. Its connections stay open.
-func (n *Node) Pause() { n.kafka.t.Helper(); n.kafka.command("pause", n.ID) }
+func (n *Node) Pause() { n.kafka.t.Helper(); n.kafka.nodeCommand("pause", n.ID) }
 
 // Resume ends a pause.
-func (n *Node) Resume() { n.kafka.t.Helper(); n.kafka.command("resume", n.ID) }
+func (n *Node) Resume() { n.kafka.t.Helper(); n.kafka.nodeCommand("resume", n.ID) }
 
 // Restart shuts the node down if it runs, and starts it with the same data and ports.
-func (n *Node) Restart() { n.kafka.t.Helper(); n.kafka.command("restart", n.ID) }
+func (n *Node) Restart() { n.kafka.t.Helper(); n.kafka.nodeCommand("restart", n.ID) }
 
 func (k *Kafka) command(words ...any) (warnings string) {
 	k.t.Helper()

@@ -1,7 +1,5 @@
 package skifftest
 
-import "fmt"
-
 // Unlimited is the Times of a fault that lasts for its whole block.
 const Unlimited = -1
 
@@ -34,13 +32,12 @@ func (k *Kafka) Fault(fault Fault, block func()) {
 	case Unlimited:
 		fault.Times = 0
 	}
-	var rule struct{ ID, Hits int64 }
-	k.must(k.request("POST", "/faults", fault, &rule))
+	r := k.addRule(fault)
 	defer func() {
 		k.t.Helper()
-		if err := k.request("DELETE", fmt.Sprint("/faults/", rule.ID), nil, &rule); err != nil {
-			k.t.Errorf("skifftest: %v", err)
-		} else if rule.Hits == 0 {
+		r.closed = true
+		k.removeClosedRules()
+		if !r.hit {
 			k.t.Errorf("skifftest: the fault was never hit: %+v", fault)
 		}
 	}()

@@ -3,6 +3,7 @@ const http = require('node:http');
 const { performance } = require('node:perf_hooks');
 const { json } = require('node:stream/consumers');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { Rules } = require('./rules');
 const { Supervisor } = require('./supervisor');
 
 /** @typedef {string | { base64: string } | null} Field */
@@ -54,10 +55,13 @@ exports.startKafka = async function startKafka({ nodes: count = 1, config = {}, 
   /** @type {Addresses} */
   const addresses = await supervisor.reply();
   const nodes = addresses.nodes.map(({ id, address, registry_url: registryUrl, admin_url: adminUrl }) => {
-    const [kill, pause, resume, restart] = ['kill', 'pause', 'resume', 'restart'].map((verb) => () => command(`${verb} ${id}`));
+    const [kill, pause, resume, restart] = ['kill', 'pause', 'resume', 'restart'].map(
+      (verb) => () => rules.aroundCommand(verb, id, () => command(`${verb} ${id}`)),
+    );
     return { id, address, registryUrl, adminUrl, kill, pause, resume, restart };
   });
-  let running = nodes.map((node) => node.id);
+  let running = addresses.nodes.map((node) => node.id);
+  const rules = new Rules(request, (id) => retry(() => request('DELETE', `/faults/${id}`)), () => running);
 
   /** @param {string} line */
   async function command(line) {
@@ -80,7 +84,8 @@ exports.startKafka = async function startKafka({ nodes: count = 1, config = {}, 
       call.on('timeout', () => call.destroy(new Error(`${method} ${path} has timed out`))).end(JSON.stringify(body));
     });
     const answer = /** @type {{ error?: string }} */ (await json(response));
-    if (response.statusCode >= 400) throw new (response.statusCode >= 500 ? Unavailable : Error)(answer.error);
+    // The rules of a resumed node are not found until it is unfenced.
+    if (response.statusCode >= 400) throw new (response.statusCode >= 500 || method === 'DELETE' ? Unavailable : Error)(answer.error);
     return answer;
   }
 
@@ -107,16 +112,17 @@ exports.startKafka = async function startKafka({ nodes: count = 1, config = {}, 
   }
 
   /** @type {import('./types').KafkaCluster['fault']} */
-  async function fault(rule, block) {
-    const path = `/faults/${(await request('POST', '/faults', toRule(rule))).id}`;
+  async function fault(options, block) {
+    const rule = await rules.add(toRule(options));
     let result;
     try {
       result = await block();
     } catch (error) {
-      await Promise.allSettled([request('DELETE', path)]);
+      await Promise.allSettled([rules.close(rule)]);
       throw error;
     }
-    if ((await request('DELETE', path)).hits === 0) throw new Error(`the fault was never hit: ${JSON.stringify(rule)}`);
+    await rules.close(rule);
+    if (!rule.hit) throw new Error(`the fault was never hit: ${JSON.stringify(options)}`);
     return result;
   }
 

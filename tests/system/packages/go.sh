@@ -17,6 +17,6 @@ SKIFF_BINARY=$dist/${SKIFF_BINARY##*/}
 } >manual_test.go
 must "the tests compile" go test -c -vet=off -o suite
 check "go vet accepts the module" go vet skiff.example/skifftest
-check_suite "(--- PASS.*){4}"
+check_suite "(--- PASS.*){5}"
 SKIFF_BINARY=
 matches "without the program, a test says what to do" "put skiff on the PATH, or set SKIFF_BINARY" "$(run_tests passing)"

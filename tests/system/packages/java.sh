@@ -25,4 +25,4 @@ cp "$work"/repository/skiff/skiff-kafka/*/*.jar "$bare/app/lib"
   manual_block "class OrdersTest"
 } >"$bare/app/OrdersTest.java"
 must "the tests compile" in_root "$jdk/bin/javac" -J-XX:TieredStopAtLevel=1 -cp 'lib/*' {Shop,SuiteTest,OrdersTest}.java
-check_suite " 6 tests successful"
+check_suite " 7 tests successful"

@@ -23,7 +23,7 @@ check "it has the command" shows '^skiff ' in_root /venv/bin/skiff-kafka --versi
 must "pytest and a client install" pip install --no-compile --no-index --find-links /wheels "${libraries[@]}"
 cp "$suites/recipes/right.py" "$bare/app/shop.py"
 manual_block "def test_orders" >"$bare/app/test_manual.py"
-check_suite " 212 passed"
+check_suite " 218 passed"
 
 declare -A caught=([lost_acknowledgement]="assert 2 == 1" [refused_record]="DID NOT RAISE" [failed_work]="assert 0 == 1"
   [failed_commit]="assert 2 == 1" [dead_leader]="_MSG_TIMED_OUT")

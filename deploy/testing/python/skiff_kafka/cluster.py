@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit
 
 from .program import find_program
+from .rules import Rules
 
 TIMEOUT_S = 30
 MARKER_WAIT_S = 1  # a commit returns before its markers are written
@@ -62,18 +63,22 @@ class Node:
 
     def kill(self) -> None:
         """Ends the node with SIGKILL."""
-        self._kafka._command(f"kill {self.id}")
+        self._command("kill")
 
     def pause(self) -> None:
         """Freezes the node until resume(). Its connections stay open."""
-        self._kafka._command(f"pause {self.id}")
+        self._command("pause")
 
     def resume(self) -> None:
-        self._kafka._command(f"resume {self.id}")
+        self._command("resume")
 
     def restart(self) -> None:
         """Shuts the node down if it runs, and starts it with the same data and ports."""
-        self._kafka._command(f"restart {self.id}")
+        self._command("restart")
+
+    def _command(self, verb: str) -> None:
+        with self._kafka._rules.around_command(verb, self.id):
+            self._kafka._command(f"{verb} {self.id}")
 
 
 class Kafka:
@@ -92,6 +97,7 @@ class Kafka:
         self.bootstrap: str = addresses["bootstrap"]
         self.nodes = [Node(node["id"], node["address"], node["registry_url"], node["admin_url"], self) for node in addresses["nodes"]]
         self._running = list(range(len(self.nodes)))
+        self._rules = Rules(self._http, self._delete_rule, lambda: set(self._running))
 
     def __enter__(self) -> Kafka:
         return self
@@ -167,16 +173,17 @@ class Kafka:
         any_error: bool | None = None,
     ) -> Iterator[None]:
         """Injects a fault during the block, which fails if no request has hit it. With `times=None` there is no limit."""
-        rule = {name: value for name, value in locals().items() if name != "self" and value is not None}
-        path = f"/faults/{self._http('POST', '/faults', rule)['id']}"
+        fault = {name: value for name, value in locals().items() if name != "self" and value is not None}
+        rule = self._rules.add(fault)
         try:
             yield
         except BaseException:
             with suppress(SkiffError, OSError):
-                self._http("DELETE", path)
+                self._rules.close(rule)
             raise
-        if self._http("DELETE", path)["hits"] == 0:
-            raise AssertionError(f"the fault was never hit: {rule}")
+        self._rules.close(rule)
+        if not rule.hit:
+            raise AssertionError(f"the fault was never hit: {fault}")
 
     def rebalance(self, group: str) -> None:
         self._do(action="rebalance", group=group)
@@ -212,8 +219,19 @@ class Kafka:
             response = connection.getresponse()
             answer = json.load(response)
         if response.status >= 400:
-            raise (_Unavailable if response.status >= 500 else SkiffError)(answer["error"])
+            # The rules of a resumed node are not found until it is unfenced.
+            raise (_Unavailable if response.status >= 500 or method == "DELETE" else SkiffError)(answer["error"])
         return answer
+
+    def _delete_rule(self, rule_id: int) -> Any:
+        deadline = time.monotonic() + TIMEOUT_S
+        while True:
+            try:
+                return self._http("DELETE", f"/faults/{rule_id}")
+            except _Unavailable:
+                if time.monotonic() > deadline:
+                    raise
+            time.sleep(RETRY_S)
 
     def _reply(self) -> Any:
         assert self._process.stdout

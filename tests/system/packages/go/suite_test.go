@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"reflect"
@@ -82,6 +84,39 @@ func TestPassingFailover(t *testing.T) {
 	leader.Pause()
 	leader.Resume()
 	same(t, 1, len(kafka.Records("orders")))
+}
+
+type errorRecorder struct {
+	testing.TB
+	errors []string
+}
+
+func (r *errorRecorder) Errorf(format string, values ...any) {
+	r.errors = append(r.errors, fmt.Sprintf(format, values...))
+}
+
+func TestPassingFaultsOnANodeThatRestartsOrPauses(t *testing.T) {
+	t.Parallel()
+	recorder := &errorRecorder{TB: t}
+	kafka := skifftest.Start(recorder)
+	node := kafka.Nodes[0]
+	hitAnd := func(action func()) {
+		kafka.Fault(skifftest.Fault{API: "Produce", DelayMs: 1}, func() { order(t, kafka.Brokers); action() })
+	}
+	hitAnd(node.Restart)
+	kafka.Fault(skifftest.Fault{API: "Fetch", Close: true}, func() {
+		node.Restart()
+		hitAnd(node.Pause) // with the same id
+	})
+	node.Resume()
+	response, err := http.Get(node.AdminURL + "/faults")
+	same(t, nil, err)
+	var left struct{ Faults []any }
+	same(t, nil, json.NewDecoder(response.Body).Decode(&left))
+	same(t, []any{}, left.Faults)
+	hitAnd(node.Kill)
+	same(t, 1, len(recorder.errors))
+	same(t, true, strings.Contains(recorder.errors[0], "never hit: {API:Fetch"))
 }
 
 func TestFailing(t *testing.T) {

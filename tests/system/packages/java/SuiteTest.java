@@ -74,6 +74,29 @@ class SuiteTest {
             assertTrue(new String(post.getInputStream().readAllBytes(), UTF_8).contains("\"id\":1"));
         }
 
+        void hitAnd(Runnable action) throws Exception {
+            kafka.fault(new Fault().api("Produce").delayMs(1), () -> {
+                Shop.order(kafka.bootstrap());
+                action.run();
+            });
+        }
+
+        @Test
+        void faultsOnANodeThatRestartsOrPauses() throws Exception {
+            Node node = kafka.nodes().get(0);
+            hitAnd(node::restart);
+            var failure = assertThrows(AssertionError.class, () -> kafka.fault(new Fault().api("Fetch").close(), () -> {
+                node.restart();
+                hitAnd(node::pause); // with the same id
+            }));
+            assertTrue(failure.getMessage().contains("never hit: {api=Fetch"));
+            node.resume();
+            try (var left = URI.create(node.adminUrl() + "/faults").toURL().openStream()) {
+                assertTrue(new String(left.readAllBytes(), UTF_8).contains("\"faults\":[]"));
+            }
+            hitAnd(node::kill);
+        }
+
         @Test
         void faultsAndMistakes() throws Exception {
             assertThrows(IllegalArgumentException.class, () -> kafka.records("orders"));

@@ -59,6 +59,18 @@ testWithKafka('passing: faults', {}, async (kafka) => {
   assert.equal((await kafka.records('orders')).length, 2);
 });
 
+testWithKafka('passing: faults on a node that restarts or pauses', {}, async (kafka) => {
+  const [node] = kafka.nodes;
+  /** @param {() => Promise<void>} action */
+  const hitAnd = (action) => kafka.fault({ api: 'Produce', delayMs: 1 }, () => order(kafka.brokers).then(action));
+  await hitAnd(node.restart);
+  const reuseTheId = () => node.restart().then(() => hitAnd(node.pause));
+  await assert.rejects(kafka.fault({ api: 'Fetch', close: true }, reuseTheId), /never hit.*Fetch/);
+  await node.resume();
+  assert.match(await (await fetch(`${node.adminUrl}/faults`)).text(), /"faults":\[\]/);
+  await hitAnd(node.kill);
+});
+
 test('passing: mistakes, and clusters that nobody stops', async () => {
   await assert.rejects(startKafka({ config: { 'num.partition': 2 } }), /did you mean num.partitions/);
   // @ts-expect-error

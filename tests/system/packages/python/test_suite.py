@@ -10,10 +10,15 @@ from skiff_kafka import Kafka, SkiffError
 
 pytestmark = pytest.mark.kafka(config={"num.partitions": 2})
 TLS = {"listener.security.protocol.map": "CLIENT:SSL", "ssl.keystore.type": "PEM", "ssl.keystore.location": "broker.pem"}
+SLOW = {"api": "Produce", "delay_ms": 1}
 
 
 def values(kafka):
     return [record.value for record in kafka.records("orders")]
+
+
+def faults(node):
+    return json.load(urlopen(f"{node.admin_url}/faults"))["faults"]
 
 
 def transactional_producer(kafka):
@@ -118,6 +123,40 @@ def test_a_fault_ends_with_its_block(kafka):
         shop.order(kafka.bootstrap)
     shop.order(kafka.bootstrap)
     assert values(kafka) == [b"two oars"]
+
+
+@pytest.mark.parametrize("verb", ["kill", "pause", "restart"])
+def test_a_hit_outlives_its_node(kafka, verb):
+    with kafka.fault(**SLOW):
+        shop.order(kafka.bootstrap)
+        getattr(kafka.nodes[0], verb)()
+
+
+def test_a_block_does_not_take_the_hit_of_a_later_rule_with_its_id(kafka):
+    node = kafka.nodes[0]
+    with pytest.raises(AssertionError, match="never hit"), kafka.fault(api="Fetch", close=True):
+        node.restart()
+        urlopen(Request(f"{node.admin_url}/faults", json.dumps(SLOW).encode(), {"Content-Type": "application/json"}))
+        shop.order(kafka.bootstrap)
+    assert [(rule["id"], rule["hits"]) for rule in faults(node)] == [(1, 1)]
+
+
+@pytest.mark.kafka(nodes=3)
+@pytest.mark.parametrize("others_restart", [False, True])
+def test_resume_removes_only_the_rules_of_closed_blocks(kafka, others_restart):
+    with kafka.fault(**SLOW):
+        shop.order(kafka.bootstrap)
+        leader = kafka.leader_of("orders")
+        leader.pause()
+    kafka.leader_of("orders")  # waits for the failover
+    for node in kafka.nodes:
+        if others_restart and node != leader:
+            node.kill()
+            node.restart()
+    with pytest.raises(AssertionError, match="never hit.*DeleteTopics"), kafka.fault(api="DeleteTopics", close=True):
+        leader.resume()
+        left = faults(leader)
+    assert [rule["api"] for rule in left] == ["DeleteTopics"]
 
 
 def test_records_hits_no_fault(kafka):

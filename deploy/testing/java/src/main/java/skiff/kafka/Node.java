@@ -16,13 +16,15 @@ public final class Node {
     public String adminUrl() { return addresses.get("admin_url").text(); }
 
     /** Ends the node with SIGKILL. */
-    public void kill() { supervisor.command("kill " + id()); }
+    public void kill() { command("kill"); }
 
     /** Freezes the node until {@link #resume}. Its connections stay open. */
-    public void pause() { supervisor.command("pause " + id()); }
+    public void pause() { command("pause"); }
 
-    public void resume() { supervisor.command("resume " + id()); }
+    public void resume() { command("resume"); }
 
     /** Shuts the node down if it runs, and starts it with the same data and ports. */
-    public void restart() { supervisor.command("restart " + id()); }
+    public void restart() { command("restart"); }
+
+    private void command(String verb) { supervisor.rules.aroundCommand(verb, this, () -> supervisor.command(verb + " " + id())); }
 }

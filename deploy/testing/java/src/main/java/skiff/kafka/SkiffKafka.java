@@ -1,13 +1,12 @@
 package skiff.kafka;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static skiff.kafka.Supervisor.retry;
 
 import java.net.URLEncoder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.LongFunction;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -18,7 +17,6 @@ import skiff.kafka.Supervisor.Unavailable;
 /** A Kafka-compatible cluster for {@code @RegisterExtension}: a new one for each test, or in a static field one for the class. */
 public final class SkiffKafka implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
     private static final long MARKER_WAIT_MS = 1000; // a commit returns before its markers are written
-    private static final long RETRY_NS = 20_000_000;
 
     private final List<String> options = new ArrayList<>();
     private final List<ExtensionContext> users = new ArrayList<>();
@@ -47,19 +45,18 @@ public final class SkiffKafka implements BeforeAllCallback, BeforeEachCallback, 
 
     /** Injects a fault while the block runs, and fails if no request has hit it. */
     public <E extends Exception> void fault(Fault fault, Fault.Block<E> block) throws E {
-        String path = "/faults/" + started().request("POST", "/faults", fault.rule).get("id").text();
+        Rules.Rule rule = started().rules.add(fault);
         try {
             block.run();
         } catch (Throwable failure) {
             try {
-                started().request("DELETE", path, null);
+                started().rules.close(rule);
             } catch (RuntimeException e) {
                 failure.addSuppressed(e);
             }
             throw failure;
         }
-        if (started().request("DELETE", path, null).get("hits").number() == 0)
-            throw new AssertionError("the fault was never hit: " + fault.rule);
+        if (!started().rules.close(rule)) throw new AssertionError("the fault was never hit: " + fault.rule);
     }
 
     public void rebalance(String group) { act(Map.of("action", "rebalance", "group", group)); }
@@ -135,16 +132,5 @@ public final class SkiffKafka implements BeforeAllCallback, BeforeEachCallback, 
         for (Node node : started().running)
             if (node.id() == partitions.get(partition).get("leader").number()) return node;
         throw new Unavailable(topic + "-" + partition + " has no running leader");
-    }
-
-    private static <T> T retry(LongFunction<T> attempt) {
-        for (long began = System.nanoTime();; LockSupport.parkNanos(RETRY_NS)) {
-            long waitedMs = (System.nanoTime() - began) / 1_000_000;
-            try {
-                return attempt.apply(waitedMs);
-            } catch (Unavailable e) {
-                if (waitedMs > Supervisor.TIMEOUT_MS || Thread.currentThread().isInterrupted()) throw e;
-            }
-        }
     }
 }

@@ -10,10 +10,13 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongFunction;
 
 /** Runs {@code skiff server --nodes}, and talks to it over its stdin and the nodes' admin ports. */
 final class Supervisor {
     static final int TIMEOUT_MS = 30_000;
+    private static final long RETRY_NS = 20_000_000;
 
     /** A failover may end this. */
     static final class Unavailable extends IllegalStateException {
@@ -24,6 +27,7 @@ final class Supervisor {
 
     final String bootstrap;
     final List<Node> nodes;
+    final Rules rules = new Rules(this);
     volatile List<Node> running;
     private final Process process;
 
@@ -74,12 +78,24 @@ final class Supervisor {
             int status = call.getResponseCode();
             try (var stream = status < 400 ? call.getInputStream() : call.getErrorStream()) {
                 Json answer = Json.parse(new String(stream.readAllBytes(), UTF_8));
-                if (status >= 500) throw new Unavailable(answer.get("error").text());
+                // The rules of a resumed node are not found until it is unfenced.
+                if (status >= 500 || (status >= 400 && method.equals("DELETE"))) throw new Unavailable(answer.get("error").text());
                 if (status >= 400) throw new IllegalArgumentException(answer.get("error").text());
                 return answer;
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        }
+    }
+
+    static <T> T retry(LongFunction<T> attempt) {
+        for (long began = System.nanoTime();; LockSupport.parkNanos(RETRY_NS)) {
+            long waitedMs = (System.nanoTime() - began) / 1_000_000;
+            try {
+                return attempt.apply(waitedMs);
+            } catch (Unavailable e) {
+                if (waitedMs > TIMEOUT_MS || Thread.currentThread().isInterrupted()) throw e;
+            }
         }
     }
 
