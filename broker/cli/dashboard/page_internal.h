@@ -73,6 +73,11 @@ struct page_laggards {
 /* The groups that are more than `lag_max` records behind, as far as a short look finds them. */
 struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max);
 
+/* ---- page_links.c ---- */
+
+/* NULL: client_reason() says why. */
+const struct link_view *page_load_links(struct page_job *job, size_t *count);
+
 /* ---- page_problems.c ---- */
 
 #define PAGE_LAG_MAX 100000

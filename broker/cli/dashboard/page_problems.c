@@ -1,6 +1,7 @@
 /* What is wrong now, and what to do. A problem has the name and the threshold of its alert in deploy/monitoring/alerts.yml, which is also
  * its heading in docs/operate/runbook.md. They come in the runbook's order: the first one is the one to begin with. */
 #include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/link/link_view.h"
 #include "broker/client/diagnosis.h"
 #include "common/checked.h"
 
@@ -11,6 +12,8 @@
 #define SLOW_FLUSH_US         250000
 #define FILES_USED_PERCENT    80
 #define STORE_FAILING_S       900
+#define LINK_LAG_MS           60000
+#define LINK_OFFSETS_AGE_MS   300000
 #define NAME_BYTES_MAX        200
 
 struct problem_kind {
@@ -66,6 +69,9 @@ static const struct problem_kind GROUP_LAG = {
     "SkiffGroupLag", "warning",
     "Start its consumers, or add some, up to one for each partition. Retention may delete records before the group has read them."};
 static const struct problem_kind REBALANCING = {"SkiffGroupLag", "warning", "It reads little meanwhile: " REBALANCES_ADVICE "."};
+static const struct problem_kind LINK_BEHIND = {"SkiffLinkBehind", "warning", "`skiff link status` gives the reason."};
+static const struct problem_kind SOURCE_GROWS = {"SkiffLinkSourceGrows", "critical",
+                                                 "Move the remaining producers here. `skiff link status` lists their records."};
 static const struct problem_kind NOT_CHECKED = {"NotChecked", "warning",
                                                 "Give the dashboard a login with Describe on the cluster, in `admin.http.command.config`."};
 static const struct problem_kind UNFINISHED_UPGRADE = {
@@ -216,6 +222,20 @@ static void put_membership_problems(struct json *json, const struct cluster_view
                     supported);
 }
 
+static void put_link_problems(struct page_job *job)
+{
+    size_t count = 0;
+    const struct link_view *views = page_load_links(job, &count);
+    for (size_t i = 0; i < count; i++) {
+        const Skiff__LinkSyncStatus *sync = views[i].sync;
+        struct link_lag lag = link_lag_of(views[i].topics, views[i].topic_count);
+        if (lag.state == LINK_STUCK || lag.ms > LINK_LAG_MS || (sync && sync->offsets_age_ms > LINK_OFFSETS_AGE_MS))
+            put_problem(&job->json, &LINK_BEHIND, "Link %s is %s.", views[i].link->name, lag.state == LINK_STUCK ? "stuck" : "behind");
+        if (sync && sync->source_growth > 0)
+            put_problem(&job->json, &SOURCE_GROWS, "Link %s has ended, but its source has more records.", views[i].link->name);
+    }
+}
+
 /* ---- all of them --------------------------------------------------------------------------------------------------- */
 
 void page_put_problems(struct page_job *job, const struct cluster_view *view, const struct api_versions_response *vitals,
@@ -244,6 +264,7 @@ void page_put_problems(struct page_job *job, const struct cluster_view *view, co
                     laggards->worst_uncommitted ? ", counting all of the partitions in which it has committed nothing" : "",
                     laggards->count > 1 ? ", and it is not the only one" : "");
     if (laggards->rebalancing) put_problem(json, &REBALANCING, "%s", laggards->rebalancing);
+    if (view->node_count > 0 && !view->is_denied && !job->lacks_brokers) put_link_problems(job);
     put_membership_problems(json, view);
     json_end(json);
 }

@@ -55,6 +55,7 @@ west.start()
 for topic, reason in REASONS.items():
     west.reaches(f"{topic} is stuck", f"dr --topic {topic}", reason)
 matches("the metric counts them", r'skiff_link_stuck_partitions\{link="dr"\} 7', west.http("/metrics"))
+matches("the dashboard has the problem", "Link dr is stuck", west.http("/cluster"))
 matches("promote refuses", "^1: .*stuck", west.link("promote dr"))
 matches("verify fails", "^1: .*not verified", west.link("verify dr"))
 matches("a dry run of resync", "^0: .*cut-0: each replica sets offsets 1 to 1 aside.*nothing was changed", west.link("resync dr --dry-run"))
