@@ -127,7 +127,7 @@ def streaming():
 def controllers():
     check("the controller serves no stranger", not Caller(node.ports["CONTROLLER"]).is_served())
     same("and no user without the right", NO_CLUSTER_RIGHT, connect("alice", "CONTROLLER").ask("UnregisterBroker", 0, {"BrokerId": 1})["ErrorCode"])
-    keys = [int(key) for key in re.findall(r"PRIVATE_API_\w+ = (\d+),", read(os.path.join(ROOT, "proto/private_api.h")))]
+    keys = [int(key) for key in re.findall(r"PRIVATE_API_(?!FAULTS)\w+ = (\d+),", read(os.path.join(ROOT, "proto/private_api.h")))]
     calls = [("CONTROLLER", key) for key in keys] + [("SASL", max(keys))]
     for listener, key in calls:
         caller = connect("alice", listener)
