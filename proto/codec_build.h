@@ -12,8 +12,10 @@
      CODEC_INIT(name, &(parent)->field[(parent)->field##_count]), &(parent)->field[(parent)->field##_count++])
 
 /* Iterates over a list, which may be null. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `item` is declared */
 #define CODEC_EACH(item, parent, field)                                                                                                    \
     for (__typeof__(*(parent)->field) *item = (parent)->field; (item) && (item) - (parent)->field < (parent)->field##_count; (item)++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* The result points into `body`. NULL: that is null or malformed. */
 static inline void *codec_decode_response(struct arena *arena, int16_t api_key, int16_t version, struct slice body)

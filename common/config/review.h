@@ -11,8 +11,8 @@
 /* The numbers are in ApiVersions. */
 enum config_finding_kind {
     CONFIG_PORT_AS_EXPECTED = 0,
-    CONFIG_PORT_SURPRISING = 1,  /* such as an open port of a node that demands logins on others */
-    CONFIG_IGNORED = 2,          /* stops a new node. One with data starts, so that no upgrade fails half-way. */
+    CONFIG_PORT_SURPRISING = 1,   /* such as an open port of a node that demands logins on others */
+    CONFIG_IGNORED = 2,           /* stops a new node. One with data starts, so that no upgrade fails half-way. */
     CONFIG_LETS_STRANGERS_IN = 3, /* stops every node */
     CONFIG_ALLOWS_FAULTS = 4
 };

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 BASE = "af3dc46a"
@@ -96,7 +97,12 @@ def run_clang_tidy(tool: str, files: list[str]) -> str:
     """A new header is checked as a file of its own, so no header needs to be reported where it is included."""
     flags = ["-xc", "-std=c17", "-D_GNU_SOURCE", "-Ibuild/gen"]
     flags += ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]  # the full depth, as in `make lint`, takes 5 s a file
-    return "".join(findings_of(tool, "--quiet", "--header-filter=^$", path, "--", *flags, *include_flags(path)) for path in files)
+
+    def check(path: str) -> str:
+        return findings_of(tool, "--quiet", "--header-filter=^$", path, "--", *flags, *include_flags(path))
+
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return "".join(pool.map(check, files))
 
 
 def run_shellcheck(tool: str, files: list[str]) -> str:

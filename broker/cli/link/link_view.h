@@ -20,8 +20,10 @@ struct link_view {
     struct linked_view *topics;        /* by name */
     size_t topic_count;
 };
+/* NOLINTBEGIN(bugprone-macro-parentheses): `topic` is declared */
 #define LINKED_EACH(topic, view)                                                                                                           \
     for (const struct linked_view *topic = (view)->topics; (topic) < (view)->topics + (view)->topic_count; (topic)++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 struct link_selection {
     const char *name;

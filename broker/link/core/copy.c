@@ -59,7 +59,8 @@ void copy_take_range(struct copy *copy, struct source_range range)
 /* Takes the first batch of the fetch that begins with our last offset. */
 static void verify_by_batch(struct copy *copy, const struct record_batch *first)
 {
-    switch (first->base_offset < copy->end ? copy_match_batches(&copy->last, first) : BATCHES_COMPACTED) {
+    enum batch_match match = first->base_offset < copy->end ? copy_match_batches(&copy->last, first) : BATCHES_COMPACTED;
+    switch (match) {
     case BATCHES_EQUAL: copy->is_verified = true; break;
     case BATCHES_COMPACTED: verify_by_epoch(copy); break;
     case BATCHES_DIFFER: find_copy_fault(copy, LINK_DIVERGED, copy->last.base_offset); break;
