@@ -269,6 +269,8 @@ page_skifflinkbehind() {
   fires "standby is stuck"
   step 1 "deleted and created again"
   step 2 "offsets 0 to 9 aside"
+  given await 60 shows "^ready" admin link status standby
+  given rm -r "${TEST_VOLUMES:?}"/*/*/standby-0.*-stray # or SkiffRecordsSetAside stays
 }
 
 page_skifflinksourcegrows() {
