@@ -140,7 +140,7 @@ static void initiate_with_ticket(void *arg)
 static void destroy_exchange(struct kerberos_exchange *exchange)
 {
     OM_uint32 minor = 0;
-    exchange->done = NULL;
+    exchange->done = (kerberos_step_fn *)0;
     if (exchange->is_working) return;
     if (exchange->context) (void)gssapi()->gss_delete_sec_context(&minor, &exchange->context, NULL);
     if (exchange->peer) (void)gssapi()->gss_release_name(&minor, &exchange->peer);
