@@ -82,6 +82,8 @@ class Cluster:
 
     def link(self, words):
         """The exit status, a colon, and the output."""
+        if words.startswith(("create", "promote", "failover", "reverse")) and "--timeout" not in words:
+            words += " --timeout 60"
         status, output = tool("link", *words.split(), "--bootstrap-server", self.address)
         return f"{status}: {output}"
 
@@ -145,6 +147,7 @@ class Cluster:
         return found
 
     def has_copy_of(self, source, topic, partition=0):
+        eventually(lambda: self.end(topic, partition) == source.end(topic, partition))
         return eventually(lambda: self.batches(topic, partition) == source.batches(topic, partition))
 
     def keeps(self, value):

@@ -61,6 +61,7 @@ matches("verify fails", "^1: .*not verified", west.link("verify dr"))
 matches("a dry run of resync", "^0: .*cut-0: each replica sets offsets 1 to 1 aside.*nothing was changed", west.link("resync dr --dry-run"))
 same("the copy is as it was", before, {topic: west.batches(topic) for topic in REASONS})
 
+west.run("configs", "--alter", "--topic", "keyed", "--add-config", "delete.retention.ms=600000")  # the time for its new copy
 matches("resync", "^0: .*gone stays as it is", west.link("resync dr"))
 for topic in ("cut", "rewritten", "emptied", "again"):
     check(f"{topic} follows again", west.has_copy_of(east, topic))
