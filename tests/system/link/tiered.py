@@ -1,0 +1,34 @@
+"""See tiered.sh."""
+import os
+
+import wire_cases
+from clusters import Cluster, batch
+from rig import check, eventually, finish, matches
+
+
+def is_start_only_in_store(topic):
+    east.write(topic, batch("more"))
+    return west.ask("ListOffsets", 8, wire_cases.list_offsets(-4, topic))["Topics"][0]["Partitions"][0]["Offset"] > 0
+
+
+os.mkdir("bucket")
+STORE = {"remote.log.storage.system.enable": "true", "remote.log.storage.url": "file://" + os.path.abspath("bucket"),
+         "remote.log.manager.task.interval.ms": 100, "log.retention.check.interval.ms": 100}
+east, west = Cluster("east").start(), Cluster("west", 3, STORE).start()
+for name in ("kept", "again"):
+    east.create(name)
+west.create_link("dr", east, "--topic * --config remote.storage.enable=true --config local.retention.ms=1 --config segment.ms=100")
+check("copies move to the store", eventually(lambda: all([is_start_only_in_store("kept"), is_start_only_in_store("again")])))
+west.kill_leader("kept", lambda: east.write("kept", batch("later")))
+check("another leader goes on", west.has_copy_of(east, "kept"))
+
+east.ask("DeleteTopics", 3, wire_cases.delete(None, 3, "again"))
+east.create("again")
+west.reaches("a topic is stuck", "dr", "created again")
+matches("resync does not cut the store", "^1: .*the object store has it", west.link("resync dr"))
+west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, "again"))
+check("a deleted copy is made anew", west.has_copy_of(east, "again"))
+west.promote("dr")
+west.write("kept", batch("own"))
+matches("the records in the store are the source's", "^0: the copy equals", west.link("verify dr"))
+finish()
