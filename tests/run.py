@@ -30,7 +30,7 @@ def parse_arguments() -> argparse.Namespace:
     cores = len(os.sched_getaffinity(0))
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="*", metavar="PROGRAM")
-    parser.add_argument("-t", dest="limit", type=int, default=600, metavar="SECONDS", help="time limit of each program (600)")
+    parser.add_argument("-t", dest="limit", type=int, default=600, metavar="SECONDS", help="time limit without TEST_LIMIT= (600)")
     parser.add_argument("-o", dest="output", type=Path, default=Path("build/test-output"), metavar="DIR", help="for the programs' output")
     parser.add_argument("--name", help="the first word of the last line")
     parser.add_argument("--times", type=Path, default=Path("build/test-times"), metavar="FILE", help="keeps the programs' seconds")

@@ -9,7 +9,7 @@ shopt -s nullglob extglob
 cd "$(dirname "$0")/../.."
 
 # `make test` passes the lists of `make check`.
-is_script() { [[ " ${SCRIPTS-} ${ASAN_SCRIPTS-} " == *" $1 "* ]]; }
+is_script() { [[ " ${SCRIPTS-} ${ASAN_SCRIPTS-} " == *" $1"[\ \']* ]]; }
 is_test() { [[ $1 == @(*/programs/main.c|*.transcript) || "${C_PROGRAMS-} ${SLOW_PROGRAMS-} " == *"/${1%.c} "* ]] || is_script "$1"; }
 
 # Real processes take long, so they are left to `make check` where there are tests on virtual hosts.

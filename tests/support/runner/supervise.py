@@ -103,6 +103,7 @@ def supervise(program: Program, limit: int, output: Path, answer: Connection) ->
     libc.prctl(PR_SET_PDEATHSIG, int(signal.SIGTERM), 0, 0, 0)
     if program.kind in (Kind.COMPUTES, Kind.BUILD):
         os.nice(19)  # nodes have timeouts, so they and their scripts go first
+    limit = int(program.variables.get("TEST_LIMIT", limit))
     log, tap = output / f"{program.file_name}.log", output / f"{program.file_name}.tap"
     log.write_bytes(b"")
     tap.unlink(missing_ok=True)
