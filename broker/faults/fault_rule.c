@@ -4,6 +4,7 @@
 #include "common/mem.h"
 #include "common/prng.h"
 #include "common/str.h"
+#include "common/wildcard.h"
 #include "proto/api.h"
 #include "proto/pb.h"
 
@@ -157,26 +158,7 @@ bool fault_rule_hit(struct fault_rule *rule)
 
 bool fault_rule_is_used_up(const struct fault_rule *rule) { return rule->spec->times > 0 && rule->hits == rule->spec->times; }
 
-bool fault_pattern_matches(const char *pattern, struct slice name)
-{
-    const char *after_star = NULL;
-    if (!*pattern) return true;
-    for (size_t at = 0, star_end = 0; at < name.n;) {
-        if (*pattern == '*') {
-            after_star = ++pattern;
-            star_end = at;
-        } else if (*pattern && (uint8_t)*pattern == name.p[at]) {
-            pattern++;
-            at++;
-        } else if (after_star) {
-            pattern = after_star;
-            at = ++star_end;
-        } else {
-            return false;
-        }
-    }
-    return !pattern[strspn(pattern, "*")];
-}
+bool fault_pattern_matches(const char *pattern, struct slice name) { return !*pattern || wildcard_matches(pattern, name); }
 
 bool fault_is_own_client(struct slice client_id)
 {

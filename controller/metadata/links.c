@@ -3,6 +3,7 @@
 #include "common/array.h"
 #include "common/base64.h"
 #include "common/str.h"
+#include "common/wildcard.h"
 #include "proto/pb_build.h"
 
 static void *read_link_note(const char *text, const ProtobufCMessageDescriptor *descriptor, struct arena *arena)
@@ -68,31 +69,10 @@ const char *link_state_name(enum link_state state)
     return (size_t)state < ARRAY_COUNT(names) ? names[state] : "unknown";
 }
 
-static bool link_pattern_matches(const char *pattern, struct slice name)
-{
-    const char *after_star = NULL;
-    for (size_t at = 0, star_end = 0; at < name.n;) {
-        if (*pattern == '*') {
-            after_star = ++pattern;
-            star_end = at;
-        } else if (*pattern && (uint8_t)*pattern == name.p[at]) {
-            pattern++;
-            at++;
-        } else if (after_star) {
-            pattern = after_star;
-            at = ++star_end;
-        } else {
-            return false;
-        }
-    }
-    while (*pattern == '*') pattern++;
-    return !*pattern;
-}
-
 bool link_patterns_match(char *const *patterns, size_t count, struct slice name)
 {
     for (size_t i = 0; i < count; i++)
-        if (link_pattern_matches(patterns[i], name)) return true;
+        if (wildcard_matches(patterns[i], name)) return true;
     return false;
 }
 
