@@ -55,6 +55,20 @@ struct avro_schema {
 
 static inline bool avro_is_named(const struct avro_type *type) { return type->kind >= AVRO_RECORD; }
 
+/* A decimal within these limits is a number in JSON. Any other is bytes. */
+#define AVRO_DECIMAL_BYTES_MAX  64
+#define AVRO_DECIMAL_DIGITS_MAX 150
+struct avro_decimal {
+    int64_t precision, scale;
+};
+NODISCARD bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avro_decimal *decimal);
+/* Negates a big-endian number in two's complement. */
+void avro_negate(uint8_t *number, size_t size);
+/* The only branch of a union, beside null. NULL if it has several. */
+const struct avro_type *avro_only_branch(const struct avro_type *type);
+/* The index of the union's branch with this full or simple name, or -1. */
+int64_t avro_branch_named(struct work *work, const struct avro_type *type, struct slice name);
+
 void *avro_parse(struct work *work, const struct schema_source *source);
 struct slice avro_print(struct work *work, const void *schema, enum schema_form form);
 void avro_compare(struct work *work, const void *reader, const void *writer, struct sides sides);

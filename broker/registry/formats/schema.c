@@ -16,14 +16,6 @@ static const struct schema_format schema_formats[] = {
     [SCHEMA_PROTOBUF] = {"PROTOBUF", protobuf_parse, protobuf_print, protobuf_compare, protobuf_fields, protobuf_tag},
 };
 
-struct schema {
-    struct arena arena;
-    enum schema_type type;
-    uint64_t seed;
-    size_t reference_bytes;
-    const void *parsed;
-};
-
 const struct schema_format *schema_format(enum schema_type type) { return &schema_formats[type]; }
 const char *schema_type_name(enum schema_type type) { return schema_formats[type].name; }
 

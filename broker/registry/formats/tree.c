@@ -152,7 +152,8 @@ static struct tree *tree_read_number(struct tree_parser *p)
     if (exponent > EXPONENT_MAX) tree_refuse(p, "the exponent is too large");
     struct tree *number = tree_new(p->work, TREE_INTEGER, slice_make(p->text.p + start, p->at - start));
     if (number->text.n > NUMBER_BYTES_MAX) tree_refuse(p, "the number is longer than 1000 characters");
-    if (p->work->failed) return number;
+    if (p->dialect == TREE_VALUE && (is_scaled || fraction.p)) number->kind = TREE_REAL;
+    if (p->work->failed || p->dialect == TREE_VALUE) return number;
     if (!is_scaled && !fraction.p) {
         if (whole.p[0] == '0') number->text = whole;
         return number;
@@ -198,7 +199,7 @@ static struct slice tree_read_name(struct tree_parser *p)
 
 static void tree_check_nesting(struct work *work, unsigned nesting)
 {
-    if (nesting >= NESTING_MAX) work_fail(work, "The schema is nested more than %u levels deep", NESTING_MAX);
+    if (nesting >= NESTING_MAX) work_fail(work, "The %s is nested more than %u levels deep", work->subject, NESTING_MAX);
 }
 
 static struct tree *tree_read_items(struct tree_parser *p, enum tree_kind kind, unsigned nesting)

@@ -18,6 +18,7 @@ struct tree {
 enum tree_dialect {
     TREE_AVRO,        /* comments are allowed; a real number is a double */
     TREE_JSON_SCHEMA, /* a real number keeps all its digits */
+    TREE_VALUE,       /* a number keeps its spelling */
 };
 
 /* Points into `text`. Of two members with one name, the later value stands in the earlier place. */

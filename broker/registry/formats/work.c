@@ -16,7 +16,7 @@
 
 void work_init(struct work *work, uint64_t seed)
 {
-    *work = (struct work){.seed = seed};
+    *work = (struct work){.seed = seed, .subject = "schema", .steps_max = WORK_STEPS_MAX};
     arena_init(&work->arena, SIZE_MAX); /* work_alloc() holds the bound */
 }
 
@@ -55,16 +55,9 @@ void work_fail(struct work *work, const char *format, ...)
     charset_mend_utf8((uint8_t *)work->error, strlen(work->error)); /* it may quote a binary descriptor */
 }
 
-void work_spend(struct work *work, size_t steps)
+void work_run_out(struct work *work)
 {
-    work->steps += steps;
-    if (work->steps > WORK_STEPS_MAX) work_fail(work, "The schema is too complex: it takes more than %u steps", WORK_STEPS_MAX);
-}
-
-bool work_goes_on(struct work *work)
-{
-    work_spend(work, 1);
-    return !work->failed;
+    work_fail(work, "The %s is too complex: it takes more than %" PRIu64 " steps", work->subject, work->steps_max);
 }
 
 bool work_descend(struct work *work)
@@ -88,7 +81,7 @@ void *work_alloc(struct work *work, size_t size)
     void *memory = arena_alloc(&work->arena, size);
     work_spend(work, 1);
     if (work->arena.used > WORK_MEMORY_MAX)
-        work_fail(work, "The schema is too large: it takes more than %u MiB of memory", WORK_MEMORY_MAX >> 20);
+        work_fail(work, "The %s is too large: it takes more than %u MiB of memory", work->subject, WORK_MEMORY_MAX >> 20);
     return memory;
 }
 

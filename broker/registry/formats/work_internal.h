@@ -27,7 +27,8 @@ struct items {
 struct work {
     struct arena arena;
     uint64_t seed;
-    uint64_t steps;
+    const char *subject; /* what a message about a limit calls the input: "schema" or "record" */
+    uint64_t steps, steps_max;
     unsigned depth;
     struct items maps;
     struct slice reference; /* the name of the reference that is being read, for the error; null for the schema itself */
@@ -48,9 +49,18 @@ void work_fail(struct work *work, const char *format, ...) PRINTF_LIKE(2, 3);
 #define BRIEF(s) work_brief_size(s), (s).p ? (const char *)(s).p : ""
 int work_brief_size(struct slice text);
 
-void work_spend(struct work *work, size_t steps);
+void work_run_out(struct work *work);
+static inline void work_spend(struct work *work, size_t steps)
+{
+    work->steps += steps;
+    if (work->steps > work->steps_max) work_run_out(work);
+}
 /* Spends one step. False once the work has failed. */
-bool work_goes_on(struct work *work);
+static inline bool work_goes_on(struct work *work)
+{
+    work_spend(work, 1);
+    return !work->failed;
+}
 /* Around each level of a recursion. If work_descend() returns false, the work has failed and work_ascend() is not called. */
 NODISCARD bool work_descend(struct work *work);
 void work_ascend(struct work *work);
@@ -115,6 +125,14 @@ void work_report(struct work *work, const char *type, const struct place *place,
 struct sides {
     const char *reader, *writer;
     bool is_lenient;
+};
+
+struct schema {
+    struct arena arena;
+    enum schema_type type;
+    uint64_t seed;
+    size_t reference_bytes;
+    const void *parsed;
 };
 
 /* After a failure of the work, what these return has no meaning. */

@@ -1,0 +1,58 @@
+/* Checks, decodes and encodes the keys and values of records by their schema, in the wire format of Confluent's serializers. DESIGN.md has
+ * the JSON of each format, and the differences from the formats' own libraries.
+ *
+ * Each call is bounded in depth and memory, and takes steps in proportion to its input. It needs 1 MiB of stack. */
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_VALUE_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_VALUE_H
+
+#include "broker/registry/formats/schema.h"
+
+#define VALUE_DEPTH_MAX      200u        /* of records, messages, objects, arrays and maps within each other */
+#define VALUE_OUTPUT_MAX     (64u << 20) /* bytes that one call decodes or encodes to */
+#define VALUE_STEPS_BASE     1000000u    /* a call may take these steps, and VALUE_STEPS_PER_BYTE for each byte of its input */
+#define VALUE_STEPS_PER_BYTE 200u
+#define VALUE_GUID_SIZE      16u
+
+/* The record headers that name the schema in place of a prefix. */
+#define VALUE_KEY_HEADER   "__key_schema_id"
+#define VALUE_VALUE_HEADER "__value_schema_id"
+
+/* Both texts are UTF-8 without control characters. */
+struct value_error {
+    char path[192];    /* "items[2].price"; empty if the fault is not in a field */
+    char message[512]; /* with the path: "field items[2].price: expected a double, but found \"x\"" */
+};
+
+/* A key or a value, split into the name of its schema and its data. The slices point into the record. */
+struct value_frame {
+    int32_t id;           /* -1 if `guid` names the schema */
+    struct slice guid;    /* VALUE_GUID_SIZE bytes, or null */
+    struct slice indexes; /* what follows the id in a header: Protobuf's message indexes. If null, `data` begins with them. */
+    struct slice data;
+};
+
+/* Reads the magic byte and the id from `header`, or from the start of `bytes` if `header` is null. `header` is the value of the record's
+ * last VALUE_KEY_HEADER or VALUE_VALUE_HEADER. */
+NODISCARD bool value_read_frame(struct slice bytes, struct slice header, struct value_frame *frame, struct value_error *error);
+
+/* Reads and writes the values of one schema, and keeps what it has prepared for that, such as compiled patterns. One owner thread; any
+ * number of codecs may share a schema, which must outlive them. */
+struct value_codec;
+struct value_codec *value_codec_create(const struct schema *schema);
+/* `codec` may be NULL. */
+void value_codec_destroy(struct value_codec *codec);
+
+/* Whether the data is a value of the schema. */
+NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
+
+/* The value as one line of JSON, without a line end and with all control characters escaped. It may have integers of 64 bits. Null if the
+ * data does not fit the schema. The text is valid until the next call with this codec. */
+struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
+
+/* The bytes of a key or value: the magic byte, `id`, Protobuf's message indexes and the data. Null if `json` does not fit the schema. The
+ * bytes are valid until the next call with this codec.
+ *
+ * `message` names a Protobuf message of the schema's own file, with or without the package. If it is null, the first one is taken. */
+struct slice value_encode(struct value_codec *codec, int32_t id, struct slice message, struct slice json, struct value_error *error);
+
+#endif

@@ -1,0 +1,99 @@
+/* What the formats share to read and write values.
+ *
+ * A walk can end in two ways. A value that does not fit makes a function return false through value_refuse(), and the caller may try an
+ * alternative. A limit fails the codec's work, which is sticky and ends the whole call. */
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_VALUE_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_VALUE_INTERNAL_H
+
+#include "broker/registry/formats/tree_internal.h"
+#include "broker/registry/formats/value.h"
+#include "common/reader.h"
+#include "common/writer.h"
+
+/* One level of the path to a field: a name, or an index if the name is null and the index is not negative. */
+struct value_level {
+    struct slice name;
+    int64_t index;
+};
+
+struct value_codec {
+    enum schema_type type;
+    const void *parsed;
+    struct work work;    /* of the current call */
+    struct work lasting; /* holds `plans` */
+    struct map *plans;   /* what a format has derived from a part of the schema, by the address of that part */
+    struct writer out;
+    bool prints;     /* false while a value is only checked */
+    unsigned trials; /* above 0 while an alternative is tried, whose errors nobody reads */
+    struct value_error *error;
+    unsigned depth;
+    struct value_level path[VALUE_DEPTH_MAX + 1]; /* path[0] is not used */
+};
+
+/* Sets the error, with the current path. Returns false. */
+bool value_refuse(struct value_codec *codec, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Refuses with "expected `wanted`, but found" and the JSON value. */
+bool value_expected(struct value_codec *codec, const char *wanted, const struct tree *found);
+
+/* Around each record, message, object, array and map. If value_enter() returns false, the work has failed. */
+NODISCARD bool value_enter(struct value_codec *codec);
+/* Returns `fits`. */
+static inline bool value_leave(struct value_codec *codec, bool fits)
+{
+    codec->depth--;
+    return fits;
+}
+static inline void value_at_name(struct value_codec *codec, struct slice name) { codec->path[codec->depth].name = name; }
+static inline void value_at_index(struct value_codec *codec, int64_t index)
+{
+    codec->path[codec->depth] = (struct value_level){.index = index};
+}
+static inline void value_at_container(struct value_codec *codec) { value_at_index(codec, -1); }
+
+/* Output. Unless the codec prints, these do nothing. */
+void value_put(struct value_codec *codec, struct slice bytes);
+static inline void value_put_word(struct value_codec *codec, const char *word)
+{
+    if (codec->prints) value_put(codec, slice_str(word));
+}
+void value_put_format(struct value_codec *codec, const char *format, ...) PRINTF_LIKE(2, 3); /* up to 63 bytes */
+void value_put_string(struct value_codec *codec, struct slice text);
+void value_put_base64(struct value_codec *codec, struct slice bytes);
+/* A comma, unless this is the first item of its array or object. */
+void value_put_comma(struct value_codec *codec);
+/* The comma, the name and the colon of a member. */
+void value_put_name(struct value_codec *codec, struct slice name);
+void value_put_varint(struct value_codec *codec, uint64_t number);
+void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t size);
+/* Drops the output behind its first `size` bytes. */
+void value_truncate(struct value_codec *codec, size_t size);
+
+static inline uint64_t value_zigzag(int64_t number) { return (uint64_t)number << 1 ^ (0u - ((uint64_t)number >> 63)); }
+uint64_t value_little_endian(struct slice bytes);
+
+/* A number of JSON, exactly: the digits of `head` and `tail`, times 10 to the `exponent`. The digits neither begin nor end with 0, so zero
+ * has none. */
+struct decimal {
+    bool is_negative;
+    struct slice head, tail;
+    int64_t exponent;
+};
+/* False unless the whole text is a number. */
+NODISCARD bool decimal_parse(struct slice text, struct decimal *number);
+static inline size_t decimal_digit_count(const struct decimal *number) { return number->head.n + number->tail.n; }
+/* The digit at `index` from the left, and 0 behind the last. */
+unsigned decimal_digit(const struct decimal *number, size_t index);
+int decimal_compare(const struct decimal *a, const struct decimal *b);
+/* The number in two's complement. False unless it is an integer that fits `bits` bits. */
+NODISCARD bool decimal_to_integer(const struct decimal *number, unsigned bits, bool is_signed, uint64_t *integer);
+
+/* Prints the IEEE 754 number of `size` bytes with the fewest digits that read back. NaN and the infinities become strings. */
+void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);
+/* The reverse. False if `json` is no such number, or too large. With `may_be_quoted`, any number may be in a string. */
+NODISCARD bool value_parse_real(struct value_codec *codec, const struct tree *json, size_t size, bool may_be_quoted, uint64_t *bits);
+
+/* Each format reads a frame, and prints it if the codec prints. And it writes all that follows the id. */
+bool avro_read_value(struct value_codec *codec, const struct value_frame *frame);
+bool avro_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+
+#endif
