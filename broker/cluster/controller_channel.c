@@ -319,6 +319,14 @@ static void leave_controller(struct controller_channel *cc, bool is_moved)
     on_left(cc->on_left_user, is_moved);
 }
 
+/* The controller waits only until the other brokers have applied the moves. This one must know the new leaders, too: it names them to its
+ * clients, and counts them for `skiff server-stop`. The record that changes its registration follows the moves. */
+static bool has_applied_own_moves(const struct controller_channel *cc)
+{
+    const struct image_broker *self = image_broker_get(cc->image, cc->options.node_id);
+    return !self || self->fenced || self->in_controlled_shutdown;
+}
+
 static void forget_told_offline(struct controller_channel *cc)
 {
     ASSERT(cc->offline_told <= cc->offline_count);
@@ -351,7 +359,8 @@ static void on_heartbeat_ok(struct controller_channel *cc, const Skiff__BrokerHe
     forget_told_offline(cc);
     take_promise(cc, response, now_us);
     if (cc->phase == PHASE_STARTED) controller_set_active(cc, !response->is_fenced, now_us);
-    if (cc->is_leaving && response->should_shutdown) leave_controller(cc, true);
+    cc->may_leave |= cc->is_leaving && response->should_shutdown;
+    if (cc->may_leave && has_applied_own_moves(cc)) leave_controller(cc, true);
 }
 
 static void on_heartbeat_answer(struct controller_rpc *rpc, const void *message, int64_t now_us)
@@ -508,7 +517,7 @@ static void on_controller_pump(struct env_turn_end *turn_end, int64_t now_us)
 {
     struct controller_channel *cc = CONTAINER_OF(turn_end, struct controller_channel, pump);
     if (cc->is_refused) return;
-    if (cc->on_left && now_us >= leave_at_us(cc)) leave_controller(cc, false);
+    if (cc->on_left && (now_us >= leave_at_us(cc) || (cc->may_leave && has_applied_own_moves(cc)))) leave_controller(cc, cc->may_leave);
     if (!cc->channel && cc->leader_id >= 0 && now_us >= cc->reconnect_at_us)
         cc->channel = controller_connect(
             cc, "to-controller",
@@ -538,7 +547,7 @@ void controller_channel_on_applied(struct controller_channel *cc, bool announce)
     }
     lease_on_applied(&cc->lease, cc->image->index);
     if (announce) cc->is_heartbeat_due = true;
-    if (cc->is_heartbeat_due || cc->first) controller_schedule(cc);
+    if (cc->is_heartbeat_due || cc->first || cc->may_leave) controller_schedule(cc);
 }
 
 void controller_channel_on_offline(struct controller_channel *cc, const struct topic_id_partition *replicas, size_t count)

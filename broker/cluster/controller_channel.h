@@ -204,8 +204,8 @@ void controller_channel_cancel_forward(struct forward *forward);
 
 /* Gives up the lease for good. All followers must have done so before the first channel shuts down. */
 void controller_channel_resign(struct controller_channel *channel);
-/* Asks the controller to move the leaderships of this broker to others. done(true) comes when that has happened, done(false) after
- * timeout_ms or if no controller can be found. Heartbeats go on until then. */
+/* Asks the controller to move the leaderships of this broker to others. done() comes when this broker has applied the moves, after
+ * timeout_ms, or if no controller can be found. `is_moved` is the controller's word. Heartbeats go on until then. */
 void controller_channel_shut_down(struct controller_channel *channel, int64_t timeout_ms, void (*done)(void *user, bool is_moved),
                                   void *user);
 

@@ -80,6 +80,7 @@ struct controller_channel {
     size_t full_count;
 
     bool is_leaving;
+    bool may_leave; /* the controller has moved the leaderships */
     int64_t leave_deadline_us;
     int64_t leaderless_since_us; /* no controller has been known since; counts while leader_id < 0 */
     void (*on_left)(void *user, bool is_moved);
