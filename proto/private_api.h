@@ -38,6 +38,8 @@ enum private_api {
 #define PRIVATE_SOFTWARE_NAME "skiff-cli"
 /* With this software version it is also told what `skiff doctor` checks and the dashboard shows. */
 #define PRIVATE_DOCTOR_VERSION "doctor"
+/* With this one it is told the connections of the broker. */
+#define PRIVATE_CONNECTIONS_VERSION "connections"
 
 static inline bool private_api_is_raft(int32_t key) { return key >= PRIVATE_API_PROBE && key <= PRIVATE_API_RAFT_LAST; }
 

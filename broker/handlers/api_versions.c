@@ -1,12 +1,15 @@
 /* ApiVersions: the first request of every client (docs/reference/protocol.md; KIP-511, KIP-584). */
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/handler.h"
+#include "common/config/listeners.h"
 #include "common/version.h"
 #include "controller/metadata/config_describe.h"
+#include "proto/net/connection_list.h"
 #include "proto/private_api.h"
 
 #define SUPPORTED_WITH_LEVEL_0_FROM 4       /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
 #define DESCRIPTORS_VALID_US        1000000 /* counting takes long when there are many, and any client may ask */
+#define CONNECTIONS_LISTED_MAX      10000   /* by one broker: at most 5 MB */
 
 static bool is_word(struct slice text)
 {
@@ -100,6 +103,29 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     for (size_t i = 0; i < count; i++) response->skiff_log_dirs_full_in[i] = dirs[i].full_in_seconds;
 }
 
+static void add_connection_list(struct call *call, struct api_versions_response *response)
+{
+    const struct server *server = call->dispatch->server;
+    if (!access_allows_cluster(&call->access, ACL_DESCRIBE)) response->error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    if (response->error_code || !server) return;
+    response->skiff_connection_count = (int32_t)server->own_count;
+    response->skiff_connections_count = server_list_connections(server, CONNECTIONS_LISTED_MAX / call->dispatch->shard_count, &call->arena,
+                                                                &response->skiff_connections);
+}
+
+static void add_skiff_fields(struct call *call, struct slice software_version, struct api_versions_response *response)
+{
+    const struct listener_config *registry = call->dispatch->registry;
+    response->skiff_version = slice_str(SKIFF_VERSION);
+    if (registry) {
+        response->skiff_registry_port = registry->port;
+        response->skiff_registry_protocol = (int8_t)registry->protocol;
+    }
+    if (slice_equal_str(software_version, PRIVATE_CONNECTIONS_VERSION)) add_connection_list(call, response);
+    if (slice_equal_str(software_version, PRIVATE_DOCTOR_VERSION) && access_would_allow_cluster(&call->access, ACL_DESCRIBE))
+        add_doctor_facts(call, response);
+}
+
 enum request_progress handle_api_versions(struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
@@ -113,6 +139,8 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     }
     struct connection *connection = call->request->connection;
     if (connection) connection_notes(connection)->needs_late_brokers = late_brokers_are_needed_by(request->client_software_name);
+    if (connection && call->api_version >= 3)
+        connection_set_software(connection, request->client_software_name, request->client_software_version);
     struct api_versions_response response = {.finalized_features_epoch = -1};
     response.api_keys = arena_calloc(&call->arena, handler_count, sizeof *response.api_keys);
     for (size_t i = 0; i < handler_count; i++) {
@@ -128,10 +156,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     if (call->api_version >= 3) add_versions_features(call, &response);
     bool is_known = request_origin(call->request).proof != PROOF_PENDING;
     if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
-        response.skiff_version = slice_str(SKIFF_VERSION);
-    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) &&
-        access_would_allow_cluster(&call->access, ACL_DESCRIBE))
-        add_doctor_facts(call, &response);
+        add_skiff_fields(call, request->client_software_version, &response);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

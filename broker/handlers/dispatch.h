@@ -19,6 +19,7 @@ struct group_coordinator;
 struct txn_coordinator;
 struct queues;
 struct hanging_watch;
+struct listener_config;
 
 enum handler_scope { SCOPE_WHOLE, SCOPE_EACH, SCOPE_NONE };
 struct handler {
@@ -72,6 +73,8 @@ struct dispatch {
     struct quotas quotas;
     struct descriptor_count descriptors;
     int32_t (*busy_percent)(struct env *env); /* optional */
+    const struct server *server;              /* with the shard's connections; optional */
+    const struct listener_config *registry;   /* of the node's schema registry; NULL without one */
     size_t waiting_fetch_bytes;               /* memory of unanswered fetches; above their budget new fetches do not wait for records */
     size_t marker_bytes;                      /* memory of unanswered WriteTxnMarkers requests */
     struct histogram *times;                  /* one for each API, in the order of handlers[], then one for the fetches of followers */

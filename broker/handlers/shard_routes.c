@@ -213,9 +213,10 @@ static shard_set route_markers(const struct call *call, const void *message)
 static shard_set route_api_versions(const struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
-    bool is_of_doctor = slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME) &&
-                        slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION);
-    return is_of_doctor ? shard_set_of_all(call->dispatch) : 0;
+    bool needs_all = slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME) &&
+                     (slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) ||
+                      slice_equal_str(request->client_software_version, PRIVATE_CONNECTIONS_VERSION));
+    return needs_all ? shard_set_of_all(call->dispatch) : 0;
 }
 
 /* ---- answers that are not one entry for each thing in the request ---- */
@@ -293,6 +294,8 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     struct api_versions_response *into = ours;
     const struct api_versions_response *from = theirs;
     APPEND_LIST(call, into->skiff_busy_percents, from->skiff_busy_percents);
+    APPEND_LIST(call, into->skiff_connections, from->skiff_connections);
+    into->skiff_connection_count += from->skiff_connection_count;
     into->skiff_records_in += from->skiff_records_in;
     into->skiff_bytes_in += from->skiff_bytes_in;
     into->skiff_bytes_out += from->skiff_bytes_out;

@@ -497,7 +497,9 @@ static int open_registry(struct process *process)
     if (!rest_is_wanted(&process->config)) return 0;
     struct rest_options options = {&process->config, &process->listeners,
                                    broker_node_port(process->broker, process->listeners.inter_broker), process->audit, &process->logger};
-    return rest_open(&options, &process->rest, reason) ? fail_process(reason) : 0;
+    if (rest_open(&options, &process->rest, reason)) return fail_process(reason);
+    broker_node_set_registry(process->broker, rest_listener(process->rest));
+    return 0;
 }
 
 static void admin_runs(struct process *process, size_t loop)

@@ -397,6 +397,8 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->faults = shard->node->options.allows_faults ? shard_faults_create() : NULL;
     dispatch->descriptors.count = shard->node->options.count_descriptors;
     dispatch->busy_percent = shard->node->options.busy_percent;
+    dispatch->server = &shard->server;
+    dispatch->registry = shard->node->registry;
     dispatch->shard = shard->index;
     dispatch->shard_count = shard->node->layout.count;
     dispatch->shards = shard->node->dispatches;

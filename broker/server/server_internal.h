@@ -56,6 +56,7 @@ struct broker_node {
     struct broker_node_options options;
     struct listeners listeners;
     uint16_t ports[LISTENERS_MAX];
+    const struct listener_config *registry; /* NULL: the node has no schema registry */
     int64_t started_us;
     struct uuid incarnation;
     struct recovery_progress recovery;

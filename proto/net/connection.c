@@ -7,6 +7,7 @@
 #include "common/charset.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "proto/net/connection_list.h"
 #include "common/reader.h"
 #include "proto/api.h"
 #include "proto/net/stand_in.h"
@@ -47,6 +48,8 @@ static void maybe_free(struct connection *connection)
     ASSERT(list_is_empty(&connection->requests));
     assembler_deinit(&connection->assembler);
     buf_unref(connection->held);
+    mem_free(connection->client_id);
+    mem_free(connection->software);
     mem_free(connection);
 }
 
@@ -321,6 +324,7 @@ static void start_request(struct connection *connection, struct buf *frame)
         connection_refuse(connection, SERVER_BAD_FRAME, "the header of a request is cut short");
         return;
     }
+    if (!connection->client_id) connection_set_client_id(connection, request->client_id);
     request->memory = connection->memory;
     request->charged = connection->charged;
     connection->charged = 0;
@@ -483,7 +487,7 @@ void connection_open(struct server *server, struct server_listener *listener, st
     connection->stream = stream;
     connection->seat = seat;
     connection->memory = &server->memory;
-    connection->last_active_us = now_us;
+    connection->opened_us = connection->last_active_us = now_us;
     connection->notes.asked_us = now_us;
     list_init(&connection->requests);
     env_timer_init(&connection->unmute, on_unmute);

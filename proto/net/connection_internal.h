@@ -43,7 +43,7 @@ struct connection {
     struct request *blocking; /* no later request starts before this one is finished or unblocked */
     struct buf *held;         /* bytes that came when no request could start; while there are any, reading is paused */
     size_t held_at;
-    int64_t last_active_us;
+    int64_t opened_us, last_active_us;
     int64_t frame_started_us;
     struct env_timer unmute;
     int64_t muted_until_us;     /* 0: not muted */
@@ -58,6 +58,7 @@ struct connection {
     bool is_output_full;
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
+    char *client_id, *software; /* for connection_list.h; NULL until the client has sent them */
     void *user;
     struct connection_notes notes;
 };
@@ -75,6 +76,8 @@ void request_respond_last(struct request *request, struct buf *body);
 /* gate.c: TLS and SASL. The functions behind the first are only for connections with a passage. */
 void passage_open(struct connection *connection);
 void passage_close(struct connection *connection);
+/* The SASL mechanism with which the client has authenticated, or NULL. */
+const char *passage_mechanism(const struct connection *connection);
 /* The stream's handshake is done. */
 void passage_on_connected(struct connection *connection);
 /* Counts and logs a failed handshake. */
