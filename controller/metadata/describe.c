@@ -182,7 +182,7 @@ static void describe_scram_user(const struct image *image, struct slice name, st
         if (!stored) continue;
         if (!result->credential_infos) result->credential_infos = arena_calloc(arena, 2, sizeof *result->credential_infos);
         result->credential_infos[result->credential_infos_count++] =
-            (struct describe_user_scram_credentials_response_credential_infos){mechanism, stored->iterations};
+            (struct describe_user_scram_credentials_response_credential_infos){.mechanism = mechanism, .iterations = stored->iterations};
     }
 }
 
