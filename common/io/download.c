@@ -1,6 +1,5 @@
 /* env_download(), with libcurl, in a lane of its own. */
 #include "common/io/tls_internal.h"
-#include "common/os/os.h"
 #include "common/store/curl_library.h"
 #include "common/writer.h"
 
@@ -69,21 +68,6 @@ static int is_download_unwanted(void *user, curl_off_t total, curl_off_t got, cu
     return is_stopping;
 }
 
-/* libcurl before 7.77 takes certificates only from a file. *fd is that file then, and must stay open for the transfer. */
-static bool set_download_trust(const struct libcurl *lib, CURL *curl, char *trusted, int *fd)
-{
-    struct curl_blob blob = {.data = trusted, .len = strlen(trusted), .flags = CURL_BLOB_COPY};
-    char path[32];
-    (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
-#if CURL_AT_LEAST_VERSION(7, 77, 0)
-    if ((lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK) return true;
-#endif
-    *fd = os_anonymous_file("truststore");
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", *fd);
-    return *fd >= 0 && write(*fd, blob.data, blob.len) == (ssize_t)blob.len &&
-           (lib->curl_easy_setopt)(curl, CURLOPT_CAINFO, path) == CURLE_OK;
-}
-
 /* Never to a file, and never out of the TLS that the config asks for. */
 static void allow_redirects(const struct libcurl *lib, CURL *curl, const char *url)
 {
@@ -139,7 +123,7 @@ static void run_download(struct lane_job *base)
     }
     int trust_fd = -1;
     bool is_ready = io_tls_export(&job->trust, &pem, job->reason);
-    if (is_ready && pem.trusted && !set_download_trust(lib, curl, pem.trusted, &trust_fd))
+    if (is_ready && pem.trusted && !curl_set_trust(lib, curl, pem.trusted, &trust_fd))
         is_ready = tls_refuse(job->reason, "libcurl does not take the truststore: install libcurl 7.77 or newer");
     if (is_ready) transfer_download(lib, curl, job);
     if (trust_fd >= 0) (void)close(trust_fd);

@@ -1,8 +1,12 @@
 #include "common/store/curl_library.h"
 
 #include "common/crypto/crypto.h"
+#include "common/os/os.h"
 
 #include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 LIBRARY_DEFINE(static, load_libcurl, struct libcurl, "libcurl.so.4", CURL_FUNCTIONS)
 
@@ -18,4 +22,19 @@ const struct libcurl *libcurl(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     return crypto_load() && pthread_once(&once, start_libcurl) == 0 ? load_libcurl() : NULL;
+}
+
+bool curl_set_trust(const struct libcurl *lib, CURL *curl, char *trusted, int *fd)
+{
+    struct curl_blob blob = {.data = trusted, .len = strlen(trusted), .flags = CURL_BLOB_COPY};
+    char path[32];
+    (void)(lib->curl_easy_setopt)(curl, CURLOPT_CAPATH, NULL);
+#if CURL_AT_LEAST_VERSION(7, 77, 0)
+    if ((lib->curl_easy_setopt)(curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK) return true;
+#endif
+    if (*fd >= 0) (void)close(*fd);
+    *fd = os_anonymous_file("truststore");
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", *fd);
+    return *fd >= 0 && write(*fd, blob.data, blob.len) == (ssize_t)blob.len &&
+           (lib->curl_easy_setopt)(curl, CURLOPT_CAINFO, path) == CURLE_OK;
 }

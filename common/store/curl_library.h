@@ -7,6 +7,7 @@
 #define CURL_DISABLE_TYPECHECK
 #define CURL_DISABLE_DEPRECATION /* what replaces CURLOPT_REDIR_PROTOCOLS needs libcurl 7.85 */
 #include <curl/curl.h>
+#include <stdbool.h>
 
 #define CURL_USER_AGENT "skiff" /* firewalls refuse requests without one */
 #define CURL_MISSING "libcurl is not installed (Debian package libcurl4; an image is made with TLS=1)"
@@ -21,5 +22,8 @@ struct libcurl {
 };
 /* NULL: it is not installed. */
 const struct libcurl *libcurl(void);
+/* Trusts only these certificates, in PEM. libcurl before 7.77 takes them only from a file: *fd, which starts as -1, is that file then, and
+ * must stay open for the transfer. */
+bool curl_set_trust(const struct libcurl *lib, CURL *curl, char *trusted, int *fd);
 
 #endif

@@ -1,0 +1,281 @@
+#include "broker/cli/schemas/registry_client.h"
+
+#include "broker/client/credentials.h"
+#include "broker/registry/core/document.h"
+#include "common/config/listeners.h"
+#include "common/io/io.h"
+#include "common/mem.h"
+#include "common/store/curl_library.h"
+#include "common/str.h"
+#include "gen/kmsg.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define TIMEOUT_MS         10000L
+#define CONNECT_TIMEOUT_MS 3000L
+#define REASON_BYTES       4096
+#define HTTP_OK            200
+#define HTTP_UNAUTHORIZED  401
+#define NO_REGISTRY        "no broker has a schema registry: set schema.registry.listener on the brokers, or name one with --registry"
+
+struct registry_client {
+    struct registry_options options;
+    struct arena arena;
+    const struct libcurl *lib;
+    CURL *curl;
+    struct tls_pem pem;
+    int trust_fd;
+    struct slice urls_left; /* of the URLs that were given; null if these are used up, or were not given */
+    bool has_urls;          /* otherwise the brokers are asked */
+    size_t brokers_asked;   /* in this round through the servers */
+    const char *url;        /* of the server in use, or NULL */
+    bool inherits_login;    /* this server gets the SASL login of the process */
+    bool is_absent;
+    struct writer body;
+    struct registry_response response;
+    char reason[REASON_BYTES];
+};
+
+PRINTF_LIKE(2, 3) static bool fail_registry_request(struct registry_client *registry, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(registry->reason, sizeof registry->reason, format, arguments);
+    va_end(arguments);
+    registry->is_absent = false;
+    return false;
+}
+
+/* Confluent's serializers take each setting with and without the prefix. */
+static const char *find_registry_setting(struct registry_client *registry, const char *name)
+{
+    const struct registry_options *options = &registry->options;
+    if (!options->find) return NULL;
+    const char *value = options->find(options->user, ARENA_TEXT(&registry->arena, "schema.registry.%s", name));
+    return value || strcmp(name, "url") == 0 ? value : options->find(options->user, name);
+}
+
+/* A URL may hold a password, which must not reach a message. */
+static const char *printable_registry_url(struct registry_client *registry)
+{
+    const char *host = strstr(registry->url, "://") + strlen("://"), *at = strrchr(host, '@');
+    return at ? ARENA_TEXT(&registry->arena, "%.*s%s", (int)(host - registry->url), registry->url, at + 1) : registry->url;
+}
+
+/* ---- one request ---- */
+
+static size_t take_registry_body(char *bytes, size_t size, size_t count, void *user)
+{
+    struct writer *body = user;
+    if (size * count > REGISTRY_RESPONSE_BYTES_MAX - writer_size(body)) return 0;
+    writer_bytes(body, slice_make(bytes, size * count));
+    return size * count;
+}
+
+#define SET(option, value) ((void)(registry->lib->curl_easy_setopt)(registry->curl, (option), (value)))
+
+static void set_registry_login(struct registry_client *registry)
+{
+    const struct credentials *own = credentials_get();
+    const struct sasl_login *login = own && registry->inherits_login && own->login.user ? &own->login : NULL;
+    const char *info = find_registry_setting(registry, "basic.auth.user.info");
+    const char *token = find_registry_setting(registry, "bearer.auth.token");
+    if (!info && !token && login && login->mechanism == SASL_OAUTHBEARER && !credentials_renew()) token = login->password;
+    if (info) {
+        SET(CURLOPT_USERPWD, info);
+    } else if (token) {
+        SET(CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        SET(CURLOPT_XOAUTH2_BEARER, token);
+    } else if (login && login->mechanism < SASL_OAUTHBEARER) {
+        SET(CURLOPT_USERNAME, login->user);
+        SET(CURLOPT_PASSWORD, login->password);
+    }
+}
+
+static void set_registry_tls(struct registry_client *registry)
+{
+    const struct credentials *own = credentials_get();
+    struct tls_pem *pem = &registry->pem;
+    if (pem->trusted) (void)curl_set_trust(registry->lib, registry->curl, pem->trusted, &registry->trust_fd);
+    if (own && own->has_tls && !own->tls.checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
+    if (!pem->key || !pem->chain) return;
+    SET(CURLOPT_SSLCERT_BLOB, (&(struct curl_blob){pem->chain, strlen(pem->chain), CURL_BLOB_COPY}));
+    SET(CURLOPT_SSLKEY_BLOB, (&(struct curl_blob){pem->key, strlen(pem->key), CURL_BLOB_COPY}));
+}
+
+static void explain_registry_status(struct registry_client *registry)
+{
+    struct registry_response *response = &registry->response;
+    json_t *error = doc_parse_object(response->body);
+    const char *message = doc_text(error, "message"), *url = printable_registry_url(registry);
+    if (response->status == HTTP_UNAUTHORIZED)
+        (void)fail_registry_request(registry, "the schema registry at %s refuses the login (%s): set basic.auth.user.info=USER:PASSWORD",
+                                    url, message ? message : "status 401");
+    else if (message && response->status != HTTP_OK)
+        (void)fail_registry_request(registry, "%s", message);
+    else
+        (void)fail_registry_request(registry, "%s is no schema registry: it responds with status %ld and no JSON of one", url,
+                                    response->status);
+    doc_unref(error);
+}
+
+static void forget_registry_response(struct registry_client *registry)
+{
+    doc_unref(registry->response.json);
+    buf_unref(writer_take(&registry->body));
+    registry->response = (struct registry_response){.body = SLICE_LITERAL("")};
+}
+
+/* Returns false if another server may be tried: this one has not got the request, or the request only reads. */
+static bool send_registry_request(struct registry_client *registry, const char *method, const char *path, struct slice body)
+{
+    char error[CURL_ERROR_SIZE] = "", content_type[] = "Content-Type: application/vnd.schemaregistry.v1+json";
+    struct curl_slist headers = {.data = content_type};
+    struct registry_response *response = &registry->response;
+    forget_registry_response(registry);
+    registry->lib->curl_easy_reset(registry->curl);
+    SET(CURLOPT_URL, ARENA_TEXT(&registry->arena, "%s%s", registry->url, path));
+    SET(CURLOPT_PATH_AS_IS, 1L);
+    SET(CURLOPT_CUSTOMREQUEST, method);
+    SET(CURLOPT_NOSIGNAL, 1L);
+    SET(CURLOPT_TIMEOUT_MS, registry->options.timeout_ms ? (long)registry->options.timeout_ms : TIMEOUT_MS);
+    SET(CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
+    SET(CURLOPT_ERRORBUFFER, error);
+    SET(CURLOPT_WRITEFUNCTION, take_registry_body);
+    SET(CURLOPT_WRITEDATA, &registry->body);
+    SET(CURLOPT_USERAGENT, CURL_USER_AGENT);
+    if (!registry->has_urls) SET(CURLOPT_PROXY, ""); /* brokers are reached without one, too */
+    if (!slice_is_null(body)) {
+        SET(CURLOPT_HTTPHEADER, &headers);
+        SET(CURLOPT_POSTFIELDSIZE, (long)body.n);
+        SET(CURLOPT_POSTFIELDS, body.p);
+    }
+    set_registry_login(registry);
+    set_registry_tls(registry);
+    CURLcode result = registry->lib->curl_easy_perform(registry->curl);
+    SET(CURLOPT_ERRORBUFFER, NULL);
+    if (result != CURLE_OK) {
+        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s", printable_registry_url(registry),
+                                    result == CURLE_WRITE_ERROR ? "it has more than 32 MiB" : error);
+        return strcmp(method, "GET") != 0 && result != CURLE_COULDNT_CONNECT && result != CURLE_COULDNT_RESOLVE_HOST;
+    }
+    (void)(registry->lib->curl_easy_getinfo)(registry->curl, CURLINFO_RESPONSE_CODE, &response->status);
+    response->body = writer_slice(&registry->body);
+    if (response->status == HTTP_OK)
+        response->json = jansson()->json_loadb((const char *)response->body.p, response->body.n, JSON_DECODE_ANY, NULL);
+    if (!response->json) explain_registry_status(registry);
+    return true;
+}
+
+/* ---- the servers ---- */
+
+static bool choose_given_registry(struct registry_client *registry)
+{
+    struct slice url;
+    if (!str_split(&registry->urls_left, ',', &url)) return false;
+    url = str_trim(url);
+    while (url.n > 0 && url.p[url.n - 1] == '/') url.n--;
+    bool has_scheme = str_begins_with(url, "http://") || str_begins_with(url, "https://");
+    const char *source = find_registry_setting(registry, "basic.auth.credentials.source");
+    registry->url = ARENA_TEXT(&registry->arena, "%s%.*s", has_scheme ? "" : "http://", SLICE_ARG(url));
+    registry->inherits_login = source && strcasecmp(source, "SASL_INHERIT") == 0;
+    return true;
+}
+
+/* Behind a mapped port, the broker's host may serve the registry of another cluster on the port that the broker names. */
+static bool is_registry_of_cluster(struct registry_client *registry)
+{
+    if (!send_registry_request(registry, "GET", "/v1/metadata/id", SLICE_NULL) || !registry->response.json) return false;
+    const char *id = doc_text(doc_get(doc_get(registry->response.json, "scope"), "clusters"), "kafka-cluster");
+    return (id && slice_equal_str(client_cluster_id(registry->options.client), id)) ||
+           fail_registry_request(registry, "the schema registry at %s is that of another cluster: name the right one with --registry",
+                                 registry->url);
+}
+
+static bool choose_broker_registry(struct registry_client *registry)
+{
+    struct client *client = registry->options.client;
+    const struct credentials *own = credentials_get();
+    size_t count = 0;
+    const struct client_node *nodes = client ? client_nodes(client, &count) : NULL;
+    while (registry->brokers_asked < count) {
+        const struct client_node *node = &nodes[(client_seed_index(client) + registry->brokers_asked++) % count];
+        const struct api_versions_response *facts = client_ask_facts(client, slice_str(node->host), node->port);
+        if (!facts && registry->is_absent) (void)fail_registry_request(registry, "no schema registry is found: %s", client_reason(client));
+        if (!facts || !facts->skiff_registry_port) continue;
+        enum security_protocol protocol = (enum security_protocol)facts->skiff_registry_protocol;
+        bool has_tls = protocol_has_tls(protocol), is_ipv6 = strchr(node->host, ':') != NULL;
+        registry->url = ARENA_TEXT(&registry->arena, "http%s://%s%s%s:%d", has_tls ? "s" : "", is_ipv6 ? "[" : "", node->host,
+                                   is_ipv6 ? "]" : "", facts->skiff_registry_port);
+        /* A password that the brokers get only through TLS is not sent in the clear. */
+        registry->inherits_login = protocol_has_sasl(protocol) && (has_tls || !own || !own->has_tls);
+        if (is_registry_of_cluster(registry)) return true;
+        if (registry->response.status == HTTP_UNAUTHORIZED) break;
+    }
+    return false;
+}
+
+static bool load_registry_libraries(struct registry_client *registry)
+{
+    char reason[TLS_REASON_MAX];
+    const struct credentials *own = credentials_get();
+    if (registry->curl) return true;
+    if (!jansson()) return fail_registry_request(registry, JANSSON_MISSING);
+    registry->lib = libcurl();
+    if (registry->lib && own && own->has_tls && !io_tls_export(&own->tls, &registry->pem, reason))
+        return fail_registry_request(registry, "%s", reason);
+    registry->curl = registry->lib ? registry->lib->curl_easy_init() : NULL;
+    return registry->curl || fail_registry_request(registry, CURL_MISSING);
+}
+
+const struct registry_response *registry_request(struct registry_client *registry, const char *method, const char *path, struct slice body)
+{
+    forget_registry_response(registry);
+    if (!load_registry_libraries(registry)) return &registry->response;
+    if (registry->url && send_registry_request(registry, method, path, body)) return &registry->response;
+    const char *urls = registry->options.urls ? registry->options.urls : find_registry_setting(registry, "url");
+    registry->has_urls = urls != NULL;
+    registry->urls_left = slice_str(urls);
+    registry->brokers_asked = 0;
+    (void)fail_registry_request(registry, NO_REGISTRY);
+    registry->is_absent = true;
+    while (urls ? choose_given_registry(registry) : choose_broker_registry(registry))
+        if (send_registry_request(registry, method, path, body)) return &registry->response;
+    registry->url = NULL;
+    if (registry->response.status != HTTP_UNAUTHORIZED) forget_registry_response(registry);
+    return &registry->response;
+}
+
+struct registry_client *registry_client_create(const struct registry_options *options)
+{
+    struct registry_client *registry = mem_alloc(sizeof *registry);
+    registry->options = *options;
+    registry->trust_fd = -1;
+    arena_init(&registry->arena, SIZE_MAX);
+    return registry;
+}
+
+void registry_client_destroy(struct registry_client *registry)
+{
+    if (!registry) return;
+    doc_unref(registry->response.json);
+    if (registry->curl) registry->lib->curl_easy_cleanup(registry->curl);
+    if (registry->trust_fd >= 0) (void)close(registry->trust_fd);
+    tls_pem_deinit(&registry->pem);
+    writer_deinit(&registry->body);
+    arena_deinit(&registry->arena);
+    mem_free(registry);
+}
+
+const char *registry_reason(const struct registry_client *registry) { return registry->reason; }
+bool registry_is_absent(const struct registry_client *registry) { return registry->is_absent; }
+
+const char *registry_escape(struct arena *arena, struct slice text)
+{
+    char *escaped = arena_alloc(arena, 3 * text.n + 1), *end = escaped;
+    for (size_t i = 0; i < text.n; i++) end += snprintf(end, 4, isalnum(text.p[i]) || text.p[i] == '-' ? "%c" : "%%%02X", text.p[i]);
+    return escaped;
+}
