@@ -63,6 +63,7 @@ def list_programs(options: argparse.Namespace) -> list[Program]:
 
 def main() -> int:
     options = parse_arguments()
+    os.environ["SKIFF_PROFILE"] = ""  # no test may reach the cluster of its user's current profile
     began = time.monotonic()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     options.output.mkdir(parents=True, exist_ok=True)

@@ -1,20 +1,27 @@
-/* `skiff completion`: completion for bash and zsh. The scripts only pass on the words typed so far; the candidates come from each
- * command's own table of options, and the names of topics and groups from the cluster. */
+/* `skiff completion`: completion for bash, zsh and fish. The scripts only pass on the words typed so far; the candidates come from each
+ * command's own table of options, and the names of topics, groups and nodes from the cluster. */
 #include "broker/cli/admin/names.h"
+#include "broker/cli/command/catalog.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "common/array.h"
+#include "common/config/config.h"
+#include "common/config/group_config.h"
+#include "common/config/topic_config.h"
 #include "common/os/os.h"
+#include "common/str.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define OUTPUT_BYTES_MAX (1 << 20)
-#define ARENA_BYTES_MAX  (64 << 20)
+#define OUTPUT_BYTES_MAX (4 << 20)
+#define ARENA_BYTES_MAX  (128 << 20)
 #define PATIENCE_S       3
 #define WANTS_FILES      3 /* exit status: the shell is to offer file names */
 /* Clients choose the names of groups, and bash puts a candidate on the line unquoted. */
-#define HARMLESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define HARMLESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-="
+#define CLUSTER_OPTIONS     "-b --bootstrap-server -c --command-config --profile"
 
 static const char PROGRAMS[] = "skiff"
 #define KAFKA_NAME(name, command) " " name " " name ".sh"
@@ -22,13 +29,14 @@ static const char PROGRAMS[] = "skiff"
 #undef KAFKA_NAME
     ;
 
-/* Both scripts run skiff and never the typed program, which may be Apache Kafka's own. */
+/* All scripts run skiff and never the typed program, which may be Apache Kafka's own. */
 static const char BASH_FUNCTION[] = "_skiff() {\n"
                                     "  local words found skiff=${1%/*}/skiff line=${COMP_LINE:0:COMP_POINT}\n"
                                     "  [[ $1 == */* && -x $skiff ]] || skiff=skiff\n"
                                     "  read -ra words <<<\"$line\"\n"
                                     "  [[ $line != *' ' ]] || words+=('')\n"
                                     "  found=$(\"$skiff\" completion candidates \"${words[@]}\" 2>/dev/null) || compopt -o default\n"
+                                    "  [[ $found != *= ]] || compopt -o nospace\n"
                                     "  COMPREPLY=()\n"
                                     "  [[ -z $found ]] || mapfile -t COMPREPLY <<<\"$found\"\n"
                                     "}\n";
@@ -36,21 +44,53 @@ static const char ZSH_FUNCTION[] = "_skiff() {\n"
                                    "  local found skiff=${words[1]:h}/skiff\n"
                                    "  [[ $words[1] == */* && -x $skiff ]] || skiff=skiff\n"
                                    "  found=$($skiff completion candidates \"${(@Q)words[1,CURRENT]}\" 2>/dev/null) || { _files; return }\n"
-                                   "  compadd -- ${(f)found}\n"
+                                   "  if [[ $found == *= ]]; then compadd -Q -S '' -- ${(f)found}; else compadd -- ${(f)found}; fi\n"
                                    "}\n";
+static const char FISH_FUNCTION[] =
+    "function __skiff\n"
+    "  set -l typed (commandline -ct)\n"
+    "  skiff completion candidates (commandline -opc) \"$typed\" 2>/dev/null; or __fish_complete_path \"$typed\"\n"
+    "end\n";
 
-/* The lines that `skiff COMMAND OPTION [--bootstrap-server SERVERS]` prints in time. */
-static struct names lines_of_command(struct arena *arena, const char *command, const char *option, const char *servers)
+/* The names of arguments whose values a command lists. The first member of each JSON object is the value. */
+static const struct {
+    const char *argument, *lister;
+} LISTERS[] = {
+    {"TOPIC", "topics --list"},
+    {"DELETED-TOPIC", "topic deleted"},
+    {"GROUP", "consumer-groups --list"},
+    {"NODE", "cluster list-endpoints --include-fenced-brokers"},
+    {"NEW-NODE", "cluster list-endpoints"},
+    {"USER", "user list"},
+    {"LINK", "link list"},
+    {"TRANSACTIONAL-ID", "txn list"},
+    {"SUBJECT", "schema list"},
+    {"PROFILE", "profile list"},
+};
+
+struct typed_line {
+    struct arena *arena;
+    char **words; /* the first is the program, the last is the one to complete */
+    int count;
+    const char *command; /* "topics", "topic list" */
+    const char *typed;
+};
+
+/* ---- asking other commands ---- */
+
+/* The lines that `skiff ARGUMENT...` prints in time. */
+static struct names lines_of_command(struct names arguments)
 {
-    char *text = arena_alloc(arena, OUTPUT_BYTES_MAX + 1);
+    char *text = arena_alloc(arguments.arena, OUTPUT_BYTES_MAX + 1);
+    char **argv = arena_calloc(arguments.arena, arguments.count + 2, sizeof *argv);
     int ends[2];
-    if (pipe(ends) != 0) return (struct names){.arena = arena};
+    for (size_t i = 0; i <= arguments.count; i++) argv[i] = arena_text(arguments.arena, slice_str(i ? arguments.at[i - 1] : "skiff"));
+    if (pipe(ends) != 0) return (struct names){.arena = arguments.arena};
     pid_t child = fork();
     if (child == 0) {
         (void)close(ends[0]);
         (void)alarm(PATIENCE_S);
-        if (dup2(ends[1], STDOUT_FILENO) >= 0)
-            (void)execl(os_program_path(), "skiff", command, option, servers ? "--bootstrap-server" : NULL, servers, (char *)NULL);
+        if (dup2(ends[1], STDOUT_FILENO) >= 0) (void)execv(os_program_path(), argv);
         _exit(CLI_FAILED);
     }
     (void)close(ends[1]);
@@ -58,8 +98,38 @@ static struct names lines_of_command(struct arena *arena, const char *command, c
     for (ssize_t got; (got = read(ends[0], text + size, OUTPUT_BYTES_MAX - size)) > 0;) size += (size_t)got;
     (void)close(ends[0]);
     if (child > 0) (void)waitpid(child, NULL, 0);
-    return names_split(arena, text, '\n');
+    return names_split(arguments.arena, text, '\n');
 }
+
+/* The lister must ask the cluster that the line names. */
+static void add_cluster_options(const struct typed_line *line, struct names *arguments)
+{
+    struct names options = names_split(line->arena, CLUSTER_OPTIONS, ' ');
+    for (int i = 1; i + 1 < line->count; i++) {
+        const char *word = line->words[i], *name = TEXT_OF(line->arena, "%.*s", (int)strcspn(word, "="), word);
+        bool has_value = strchr(word, '=') != NULL;
+        if (!has_value && strcmp(word, "--broker-list") == 0 && strchr(line->words[i + 1], ':')) name = word = "-b";
+        if (!names_contain(&options, name) || (!has_value && i + 2 >= line->count)) continue;
+        names_add(arguments, word);
+        if (!has_value) names_add(arguments, line->words[i + 1]);
+    }
+}
+
+static struct names listed_values(const struct typed_line *line, const char *lister)
+{
+    struct names arguments = names_split(line->arena, lister, ' ');
+    if (strcmp(arguments.at[0], "profile") != 0) add_cluster_options(line, &arguments);
+    names_add(&arguments, "--json");
+    struct names values = lines_of_command(arguments);
+    for (size_t i = 0; i < values.count; i++) {
+        const char *value = values.at[i] + strcspn(values.at[i], ":");
+        value += *value ? 1 + (value[1] == '"') : 0;
+        values.at[i] = TEXT_OF(line->arena, "%.*s", (int)strcspn(value, value[-1] == '"' ? "\"" : ",}"), value);
+    }
+    return values;
+}
+
+/* ---- candidates ---- */
 
 /* Of a line with a tab, the part before it counts. */
 static int offer_candidates(struct names candidates, const char *typed)
@@ -72,55 +142,96 @@ static int offer_candidates(struct names candidates, const char *typed)
     return CLI_OK;
 }
 
-static int offer_option_values(struct arena *arena, const char *argument, int count, char **words)
+static struct names setting_candidates(const struct typed_line *line, const char *suffix)
 {
-    const char *servers = NULL, *typed = words[count - 1];
-    for (int i = 1; i + 2 < count; i++) {
-        if (strcmp(words[i], "--bootstrap-server") == 0 || (!servers && strcmp(words[i], "--broker-list") == 0)) servers = words[i + 1];
-        if (strncmp(words[i], "--bootstrap-server=", strlen("--bootstrap-server=")) == 0)
-            servers = words[i] + strlen("--bootstrap-server=");
-    }
-    if (strncmp(argument, "FILE", strlen("FILE")) == 0 || strncmp(argument, "DIR", strlen("DIR")) == 0) return WANTS_FILES;
-    if (strncmp(argument, "TOPIC", strlen("TOPIC")) == 0)
-        return offer_candidates(lines_of_command(arena, "topics", "--list", servers), typed);
-    if (strcmp(argument, "GROUP") == 0) return offer_candidates(lines_of_command(arena, "consumer-groups", "--list", servers), typed);
-    return strchr(argument, '|') ? offer_candidates(names_split(arena, argument, '|'), typed) : CLI_OK;
+    struct names names = {.arena = line->arena};
+    bool is_topic = str_begins_with(slice_str(line->command), "topic"), is_group = str_begins_with(slice_str(line->command), "group");
+    const struct setting *table = is_topic ? topic_config_table : is_group ? group_config_table : config_table;
+    size_t count = is_topic ? TOPIC_CONFIG_COUNT : is_group ? GROUP_CONFIG_COUNT : CONFIG_COUNT;
+    for (size_t i = 0; i < count; i++)
+        if (table[i].use != SETTING_WITHOUT_EFFECT) NAMES_ADD(&names, "%s%s", table[i].name, suffix);
+    return names;
 }
 
-/* words[0] is the program; the last word is the one to complete. */
-static int complete_last_word(struct arena *arena, int count, char **words)
+/* `argument` is the name of a value in the help, such as "[TOPIC]...". */
+static int offer_values(const struct typed_line *line, const char *argument)
 {
-    const char *command = cli_command_of_program(words[0]), *typed = words[count - 1];
-    if (!command && count == 2) {
-        struct names commands = {.arena = arena};
-#define COMMAND(name, function, summary) names_add(&commands, name);
-#include "broker/cli/command/commands.def"
-#undef COMMAND
-        return offer_candidates(commands, typed);
-    }
-    struct names options = lines_of_command(arena, command ? command : words[1], CLI_LIST_OPTIONS, NULL);
-    const char *before = TEXT_OF(arena, "%s\t", words[count - 2]);
+    argument += *argument == '[';
+    const char *name = TEXT_OF(line->arena, "%.*s", (int)strcspn(argument, "[],.="), argument);
+    if (strcmp(name, "FILE") == 0 || strcmp(name, "DIR") == 0) return WANTS_FILES;
+    if (strcmp(name, "SETTING") == 0) return offer_candidates(setting_candidates(line, strchr(argument, '=') ? "=" : ""), line->typed);
+    for (size_t i = 0; i < ARRAY_COUNT(LISTERS); i++)
+        if (strcmp(name, LISTERS[i].argument) == 0) return offer_candidates(listed_values(line, LISTERS[i].lister), line->typed);
+    return strchr(name, '|') ? offer_candidates(names_split(line->arena, name, '|'), line->typed) : CLI_OK;
+}
+
+/* What follows the name in the output of CLI_LIST_OPTIONS. NULL: there is no such line, or it is that of a flag. */
+static const char *argument_of(const struct names *options, const char *name)
+{
+    for (size_t i = 0; i < options->count; i++)
+        if (str_begins_with(slice_str(options->at[i]), name) && options->at[i][strlen(name)] == '\t')
+            return options->at[i] + strlen(name) + 1;
+    return NULL;
+}
+
+static int offer_next_argument(const struct typed_line *line, const struct names *options, int first)
+{
+    struct names arguments = names_split(line->arena, argument_of(options, CLI_LISTED_ARGUMENTS), ' ');
+    size_t place = 0;
+    for (int i = first; i + 1 < line->count; i++) place += line->words[i][0] != '-' && !argument_of(options, line->words[i - 1]);
+    if (place >= arguments.count && arguments.count && str_ends_with(arguments.at[arguments.count - 1], "...")) place = arguments.count - 1;
+    return place < arguments.count ? offer_values(line, arguments.at[place]) : offer_candidates(*options, line->typed);
+}
+
+/* `first` is the index of the first word behind the command's name. */
+static int complete_in_command(const struct typed_line *line, int first)
+{
+    struct names arguments = names_split(line->arena, line->command, ' ');
+    names_add(&arguments, CLI_LIST_OPTIONS);
+    struct names options = lines_of_command(arguments);
+    const char *argument = argument_of(&options, line->words[line->count - 2]);
     bool has_match = false;
-    if (!*typed && strstr(command ? command : words[1], "server")) return WANTS_FILES; /* a config */
-    for (size_t i = 0; i < options.count; i++) {
-        if (*typed != '-' && strncmp(options.at[i], before, strlen(before)) == 0)
-            return offer_option_values(arena, options.at[i] + strlen(before), count, words);
-        has_match |= strncmp(options.at[i], typed, strlen(typed)) == 0;
+    if (!*line->typed && strstr(line->command, "server")) return WANTS_FILES; /* a config */
+    if (*line->typed != '-' && argument) return offer_values(line, argument);
+    if (*line->typed != '-' && argument_of(&options, CLI_LISTED_ARGUMENTS)) return offer_next_argument(line, &options, first);
+    for (size_t i = 0; i < options.count; i++) has_match |= str_begins_with(slice_str(options.at[i]), line->typed);
+    return has_match ? offer_candidates(options, line->typed) : WANTS_FILES;
+}
+
+static int complete_last_word(struct typed_line *line)
+{
+    line->typed = line->words[line->count - 1];
+    line->command = cli_command_of_program(line->words[0]);
+    int first = line->command ? 1 : 2 + (line->count > 2 && strcmp(line->words[1], "help") == 0);
+    if (!line->command && line->count == first) {
+        struct names commands = {.arena = line->arena};
+        for (const struct catalog_entry *entry = catalog; entry->name; entry++)
+            if (entry->section != SECTION_HIDDEN) names_add(&commands, entry->name);
+        return offer_candidates(commands, line->typed);
     }
-    return has_match ? offer_candidates(options, typed) : WANTS_FILES;
+    if (!line->command) line->command = line->words[first - 1];
+    for (int at = first; at + 1 < line->count; at++) {
+        const struct catalog_entry *verb = catalog_find_verb(line->command, line->words[at]);
+        if (!verb) continue;
+        line->command = verb->name;
+        return complete_in_command(line, at + 1);
+    }
+    return complete_in_command(line, first);
 }
 
 int command_completion(int argc, char **argv)
 {
     struct cli_command command = {.name = "completion",
-                                  .usage = "usage: skiff completion bash|zsh\nPrints a script that completes skiff and the kafka-* tools.",
-                                  .verbs = "bash zsh",
-                                  .example = "bash >~/.skiff.bash && echo '. ~/.skiff.bash' >>~/.bashrc"};
+                                  .usage =
+                                      "usage: skiff completion bash|zsh|fish\nPrints a script that completes skiff and the kafka-* tools.",
+                                  .verbs = "bash zsh fish",
+                                  .example = "bash >~/.skiff.bash && echo '. ~/.skiff.bash' >>~/.bashrc\n"
+                                             "fish >~/.config/fish/conf.d/skiff.fish"};
     int status = CLI_OK;
     if (argc > 3 && strcmp(argv[1], "candidates") == 0) {
         struct arena arena;
         arena_init(&arena, ARENA_BYTES_MAX);
-        status = complete_last_word(&arena, argc - 2, argv + 2);
+        status = complete_last_word(&(struct typed_line){.arena = &arena, .words = argv + 2, .count = argc - 2});
         arena_deinit(&arena);
         return status;
     }
@@ -129,7 +240,9 @@ int command_completion(int argc, char **argv)
         (void)printf("%scomplete -F _skiff %s\n", BASH_FUNCTION, PROGRAMS);
     else if (cli_has(&command, "zsh"))
         (void)printf("#compdef %s\n%sif [[ -n $CURRENT ]]; then _skiff; else compdef _skiff %s; fi\n", PROGRAMS, ZSH_FUNCTION, PROGRAMS);
+    else if (cli_has(&command, "fish"))
+        (void)printf("%sfor program in %s\n  complete -c $program -f -a '(__skiff)'\nend\n", FISH_FUNCTION, PROGRAMS);
     else
-        status = cli_misused(&command, "name the shell: bash or zsh");
+        status = cli_misused(&command, "name the shell: bash, zsh or fish");
     return status;
 }

@@ -24,16 +24,16 @@ def output_of(*command):
 @functools.cache
 def list_commands():
     """Name, summary and help of each command, as the program prints them."""
-    rows = re.findall(r"(?m)^  (\S+) +(.*)$", output_of(SKIFF, "--help"))
-    return [(name, summary, output_of(SKIFF, name, "--help")) for name, summary in sorted(rows) if name != "internal"]
+    rows = re.findall(r"(?m)^  (\S+(?: \S+)?)  +(.*)$", output_of(SKIFF, "help", "all"))
+    return [(name, summary, output_of(SKIFF, *name.split(), "--help")) for name, summary in sorted(rows, key=lambda row: row[0].split())]
 
 
 def commands_in_markdown():
     names = re.findall(r'KAFKA_NAME\("(.*)", "(.*)"\)', Path("broker/cli/kafka_names.def").read_text())
     text = "| command | what it does | Kafka's name |\n|---|---|---|\n"
-    for name, summary, _ in list_commands():
+    for name, summary, _ in (command for command in list_commands() if " " not in command[0]):
         text += f"| [{name}](#skiff-{name}) | {summary} | {', '.join(f'`{kafka}`' for kafka, ours in names if ours == name)} |\n"
-    return text + "".join(f"\n## skiff {name}\n\n```text\n{usage}```\n" for name, _, usage in list_commands())
+    return text + "".join(f"\n##{'#' * name.count(' ')} skiff {name}\n\n```text\n{usage}```\n" for name, _, usage in list_commands())
 
 
 def escape_roff(text):

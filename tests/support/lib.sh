@@ -17,6 +17,7 @@ client_program=$tools/failover-client
 . "$root/deploy/free-ports.sh"
 . "$root/tests/support/silence.sh"
 export PYTHONPATH=$root/tests/support:$root/tests/compat PYTHONDONTWRITEBYTECODE=1
+export SKIFF_PROFILE=   # no test may reach the cluster of its user's current profile
 export SKIFF_CORES=1 # nodes have the same shards, and so the same folders, on every machine
 
 cluster() { SKIFF_SERVER=$skiff "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }

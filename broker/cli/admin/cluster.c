@@ -1,6 +1,7 @@
 /* `skiff cluster` and `skiff broker-api-versions`: Kafka's tools that list the nodes. */
 #include "broker/cli/admin/tool.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "proto/api.h"
@@ -74,6 +75,9 @@ static bool unregister_named_broker(struct tool *tool)
     const int64_t *id = tool->user;
     struct unregister_broker_request request = {.broker_id = (int32_t)*id};
     if (!tool_needs_one_of(tool, "--id")) return false;
+    if (!tool->command.kafka_name &&
+        !(tool_connect(tool) && confirm_on_terminal(&tool->command, tool->client, "unregister broker %d", request.broker_id)))
+        return false;
     const struct unregister_broker_response *answer = tool_change(tool, API_UNREGISTER_BROKER, 0, &request);
     if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
     tool_print(tool, "Broker %d is no longer registered.\n", request.broker_id);
@@ -107,15 +111,20 @@ int command_cluster(int argc, char **argv)
         TOOL_OPTIONS(tool),
         BOOTSTRAP_OPTION_CONTROLLER(&tool.bootstrap),
         {"--config", "FILE", "the old name of --command-config", .text = &tool.bootstrap.config_path, .not_with = "--command-config"},
+        CLI_OPTION_YES_FOR("unregister"),
     };
+    static const struct cli_verb VERBS[] = {{"cluster cluster-id", "", "-b localhost:9092", NULL},
+                                            {"cluster list-endpoints", "", "--include-fenced-brokers", NULL},
+                                            {"cluster unregister", "", "--id 3", NULL}};
     tool.command = (struct cli_command){.name = "cluster",
                                         .usage = "usage: skiff cluster cluster-id          print the id of the cluster\n"
                                                  "       skiff cluster list-endpoints      list the brokers, or the controllers\n"
                                                  "       skiff cluster unregister --id ID  forget a broker that is permanently lost\n",
                                         .verbs = "cluster-id list-endpoints unregister",
                                         .example = "cluster-id --bootstrap-server localhost:9092",
-                                        .dialect = CLI_KAFKA, /* its --help ends with 1 in Kafka */
                                         TOOL_OPTION_TABLE(options)};
+    if (!cli_kafka_name(argv[0])) tool.command = CLI_COMMAND_OF_VERB(VERBS, argv[0], options);
+    tool.command.dialect = CLI_KAFKA; /* its --help ends with 1 in Kafka */
     return tool_run(&tool, argc, argv, run_cluster_tool);
 }
 

@@ -1,6 +1,8 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/operate/scaling.md). */
+#include "broker/cli/admin/names.h"
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/options.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/client.h"
@@ -16,9 +18,11 @@
 #define QUESTION_TIMEOUT_MS 15000
 #define CHANGE_TIMEOUT_MS   5000
 
-static const char USAGE[] = "usage: skiff quorum status          who votes, who follows, and how far behind\n"
-                            "       skiff quorum add ID...       give running controllers a vote\n"
-                            "       skiff quorum remove ID...    take it away, from running or lost ones\n";
+static const struct cli_verb QUORUM_VERBS[] = {
+    {"quorum status", "", "-b localhost:9092", NULL},
+    {"quorum add", "NODE...", "1 2", NULL},
+    {"quorum remove", "NODE...", "2", NULL},
+};
 
 struct quorum {
     struct client *client;
@@ -223,24 +227,24 @@ int command_quorum(int argc, char **argv)
     bool is_json = false;
     const char *client_config = NULL;
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
-                                         CLI_OPTION_JSON(&is_json)};
-    struct cli_command command = {
-        .name = "quorum", .usage = USAGE, .verbs = "status add remove", .options = options, .option_count = ARRAY_COUNT(options)};
+                                         CLI_OPTION_JSON(&is_json), CLI_OPTION_YES_FOR("remove")};
+    struct cli_command command = CLI_COMMAND_OF_VERB(QUORUM_VERBS, argv[0], options);
     int32_t ids[CLI_WORDS_MAX] = {0};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
-    const char *verb = command.word_count > 0 ? command.words[0] : "";
-    bool is_add = strcmp(verb, "add") == 0;
-    if (command.word_count > 1 ? !is_add && strcmp(verb, "remove") != 0 : strcmp(verb, "status") != 0)
-        return cli_misused(&command, "say what to do: status, add ID or remove ID");
-    for (size_t i = 1; i < command.word_count; i++)
+    bool is_add = cli_has(&command, "add");
+    for (size_t i = 0; i < command.word_count; i++)
         if (!cli_parse_node_id(&command, command.words[i], &ids[i])) return CLI_MISUSED;
     struct quorum quorum = {.client = client_create(bootstrap, QUESTION_TIMEOUT_MS, &reason)};
     if (!quorum.client) return cli_failed(&command, "%s", reason);
-    for (size_t i = 1; status == CLI_OK && i < command.word_count; i++)
+    if (cli_has(&command, "remove") &&
+        !confirm_on_terminal(&command, quorum.client, "take the vote from node %s",
+                             ids_text(client_arena(quorum.client), (struct ids){ids, (int32_t)command.word_count})))
+        status = CLI_FAILED;
+    for (size_t i = 0; status == CLI_OK && i < command.word_count; i++)
         if (!set_vote(&quorum, ids[i], is_add))
-            status = cli_failed(&command, "cannot %s node %d: %s", verb, ids[i], client_reason(quorum.client));
+            status = cli_failed(&command, "cannot %s node %d: %s", is_add ? "add" : "remove", ids[i], client_reason(quorum.client));
     if (status == CLI_OK && load_quorum(&quorum))
         (is_json ? print_quorum_json : print_quorum_table)(&quorum);
     else if (status == CLI_OK)

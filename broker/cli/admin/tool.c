@@ -89,6 +89,7 @@ static void *ask_with_progress(struct client *client, int32_t node, int16_t api_
 bool tool_connect(struct tool *tool)
 {
     if (tool->client) return true;
+    if (tool->command.dialect == CLI_SKIFF) tool->bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
     tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
     if (tool->client)
         tool->router = (struct router){.client = tool->client, .index = client_seed_index(tool->client), .ask = ask_with_progress};
@@ -224,4 +225,13 @@ int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *
     arena_deinit(&arena);
     tool->arena = NULL;
     return status;
+}
+
+int tool_run_verb(struct tool *tool, const struct tool_verb *verbs, size_t count, const struct cli_option *options, size_t option_count,
+                  int argc, char **argv)
+{
+    const struct tool_verb *verb = verbs;
+    while (verb + 1 < verbs + count && strcmp(verb->help.name, argv[0]) != 0) verb++;
+    tool->command = cli_command_of_verb(&verb->help, 1, argv[0], options, option_count);
+    return tool_run(tool, argc, argv, verb->act);
 }

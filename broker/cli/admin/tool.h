@@ -25,12 +25,24 @@ struct tool {
     bool has_changed; /* the cluster's metadata */
 };
 #define TOOL_OPTIONS(tool) BOOTSTRAP_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
+/* For Skiff's own commands. */
+#define VERB_OPTIONS(tool) CONNECTION_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
 #define TOOL_OLD_CONFIG_OPTION(name)                                                                                                       \
     "Option " name " has been deprecated and will be removed in a future version. Use --command-config instead.\n"
 #define TOOL_OPTION_TABLE(table) .options = (table), .option_count = ARRAY_COUNT(table)
 
 /* Parses the arguments, calls `act` and returns the exit status. */
 int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *tool));
+/* One of several verbs that share a table of options. */
+struct tool_verb {
+    struct cli_verb help;
+    bool (*act)(struct tool *tool);
+};
+/* tool_run() for the verb that argv[0] names. */
+int tool_run_verb(struct tool *tool, const struct tool_verb *verbs, size_t count, const struct cli_option *options, size_t option_count,
+                  int argc, char **argv);
+#define TOOL_RUN_VERB(tool, verbs, options, argc, argv)                                                                                    \
+    tool_run_verb((tool), (verbs), ARRAY_COUNT(verbs), (options), ARRAY_COUNT(options), (argc), (argv))
 static inline bool tool_has(const struct tool *tool, const char *option) { return cli_has(&tool->command, option); }
 static inline const char *tool_value(const struct tool *tool, const char *option) { return cli_value(&tool->command, option); }
 /* Whether exactly one of "--list --describe" is given. */

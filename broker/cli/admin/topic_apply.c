@@ -1,16 +1,13 @@
 /* `skiff topic apply`: makes a topic what the command line says, and prints a line for each change. For configuration management. */
-#include "broker/cli/admin/topic_deleted.h"
-#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/admin/tool.h"
 #include "broker/cli/command/cli.h"
-#include "broker/cli/command/options.h"
+#include "broker/cli/command/units.h"
 #include "broker/client/client.h"
 #include "common/array.h"
 #include "controller/metadata/config_resource.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
-
-#include <stdio.h>
 
 #define APPLY_TIMEOUT_MS          30000
 #define METADATA_VERSION          9
@@ -21,15 +18,6 @@
 #define BROKER_DEFAULT            (-1)
 #define SOURCE_IS_TOPIC           1 /* ConfigSource of a value that the topic sets itself */
 
-static const char USAGE[] = "usage: skiff topic apply NAME [SETTING=VALUE]...\n"
-                            "       skiff topic deleted\n"
-                            "       skiff topic undelete|purge NAME\n\n"
-                            "apply     creates the topic, or adds partitions and changes the named settings. Prints a line for each\n"
-                            "          change, and nothing if the topic already is as described. Deletes nothing.\n"
-                            "deleted   lists the deleted topics that can be brought back, and until when.\n"
-                            "undelete  brings one back, with its records, settings and committed offsets.\n"
-                            "purge     removes one permanently, before its time is over.\n";
-
 struct wanted_topic {
     struct client *client;
     int32_t broker; /* the one that is asked */
@@ -38,7 +26,14 @@ struct wanted_topic {
     struct create_topics_request_configs settings[CLI_WORDS_MAX];
     int32_t setting_count;
     bool is_dry_run;
+    struct tool *tool;
 };
+
+static void report_topic_change(const struct wanted_topic *topic, const char *change)
+{
+    tool_print(topic->tool, "%.*s: %s\n", SLICE_ARG(topic->name), change);
+    tool_put_result(topic->tool, "topic", TEXT_OF_SLICE(topic->tool->arena, topic->name), change);
+}
 
 /* Like all functions below: after false, client_reason() says why. */
 static bool accept_topic_result(const struct wanted_topic *topic, int16_t error, struct slice message)
@@ -67,8 +62,8 @@ static bool create_wanted_topic(struct wanted_topic *topic)
     if (!response || !expect_one_result(topic, response->topics_count)) return false;
     const struct create_topics_response_topics *result = response->topics;
     if (!accept_topic_result(topic, result->error_code, result->error_message)) return false;
-    (void)printf("%.*s: new, partitions %d, replication factor %d\n", SLICE_ARG(topic->name), result->num_partitions,
-                 result->replication_factor);
+    report_topic_change(topic, TEXT_OF(topic->tool->arena, "new, partitions %d, replication factor %d", result->num_partitions,
+                                       result->replication_factor));
     return true;
 }
 
@@ -124,7 +119,7 @@ static bool apply_topic_settings(const struct wanted_topic *topic)
     if (!response || !expect_one_result(topic, response->responses_count)) return false;
     if (!accept_topic_result(topic, response->responses->error_code, response->responses->error_message)) return false;
     for (int32_t i = 0; i < count; i++)
-        (void)printf("%.*s: %.*s=%.*s\n", SLICE_ARG(topic->name), SLICE_ARG(changes[i].name), SLICE_ARG(changes[i].value));
+        report_topic_change(topic, TEXT_OF(topic->tool->arena, "%.*s=%.*s", SLICE_ARG(changes[i].name), SLICE_ARG(changes[i].value)));
     return true;
 }
 
@@ -138,7 +133,7 @@ static bool grow_wanted_topic(const struct wanted_topic *topic, int32_t partitio
         client_ask(topic->client, topic->broker, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
     if (!response || !expect_one_result(topic, response->results_count)) return false;
     if (!accept_topic_result(topic, response->results->error_code, response->results->error_message)) return false;
-    (void)printf("%.*s: partitions from %d to %d\n", SLICE_ARG(topic->name), partitions_now, entry.count);
+    report_topic_change(topic, TEXT_OF(topic->tool->arena, "partitions from %d to %d", partitions_now, entry.count));
     return true;
 }
 
@@ -158,49 +153,50 @@ static bool apply_wanted_topic(struct wanted_topic *topic)
 
 static int read_wanted_topic(struct wanted_topic *topic, const struct cli_command *command)
 {
-    if (command->word_count < 2 || strcmp(command->words[0], "apply") != 0)
-        return cli_misused(command, "say what to do: apply NAME, deleted, undelete NAME or purge NAME");
     if (topic->replication_factor > INT16_MAX) return cli_misused(command, "--replication-factor is at most %d", INT16_MAX);
-    for (size_t i = 1; i < command->word_count; i++)
+    for (size_t i = 0; i < command->word_count; i++)
         if (strlen(command->words[i]) > INT16_MAX) return cli_misused(command, "an argument is longer than %d bytes", INT16_MAX);
-    topic->name = slice_str(command->words[1]);
-    for (size_t i = 2; i < command->word_count; i++) {
+    topic->name = slice_str(command->words[0]);
+    for (size_t i = 1; i < command->word_count; i++) {
         const char *word = command->words[i];
         struct slice name = slice_make(word, strcspn(word, "="));
         if (name.n == 0 || !word[name.n]) return cli_misused(command, "'%s' is not of the form SETTING=VALUE", word);
         for (int32_t other = 0; other < topic->setting_count; other++)
             if (slice_equal(topic->settings[other].name, name)) return cli_misused(command, "%.*s is given twice", SLICE_ARG(name));
-        topic->settings[topic->setting_count++] =
-            (struct create_topics_request_configs){.name = name, .value = slice_str(&word[name.n + 1])};
+        const char *value = units_setting_value(topic->tool->arena, TEXT_OF_SLICE(topic->tool->arena, name), &word[name.n + 1]);
+        topic->settings[topic->setting_count++] = (struct create_topics_request_configs){.name = name, .value = slice_str(value)};
     }
     return CLI_OK;
 }
 
-int command_topic(int argc, char **argv)
+static bool run_topic_apply(struct tool *tool)
 {
-    const char *bootstrap = NULL, *reason = NULL;
+    struct wanted_topic *topic = tool->user;
+    if (read_wanted_topic(topic, &tool->command) != CLI_OK) {
+        tool->failure_status = CLI_MISUSED;
+        return false;
+    }
+    if (!tool_connect(tool)) return false;
+    topic->client = tool->client;
+    return apply_wanted_topic(topic) || TOOL_FAIL(tool, "%.*s: %s", SLICE_ARG(topic->name), client_reason(topic->client));
+}
+
+int verb_topic_apply(int argc, char **argv)
+{
     struct wanted_topic topic = {.partitions = BROKER_DEFAULT, .replication_factor = BROKER_DEFAULT};
-    const char *client_config = NULL;
+    struct tool tool = {.user = &topic};
     const struct cli_option options[] = {
-        CLI_OPTION_BOOTSTRAP(&bootstrap),
-        CLI_OPTION_CLIENT_CONFIG(&client_config),
-        {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions, .only_with = "apply"},
+        {"--partitions", "N", "the number of partitions; it can only grow", .number = &topic.partitions, .letter = 'p'},
         {"--replication-factor", "N", "replicas of a new topic; an existing one must have at least N", .number = &topic.replication_factor,
-         .only_with = "apply"},
-        {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run, .only_with = "apply"},
-        {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
-        {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"}};
-    struct cli_command command = {
-        .name = "topic", .usage = USAGE, .verbs = "apply " TOPIC_DELETED_VERBS, .options = options, .option_count = ARRAY_COUNT(options)};
-    int status = CLI_OK;
-    if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
-    if (cli_count(&command, TOPIC_DELETED_VERBS) > 0) return topic_deleted_run(&command, bootstrap);
-    status = read_wanted_topic(&topic, &command);
-    if (status != CLI_OK) return status;
-    topic.client = client_create(bootstrap, APPLY_TIMEOUT_MS, &reason);
-    if (!topic.client) return cli_failed(&command, "%s", reason);
-    if (!apply_wanted_topic(&topic)) status = cli_failed(&command, "%.*s: %s", SLICE_ARG(topic.name), client_reason(topic.client));
-    client_destroy(topic.client);
-    return status;
+         .letter = 'r'},
+        {"--dry-run", NULL, "check and print the changes, but do not make them", .flag = &topic.is_dry_run},
+        VERB_OPTIONS(tool),
+    };
+    topic.tool = &tool;
+    tool.command = (struct cli_command){.name = "topic apply",
+                                        .arguments = "TOPIC [SETTING=VALUE]...",
+                                        .usage = "Prints a line for each change, and nothing if there is none. Deletes nothing.\n",
+                                        .example = "orders --partitions 6 retention.ms=7d",
+                                        TOOL_OPTION_TABLE(options)};
+    return tool_run(&tool, argc, argv, run_topic_apply);
 }

@@ -1,7 +1,10 @@
-/* See topic_deleted.h. A change names its topic by the id from the list, so a request that is repeated cannot hit another one. */
-#include "broker/cli/admin/topic_deleted.h"
-
+/* The verbs of `skiff topic` for deleted topics that are kept (docs/use/topics.md). A change names its topic by the id from the list, so a
+ * request that is repeated cannot hit another one. */
+#include "broker/cli/admin/tool.h"
+#include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
+#include "broker/cli/command/units.h"
 #include "broker/client/client.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -11,11 +14,9 @@
 #include "proto/errors.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #define DELETED_TIMEOUT_MS     30000
 #define DELETED_ACTION_VERSION 6
-#define SHOWN_SECONDS_MAX      INT64_C(253402300799) /* the end of the year 9999 */
 
 /* NULL: client_reason() says why. */
 static const struct delete_topics_response *ask_about_deleted(struct client *client, enum deleted_action action, struct uuid id)
@@ -35,15 +36,6 @@ static const struct delete_topics_response *ask_about_deleted(struct client *cli
 
 /* ---- the list ---- */
 
-static struct slice deleted_time_text(struct arena *arena, int64_t at_ms)
-{
-    char text[32] = "-";
-    struct tm parts;
-    time_t seconds = (time_t)min_i64(at_ms / 1000, SHOWN_SECONDS_MAX);
-    if (gmtime_r(&seconds, &parts)) (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%SZ", &parts);
-    return arena_copy(arena, slice_str(text));
-}
-
 static struct slice deleted_id_text(struct arena *arena, struct uuid id)
 {
     char text[UUID_TEXT_SIZE];
@@ -55,6 +47,24 @@ static struct slice deleted_state_text(struct arena *arena, const struct delete_
 {
     if (topic->incomplete_partitions > 0) return arena_printf(arena, "incomplete in %d", topic->incomplete_partitions);
     return topic->offline_partitions > 0 ? arena_printf(arena, "offline in %d", topic->offline_partitions) : SLICE_LITERAL("complete");
+}
+
+static int64_t kept_until_ms(struct client *client, const struct delete_topics_response_skiff_topics *topic)
+{
+    return saturating_add_i64(env_wall_ms(client_env(client)), topic->left_ms);
+}
+
+static void put_deleted_topic(struct tool *tool, const struct delete_topics_response_skiff_topics *topic)
+{
+    json_begin_object(&tool->json, NULL);
+    json_put_text(&tool->json, "topic", topic->name);
+    json_put_text(&tool->json, "id", deleted_id_text(tool->arena, topic->topic_id));
+    json_put_number(&tool->json, "partitions", topic->partitions);
+    json_put_number(&tool->json, "incomplete_partitions", topic->incomplete_partitions);
+    json_put_number(&tool->json, "offline_partitions", topic->offline_partitions);
+    json_put_number(&tool->json, "deleted_ms", topic->deleted_ms);
+    json_put_number(&tool->json, "kept_until_ms", kept_until_ms(tool->client, topic));
+    json_end(&tool->json);
 }
 
 static void print_deleted_topics(struct client *client, const struct delete_topics_response *list)
@@ -73,8 +83,8 @@ static void print_deleted_topics(struct client *client, const struct delete_topi
         table_put(&table, deleted_id_text(arena, topic->topic_id));
         table_put_number(&table, topic->partitions);
         table_put(&table, deleted_state_text(arena, topic));
-        table_put(&table, deleted_time_text(arena, topic->deleted_ms));
-        table_put(&table, deleted_time_text(arena, saturating_add_i64(env_wall_ms(client_env(client)), topic->left_ms)));
+        table_put(&table, slice_str(units_time_text(arena, topic->deleted_ms)));
+        table_put(&table, slice_str(units_time_text(arena, kept_until_ms(client, topic))));
     }
     table_print(&table);
 }
@@ -103,21 +113,27 @@ static const struct delete_topics_response_skiff_topics *choose_deleted(struct c
     return count == 1 ? found : NULL;
 }
 
-static bool change_deleted(struct client *client, const struct cli_command *command, const struct delete_topics_response *list,
-                           struct uuid id)
+static bool change_deleted(struct tool *tool, const struct delete_topics_response *list, struct uuid id)
 {
-    const char *name = command->words[1];
-    const struct delete_topics_response_skiff_topics *topic = choose_deleted(client, list, name, id);
+    const struct cli_command *command = &tool->command;
+    const char *name = command->words[0];
+    const struct delete_topics_response_skiff_topics *topic = choose_deleted(tool->client, list, name, id);
     enum deleted_action action = cli_has(command, "--unclean") ? DELETED_UNDELETE_UNCLEAN : DELETED_UNDELETE;
     if (cli_has(command, "purge")) action = DELETED_PURGE;
-    const struct delete_topics_response *answer = topic ? ask_about_deleted(client, action, topic->topic_id) : NULL;
-    if (!answer) return false;
+    if (topic && action == DELETED_PURGE &&
+        !confirm_on_terminal(command, tool->client, "permanently remove the deleted topic %s with %d partition(s)", name,
+                             topic->partitions))
+        return false;
+    const struct delete_topics_response *answer = topic ? ask_about_deleted(tool->client, action, topic->topic_id) : NULL;
+    if (!answer) return TOOL_FAIL(tool, "%s: %s", name, client_reason(tool->client));
+    tool_put_result(tool, "topic", name, action == DELETED_PURGE ? "purged" : "undeleted");
     if (action == DELETED_PURGE) {
-        (void)printf("%s: purged\n", name);
+        tool_print(tool, "%s: purged\n", name);
         return true;
     }
     if (answer->skiff_topics_count == 1) topic = answer->skiff_topics;
-    (void)printf("%s: undeleted, partitions %d\n", name, topic->partitions);
+    tool->has_changed = true;
+    tool_print(tool, "%s: undeleted, partitions %d\n", name, topic->partitions);
     if (topic->incomplete_partitions > 0)
         cli_note(command, "%d of them had no complete replica, and may lack records", topic->incomplete_partitions);
     if (topic->offline_partitions > 0)
@@ -125,25 +141,33 @@ static bool change_deleted(struct client *client, const struct cli_command *comm
     return true;
 }
 
-int topic_deleted_run(const struct cli_command *command, const char *bootstrap)
+static bool run_deleted_verb(struct tool *tool)
 {
-    const char *reason = NULL, *id_text = cli_value(command, "--id");
-    bool is_list = cli_has(command, "deleted");
+    const char *id_text = tool_value(tool, "--id");
     struct uuid id = UUID_ZERO;
-    if (command->word_count != (is_list ? 1 : 2))
-        return cli_misused(command, "%s takes %s", command->words[0], is_list ? "no name" : "the name of one topic");
     if (id_text && (!uuid_parse(slice_str(id_text), &id) || uuid_is_zero(id)))
-        return cli_misused(command, "'%s' is not a topic id; `skiff topic deleted` lists them", id_text);
-    struct client *client = client_create(bootstrap, DELETED_TIMEOUT_MS, &reason);
-    if (!client) return cli_failed(command, "%s", reason);
-    const struct delete_topics_response *list = ask_about_deleted(client, DELETED_LIST, UUID_ZERO);
-    int status = CLI_OK;
-    if (!list)
-        status = cli_failed(command, "%s", client_reason(client));
-    else if (is_list)
-        print_deleted_topics(client, list);
-    else if (!change_deleted(client, command, list, id))
-        status = cli_failed(command, "%s: %s", command->words[1], client_reason(client));
-    client_destroy(client);
-    return status;
+        return TOOL_MISUSED(tool, "'%s' is not a topic id; `skiff topic deleted` lists them", id_text);
+    if (!tool_connect(tool)) return false;
+    const struct delete_topics_response *list = ask_about_deleted(tool->client, DELETED_LIST, UUID_ZERO);
+    if (!list) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
+    if (!tool_has(tool, "deleted")) return change_deleted(tool, list, id);
+    if (!tool->is_json) print_deleted_topics(tool->client, list);
+    for (int32_t i = 0; tool->is_json && i < list->skiff_topics_count; i++) put_deleted_topic(tool, &list->skiff_topics[i]);
+    return true;
+}
+
+int verb_topic_deleted(int argc, char **argv)
+{
+    static const struct cli_verb VERBS[] = {{"topic deleted", "", "-b localhost:9092", NULL},
+                                            {"topic undelete", "DELETED-TOPIC", "orders", NULL},
+                                            {"topic purge", "DELETED-TOPIC", "orders --yes", NULL}};
+    struct tool tool = {0};
+    const struct cli_option options[] = {
+        {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
+        {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"},
+        CLI_OPTION_YES_FOR("purge"),
+        VERB_OPTIONS(tool),
+    };
+    tool.command = CLI_COMMAND_OF_VERB(VERBS, argv[0], options);
+    return tool_run(&tool, argc, argv, run_deleted_verb);
 }

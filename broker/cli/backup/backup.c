@@ -8,7 +8,7 @@
 #include "common/str.h"
 
 #define DEFAULT_TIMEOUT_S 60
-#define SHARED_OPTIONS    5 /* the first of the list; the others are only for a restore */
+#define SHARED_OPTIONS    6 /* the first of the list; the others are only for a restore */
 
 static const char BACKUP_USAGE[] =
     "usage: skiff backup DIR\n\n"

@@ -19,6 +19,9 @@ struct bootstrap {
 };
 
 /* clang-format off */
+/* For Skiff's own commands: -b, --command-config and --profile. */
+#define CONNECTION_OPTIONS(to) CLI_OPTION_BOOTSTRAP(&(to)->servers), CLI_OPTION_CLIENT_CONFIG(&(to)->config_path)
+/* For Kafka's tools. */
 #define BOOTSTRAP_OPTIONS(to) \
     BOOTSTRAP_OPTIONS_BUT_BROKER_LIST(to), \
     {"--broker-list", "HOST:PORT,...", "the old name of --bootstrap-server", .text = &(to)->broker_list}

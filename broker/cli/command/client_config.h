@@ -5,8 +5,10 @@
 #include "broker/cli/command/text_file.h"
 
 /* clang-format off */
+/* Two options. cli_parse() turns a profile into the path of its file. */
 #define CLI_OPTION_CLIENT_CONFIG(to) \
-    {"--command-config", "FILE", "client settings, as KEY=VALUE lines ($SKIFF_COMMAND_CONFIG)", .text = (to), .letter = 'c'}
+    {"--command-config", "FILE", "client settings, as KEY=VALUE lines ($SKIFF_COMMAND_CONFIG)", .text = (to), .letter = 'c'}, \
+    {"--profile", "PROFILE", "a cluster saved by skiff profile ($SKIFF_PROFILE)", .text = (to), .not_with = "--command-config"}
 /* clang-format on */
 
 /* The given path, else that of the environment, else NULL. */

@@ -1,6 +1,9 @@
 #include "broker/cli/command/options.h"
 
+#include "broker/cli/command/catalog.h"
+#include "broker/cli/command/units.h"
 #include "broker/client/terminal.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -9,6 +12,9 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
 
 #define HELP_COLUMN 36
 #define SERVER_HELP_COLUMN 26
@@ -17,6 +23,29 @@
 static bool has_kafka_dialect(const struct cli_command *command)
 {
     return command->dialect == CLI_KAFKA || command->dialect == CLI_KAFKA_ARGPARSE;
+}
+
+/* "drain" of "node drain"; NULL for a command without a verb in its name. */
+static const char *verb_in_name(const struct cli_command *command)
+{
+    const char *blank = strchr(command->name, ' ');
+    return blank ? blank + 1 : NULL;
+}
+
+static bool has_listed_word(const char *words, const char *wanted)
+{
+    for (struct slice rest = slice_str(words), word; str_split(&rest, ' ', &word);)
+        if (slice_equal_str(word, wanted)) return true;
+    return false;
+}
+
+/* Several verbs may share a table of options. */
+static bool is_option_of_verb(const struct cli_command *command, const struct cli_option *option)
+{
+    const char *verb = verb_in_name(command);
+    if (!verb) return true;
+    if (has_listed_word(option->not_with, verb)) return false;
+    return !option->only_with || strstr(option->only_with, "--") || has_listed_word(option->only_with, verb);
 }
 
 /* ---- messages and help ---- */
@@ -56,12 +85,22 @@ int cli_failed(const struct cli_command *command, const char *format, ...)
     return CLI_FAILED;
 }
 
+static void print_command_usage(FILE *out, const struct cli_command *command)
+{
+    const struct catalog_entry *entry = command->arguments ? catalog_find(command->name) : NULL;
+    if (entry)
+        (void)fprintf(out, "usage: skiff %s %s%s[OPTION]...\n\n%c%s.\n", command->name, command->arguments, *command->arguments ? " " : "",
+                      toupper((unsigned char)*entry->summary), entry->summary + 1);
+    (void)fprintf(out, "%s\n", command->usage ? command->usage : "");
+}
+
 static void print_command_help(FILE *out, const struct cli_command *command)
 {
-    (void)fprintf(out, "%s\n", command->usage);
+    print_command_usage(out, command);
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
-        int width = option->letter && has_kafka_dialect(command) ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
+        if (!is_option_of_verb(command, option)) continue;
+        int width = option->letter ? fprintf(out, "  -%c, ", option->letter) : fprintf(out, "  ");
         width += fprintf(out, "%s %s", option->name, option->argument ? option->argument : "");
         (void)fprintf(out, "%*s%s\n", max_i32((command->dialect == CLI_SERVER ? SERVER_HELP_COLUMN : HELP_COLUMN) - width, 2), "",
                       option->help);
@@ -79,7 +118,12 @@ static void list_command_options(const struct cli_command *command)
 {
     for (struct slice rest = slice_str(command->verbs), verb; str_split(&rest, ' ', &verb);) (void)printf("%.*s\t\n", SLICE_ARG(verb));
     for (size_t i = 0; i < command->option_count; i++)
-        (void)printf("%s\t%s\n", command->options[i].name, command->options[i].argument ? command->options[i].argument : "");
+        if (command->options[i].letter && command->options[i].argument && is_option_of_verb(command, &command->options[i]))
+            (void)printf("-%c\t%s\n", command->options[i].letter, command->options[i].argument);
+    if (command->arguments) (void)printf(CLI_LISTED_ARGUMENTS "\t%s\n", command->arguments);
+    for (size_t i = 0; i < command->option_count; i++)
+        if (is_option_of_verb(command, &command->options[i]))
+            (void)printf("%s\t%s\n", command->options[i].name, command->options[i].argument ? command->options[i].argument : "");
     (void)printf("--help\t\n");
 }
 
@@ -89,7 +133,9 @@ static const char *given_value(const struct cli_command *command, struct slice n
 {
     for (size_t i = 0; i < command->option_count; i++)
         if (slice_equal_str(name, command->options[i].name)) return command->values[i];
-    return command->word_count && slice_equal_str(name, command->words[0]) ? "" : NULL;
+    const char *verb = verb_in_name(command);
+    if (!verb && command->word_count) verb = command->words[0];
+    return verb && slice_equal_str(name, verb) ? "" : NULL;
 }
 
 const char *cli_value(const struct cli_command *command, const char *name) { return given_value(command, slice_str(name)); }
@@ -110,13 +156,29 @@ const char *cli_kafka_name(const char *program)
 
 /* ---- parsing ---- */
 
-static bool parse_byte_count(struct slice text, int64_t *bytes)
+/* Under Kafka's names a number has no unit, as there. */
+static bool parse_option_number(const struct cli_command *command, const struct cli_option *option, const char *value, int64_t *number)
 {
-    static const char UNITS[] = "KMG";
-    const char *unit = text.n ? strchr(UNITS, toupper(text.p[text.n - 1])) : NULL;
-    int64_t factor = unit ? INT64_C(1024) << (10 * (unit - UNITS)) : 1;
-    if (unit) text.n--;
-    return str_parse_i64(text, bytes) && *bytes > 0 && checked_mul_i64(*bytes, factor, bytes);
+    static const struct {
+        const char *argument;
+        int64_t ms;
+    } TIME_ARGUMENTS[] = {{"MS", 1}, {"SECONDS", 1000}, {"MINUTES", 60000}};
+    if (str_parse_i64(slice_str(value), number)) return true;
+    if (command->kafka_name) return false;
+    for (size_t i = 0; i < ARRAY_COUNT(TIME_ARGUMENTS); i++) {
+        if (strcmp(option->argument, TIME_ARGUMENTS[i].argument) != 0) continue;
+        if (!units_parse_duration(slice_str(value), number) || *number % TIME_ARGUMENTS[i].ms) return false;
+        *number /= TIME_ARGUMENTS[i].ms;
+        return true;
+    }
+    return strcmp(option->argument, "BYTES") == 0 && units_parse_bytes(slice_str(value), number);
+}
+
+static int64_t wall_clock_ms(void)
+{
+    struct timespec now = {0};
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 static int store_option_value(const struct cli_command *command, const struct cli_option *option, const char *value)
@@ -124,22 +186,27 @@ static int store_option_value(const struct cli_command *command, const struct cl
     int64_t *number = option->number;
     if (option->text) *option->text = value;
     if (option->texts) option->texts->at[option->texts->count++] = value;
-    if (number && (!str_parse_i64(slice_str(value), number) || *number < 1 || *number > INT32_MAX))
+    if (number && (!parse_option_number(command, option, value, number) || *number < 1 || *number > INT32_MAX))
         return cli_misused(command, "%s takes a number from 1 to %d, not '%s'", option->name, INT32_MAX, value);
-    if (option->integer && !str_parse_i64(slice_str(value), option->integer))
+    if (option->integer && !parse_option_number(command, option, value, option->integer))
         return cli_misused(command, "%s takes a whole number, not '%s'", option->name, value);
     if (option->integer && (option->min || option->max) && (*option->integer < option->min || *option->integer > option->max))
         return cli_misused(command, "%s takes a number from %lld to %lld, not '%s'", option->name, (long long)option->min,
                            (long long)option->max, value);
-    if (option->bytes && !parse_byte_count(slice_str(value), option->bytes))
-        return cli_misused(command, "%s takes a positive number of bytes such as 500000, 64K, 50M or 1G, not '%s'", option->name, value);
+    if (option->bytes && (!units_parse_bytes(slice_str(value), option->bytes) || *option->bytes == 0))
+        return cli_misused(command, "%s takes a positive number of bytes such as 500000, 64KB, 50MB or 1GB, not '%s'", option->name, value);
+    if (option->duration_ms && !units_parse_duration(slice_str(value), option->duration_ms))
+        return cli_misused(command, "%s takes " UNITS_DURATION_HINT ", not '%s'", option->name, value);
+    if (option->time_ms && !units_parse_time(slice_str(value), wall_clock_ms(), option->time_ms))
+        return cli_misused(command, "%s takes " UNITS_TIME_HINT ", not '%s'", option->name, value);
     return CLI_OK;
 }
 
 static bool looks_like_option(const struct cli_command *command, const char *argument)
 {
     if (command->dialect == CLI_SERVER) return argument[0] == '-';
-    return argument[0] == '-' && (argument[1] == '-' || (has_kafka_dialect(command) && isalpha((unsigned char)argument[1])));
+    if (argument[0] != '-' || !isalpha((unsigned char)argument[1])) return argument[0] == '-' && argument[1] == '-';
+    return has_kafka_dialect(command) || !argument[2] || argument[2] == '=';
 }
 
 /* "topic" of "--topic=a". */
@@ -160,9 +227,11 @@ static const struct cli_option *match_option(const struct cli_command *command, 
         if (command->dialect == CLI_SERVER && strcmp(argument, option->name) != 0) continue;
         struct slice full = bare_option_name(option->name);
         if (slice_equal(name, full) || (name.n == 1 && name.p[0] == (uint8_t)option->letter)) return option;
-        if (has_kafka_dialect(command) && name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0) rival = longer, longer = option;
-        unsigned distance = str_distance(name, full);
-        if (distance < least) least = distance, nearest = option;
+        bool is_prefix = name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0;
+        /* Kafka's tools have no --profile, so it must not make their abbreviations ambiguous. */
+        if (has_kafka_dialect(command) && is_prefix && !slice_equal_str(full, "profile")) rival = longer, longer = option;
+        unsigned distance = is_prefix && name.n > SLIP_MAX ? 1 : str_distance(name, full);
+        if (distance < least && is_option_of_verb(command, option)) least = distance, nearest = option;
     }
     if (longer && !rival) return longer;
     if (longer)
@@ -220,8 +289,18 @@ static int check_command_words(const struct cli_command *command)
             return cli_misused(command, "'%s' begins with a long dash, as web pages print it: type two hyphens", command->words[i]);
     if (command->verbs && cli_count(command, command->verbs) == 0)
         return cli_misused(command, "say what to do, one of: %s", command->verbs);
-    if (command->takes_words || command->word_count <= allowed) return CLI_OK;
+    if (command->takes_words || command->arguments || command->word_count <= allowed) return CLI_OK;
     return cli_misused(command, "'%s' belongs to no option (a value with blanks needs quotes)", command->words[allowed]);
+}
+
+static int check_argument_count(const struct cli_command *command)
+{
+    size_t most = 0;
+    for (struct slice rest = slice_str(command->arguments), name; str_split(&rest, ' ', &name) && name.n; most++)
+        if (most >= command->word_count && name.p[0] != '[')
+            return cli_misused(command, "%.*s is missing", (int)strcspn((const char *)name.p, ". "), (const char *)name.p);
+    if (command->word_count <= most || str_ends_with(command->arguments, "...")) return CLI_OK;
+    return cli_misused(command, "'%s' is one argument too many: it takes %s", command->words[most], most ? command->arguments : "none");
 }
 
 static int check_option_company(const struct cli_command *command, const struct cli_option *option)
@@ -251,15 +330,53 @@ static bool answer_about_command(const struct cli_command *command, const char *
     return true;
 }
 
+/* ---- profiles ---- */
+
+/* The current profile is only for a command that names no cluster: its login must never go to another address. */
+static bool is_cluster_unnamed(const struct cli_command *command, int argc, char **argv)
+{
+    const char *file = getenv("SKIFF_COMMAND_CONFIG");
+    bool takes_address = false;
+    for (int at = 1; at < argc; at++)
+        if (strstr(argv[at], "bootstrap.servers=") || strstr(argv[at], "broker.list=")) return false;
+    for (size_t i = 0; i < command->option_count; i++) {
+        const struct cli_option *option = &command->options[i];
+        bool is_address = has_listed_word("--bootstrap-server --bootstrap-controller --zookeeper --broker-list", option->name) &&
+                          strcmp(option->argument, "HOST:PORT,...") == 0;
+        takes_address |= is_address;
+        if (command->values[i] && (is_address || has_listed_word(option->not_with, "--command-config"))) return false;
+    }
+    return takes_address && !command->kafka_name && !cli_has(command, "--command-config") && !(file && *file);
+}
+
+static int take_profile(struct cli_command *command, const struct cli_option *option, int argc, char **argv)
+{
+    static char path[PATH_BYTES_MAX]; /* outlives the command's copy of its options */
+    const char *given = cli_value(command, option->name);
+    if (given)
+        (void)snprintf(command->profile, sizeof command->profile, "%s", given);
+    else if (is_cluster_unnamed(command, argc, argv))
+        profile_current(command->profile);
+    if (!given && !*command->profile) return CLI_OK;
+    if (!profile_is_name(command->profile)) return cli_misused(command, "'%s' is no profile: " PROFILE_NAME_RULE, command->profile);
+    if (!profile_path(command->profile, PROFILE_SUFFIX, path) || access(path, F_OK) != 0)
+        return cli_failed(command, "there is no profile %s: skiff profile list shows them", command->profile);
+    *option->text = path;
+    return CLI_OK;
+}
+
 bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
 {
     ASSERT(command->option_count <= CLI_OPTIONS_MAX);
     command->kafka_name = cli_kafka_name(argv[0]);
-    *status = argc < 2 && has_kafka_dialect(command) ? CLI_FAILED : CLI_OK;
+    *status = argc < 2 && has_kafka_dialect(command) && !verb_in_name(command) ? CLI_FAILED : CLI_OK;
     if (*status != CLI_OK) print_command_help(stderr, command);
+    bool takes_options = true;
     for (int at = 1; at < argc && *status == CLI_OK; at++) {
-        if (answer_about_command(command, argv[at], status)) return false;
-        if (looks_like_option(command, argv[at]))
+        if (takes_options && answer_about_command(command, argv[at], status)) return false;
+        if (takes_options && command->dialect == CLI_SKIFF && strcmp(argv[at], "--") == 0)
+            takes_options = false;
+        else if (takes_options && looks_like_option(command, argv[at]))
             *status = read_command_option(command, argc, argv, &at);
         else if (command->word_count < CLI_WORDS_MAX)
             command->words[command->word_count++] = argv[at];
@@ -267,9 +384,23 @@ bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
             *status = cli_misused(command, "too many arguments, from '%s' on", argv[at]);
     }
     if (*status == CLI_OK && has_kafka_dialect(command)) *status = check_command_words(command);
+    if (*status == CLI_OK && command->arguments) *status = check_argument_count(command);
     for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
         if (command->values[i]) *status = check_option_company(command, &command->options[i]);
+    for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
+        if (strcmp(command->options[i].name, "--profile") == 0) *status = take_profile(command, &command->options[i], argc, argv);
     return *status == CLI_OK;
+}
+
+struct cli_command cli_command_of_verb(const struct cli_verb *verbs, size_t count, const char *name, const struct cli_option *options,
+                                       size_t option_count)
+{
+    const struct cli_verb *verb = verbs;
+    while (strcmp(verb->name, name) != 0) {
+        verb++;
+        ASSERT(verb < verbs + count);
+    }
+    return (struct cli_command){verb->name, verb->usage, options, option_count, .example = verb->example, .arguments = verb->arguments};
 }
 
 bool cli_parse_node_id(const struct cli_command *command, const char *word, int32_t *id)

@@ -3,6 +3,7 @@
 #ifndef SKIFF_BROKER_CLI_COMMAND_OPTIONS_H
 #define SKIFF_BROKER_CLI_COMMAND_OPTIONS_H
 
+#include "broker/cli/command/profile.h"
 #include "common/attr.h"
 
 #include <stdbool.h>
@@ -20,7 +21,9 @@ enum cli_dialect {
     CLI_KAFKA_ARGPARSE /* argparse4j: --help ends with status 0 */
 };
 
-/* With this as its argument, cli_parse() prints the verbs and options, a line each: NAME, tab, ARGUMENT. */
+/* With this as its argument, cli_parse() prints the verbs and options, a line each: NAME, tab, ARGUMENT. A line with the
+ * name CLI_LISTED_ARGUMENTS has the command's `arguments`. */
+#define CLI_LISTED_ARGUMENTS  "(arguments)"
 #define CLI_LIST_OPTIONS      "--list-options"
 #define CLI_OPTIONS_MAX       64
 #define CLI_WORDS_MAX         64
@@ -36,17 +39,20 @@ struct cli_texts {
  * without any is read with cli_has() and cli_value(). */
 struct cli_option {
     const char *name; /* with the dashes */
-    const char
-        *argument; /* name of the value in the help; NULL for a flag; "[NAME]" if optional. FILE, DIR, TOPIC, GROUP, a|b are completed */
+    /* Name of the value in the help; NULL for a flag; "[NAME]" if optional. completion.c lists the names that are completed, such as FILE,
+     * TOPIC and a|b. A `number` or `integer` that is called MS, SECONDS, MINUTES or BYTES also takes 5m or 10MB. */
+    const char *argument;
     const char *help;
     bool *flag;
     const char **text;
     struct cli_texts *texts;
     int64_t *number;  /* 1 to INT32_MAX */
-    int64_t *bytes;   /* 1 or more; K, M and G behind the number are powers of 1024 */
+    int64_t *bytes;   /* 1 or more: 500000, 10MB (units.h) */
+    int64_t *duration_ms; /* 0 or more: 30s, 7d */
+    int64_t *time_ms;     /* since 1970: 2026-12-27T09:30, or 1h for an hour ago */
     int64_t *integer; /* from `min` to `max`; any 64-bit number if both are 0 */
     int64_t min, max;
-    char letter;           /* 'c': in Kafka's dialects -c stands for this option */
+    char letter;           /* 'c': -c stands for this option */
     const char *only_with; /* "--create --alter": one of these options or verbs must be given, too */
     const char *not_with;  /* none of these may be given */
 };
@@ -59,9 +65,14 @@ struct cli_option {
         "--json", NULL, "print JSON, one object a line", .flag = (to)                                                                      \
     }
 
+/* The help of one of several verbs that share a function. */
+struct cli_verb {
+    const char *name, *arguments, *example, *usage;
+};
+
 struct cli_command {
-    const char *name;  /* "node" */
-    const char *usage; /* the help above the options */
+    const char *name;  /* "backup", "node drain" */
+    const char *usage; /* the help above the options; with `arguments` only what follows the summary, or NULL */
     const struct cli_option *options;
     size_t option_count;
     enum cli_dialect dialect;
@@ -69,16 +80,23 @@ struct cli_command {
     const char *epilogue; /* the end of the help */
     const char *verbs;   /* "list drain": what the first word may be. Kafka's dialects insist on one */
     bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
+    /* "TOPIC [SETTING=VALUE]...", or "" for none. The usage line, the allowed number of words and their completion follow from it. */
+    const char *arguments;
     /* Set by cli_parse(). */
+    char profile[PROFILE_NAME_MAX + 2];  /* the one whose file has become the value of --command-config; empty: none */
     const char *kafka_name;              /* "kafka-topics.sh"; NULL if it was started as `skiff NAME` */
     const char *values[CLI_OPTIONS_MAX]; /* by option */
     const char *words[CLI_WORDS_MAX];    /* the arguments that are no options */
     size_t word_count;
 };
 
+/* The command for the verb that is called `name`, which must be one of them. */
+struct cli_command cli_command_of_verb(const struct cli_verb *verbs, size_t count, const char *name, const struct cli_option *options,
+                                       size_t option_count);
+#define CLI_COMMAND_OF_VERB(verbs, name, options) cli_command_of_verb((verbs), ARRAY_COUNT(verbs), (name), (options), ARRAY_COUNT(options))
 /* argv[0] is the command's name. Returns false if the command is to end with *status: the help or an error has been printed. */
 NODISCARD bool cli_parse(struct cli_command *command, int argc, char **argv, int *status);
-/* Whether that option ("--list") or verb was given. */
+/* Whether that option ("--list") or verb was given. The verb may be the last word of the command's name. */
 bool cli_has(const struct cli_command *command, const char *name);
 /* How many of "--list --describe" were given. */
 size_t cli_count(const struct cli_command *command, const char *names);

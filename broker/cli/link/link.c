@@ -1,6 +1,7 @@
 /* `skiff link`: the options, and the verbs that are one change. */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/link/link_run_internal.h"
 #include "common/array.h"
 #include "common/mem.h"
@@ -56,6 +57,17 @@ static bool is_each_pattern_used(const struct link_run *run)
     return true;
 }
 
+static bool is_link_verb_confirmed(const struct link_run *run)
+{
+    const char *what = cli_has(run->command, "failover") ? "stop copying, without the records that have not arrived yet"
+                       : cli_has(run->command, "resync") ? "set aside the records of stuck partitions that differ from the source's"
+                       : cli_has(run->command, "delete") ? "forget the link, and stop watching its source"
+                                                         : NULL;
+    return !what || cli_has(run->command, "--dry-run") ||
+           confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what, run->selection.name,
+                               run->view.link->source, run->view.topic_count);
+}
+
 static bool run_link_verb(struct link_run *run)
 {
     static const struct {
@@ -69,7 +81,7 @@ static bool run_link_verb(struct link_run *run)
     if (cli_has(run->command, "create")) return link_create(run);
     if (!run->view.link) return take_unknown_link(run);
     for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
-        if (cli_has(run->command, verbs[i].name)) return is_each_pattern_used(run) && verbs[i].run(run);
+        if (cli_has(run->command, verbs[i].name)) return is_each_pattern_used(run) && is_link_verb_confirmed(run) && verbs[i].run(run);
     return link_alter(run);
 }
 
@@ -77,11 +89,8 @@ static int connect_and_run_link(struct link_run *run, const struct cli_texts *to
 {
     const struct cli_command *command = run->command;
     const char *reason = NULL;
-    bool is_list = command->word_count == 1 && cli_count(command, "list status");
-    if (!cli_count(command, command->verbs)) return cli_misused(command, "give one of these verbs: %s", command->verbs);
-    if (!is_list && (command->word_count != 2 || cli_has(command, "list")))
-        return cli_misused(command, "give one link's name, except to list; quote a pattern, as in --topic '*'");
-    if (!is_list && !link_is_valid_name(command->words[1])) return cli_misused(command, LINK_NAME_RULE);
+    bool is_list = command->word_count == 0;
+    if (!is_list && !link_is_valid_name(command->words[0])) return cli_misused(command, LINK_NAME_RULE);
     if (cli_has(command, "create") && cli_count(command, "--source --topic") < 2)
         return cli_misused(command, "create needs --source, and --topic NAME or --topic '*'");
     if (!bootstrap_resolve(command, config_path, &servers)) return CLI_FAILED;
@@ -91,7 +100,7 @@ static int connect_and_run_link(struct link_run *run, const struct cli_texts *to
     run->own = (struct link_cluster){.client = run->client};
     run->source = (struct link_cluster){run->client, &run->own, .via_broker = ANY_BROKER};
     run->selection =
-        (struct link_selection){is_list ? "" : command->words[1], link_texts_of(run->arena, topics), .pattern_count = topics->count};
+        (struct link_selection){is_list ? "" : command->words[0], link_texts_of(run->arena, topics), .pattern_count = topics->count};
     bool has_succeeded = run_link_verb(run);
     link_cluster_deinit(&run->source);
     link_cluster_deinit(&run->own);
@@ -99,21 +108,21 @@ static int connect_and_run_link(struct link_run *run, const struct cli_texts *to
     return has_succeeded ? CLI_OK : CLI_FAILED;
 }
 
-static const char link_usage[] =
-    "usage: skiff link VERB NAME [OPTION]...\n\n"
-    "Copies topics with their offsets from a Kafka or Skiff cluster, the source. All commands go to the destination.\n\n"
-    "  create    begin to copy; the topics here are read-only\n"
-    "  alter     change the options that are given; topics that are linked stay so\n"
-    "  list      all links\n"
-    "  status    the lag, and what blocks a promotion\n"
-    "  verify    compare the copy with the source\n"
-    "  promote   make the topics writable without any loss, or refuse\n"
-    "  failover  make them writable as they are, when the source is gone\n"
-    "  reverse   promote, and have a Skiff source copy from here\n"
-    "  pause     stop copying\n"
-    "  resume    go on, also after an interrupted promotion\n"
-    "  resync    have stuck partitions follow the source; what differs is set aside\n"
-    "  delete    forget a link that has ended; its topics stay";
+static const struct cli_verb LINK_VERBS[] = {
+    {"link create", "NAME", "old --source kafka1:9092 --source-config client.properties --topic '*'",
+     "The source is a Kafka or Skiff cluster. All link commands go to the destination.\n"},
+    {"link alter", "LINK", "old --rate 50MB", NULL},
+    {"link list", "", "-b localhost:9092", NULL},
+    {"link status", "[LINK]", "old", NULL},
+    {"link verify", "LINK", "old --topic orders", NULL},
+    {"link promote", "LINK", "old", NULL},
+    {"link failover", "LINK", "standby", NULL},
+    {"link reverse", "LINK", "standby", NULL},
+    {"link pause", "LINK", "old", NULL},
+    {"link resume", "LINK", "old", NULL},
+    {"link resync", "LINK", "standby --dry-run", "Records that differ from the source's are set aside.\n"},
+    {"link delete", "LINK", "old", NULL},
+};
 
 int command_link(int argc, char **argv)
 {
@@ -134,26 +143,21 @@ int command_link(int argc, char **argv)
          .only_with = "create alter"},
         {"--replication-factor", "N", "of new topics (default.replication.factor if above 1, or up to 3)",
          .number = &run.replication_factor, .only_with = "create alter"},
-        {"--rate", "BYTES", "a second, for the whole link, such as 50M", .bytes = &run.rate, .only_with = "create alter"},
+        {"--rate", "BYTES", "a second, for the whole link, such as 50MB", .bytes = &run.rate, .only_with = "create alter"},
         {"--no-rate", NULL, "remove that limit", .only_with = "alter", .not_with = "--rate"},
         {"--acls", NULL, "add the source's ACLs, except those on its cluster", .only_with = "create alter"},
         {"--quotas", NULL, "set the source's quotas", .only_with = "create alter"},
         {"--follow-start", NULL, "follow the source's DeleteRecords and shorter retention", .only_with = "create alter"},
         {"--set-aside", NULL, "also if the old source must give up records that only it has", .only_with = "reverse"},
         {"--dry-run", NULL, "say what would be done", .only_with = "create resync"},
-        {"--quiet-seconds", "N", "a Kafka source must have been without new records for so long (1.5)", .number = &run.quiet_s,
+        {"--quiet-seconds", "SECONDS", "a Kafka source must have been without new records for so long (1.5)", .number = &run.quiet_s,
          .only_with = "promote"},
         {"--timeout", "SECONDS", "give up after so long without progress (10)", .number = &run.timeout_s,
          .only_with = "create promote failover reverse"},
-        {"--json", NULL, "print JSON, one object a line", .only_with = "list status"},
+        {"--json", NULL, .help = "print JSON, one object a line"},
+        CLI_OPTION_YES_FOR("failover resync delete"),
     };
-    struct cli_command command = {
-        "link",
-        link_usage,
-        options,
-        ARRAY_COUNT(options),
-        .example = "create old --source kafka1:9092 --source-config client.properties --topic '*'\nstatus old\npromote old",
-        .verbs = "create alter list status verify promote failover reverse pause resume resync delete"};
+    struct cli_command command = CLI_COMMAND_OF_VERB(LINK_VERBS, argv[0], options);
     int status = CLI_OK;
     run.command = &command;
     if (cli_parse(&command, argc, argv, &status)) status = connect_and_run_link(&run, &topics, servers, config_path);

@@ -1,6 +1,7 @@
 #include "broker/cli/link/link_run_internal.h"
 
 #include "broker/cli/command/table.h"
+#include "broker/client/terminal.h"
 #include "common/checked.h"
 
 #include <stdarg.h>
@@ -23,6 +24,14 @@ void link_print(const struct link_run *run, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
+    if (cli_has(run->command, "--json")) {
+        struct json json = {.print = terminal_print_json};
+        json_begin_object(&json, NULL);
+        json_put_text(&json, "link", slice_str(run->selection.name));
+        json_put_text(&json, "message", slice_str(line + strspn(line, " ")));
+        json_end(&json);
+        return;
+    }
     (void)puts(arena_text(run->arena, table_printable(run->arena, slice_str(line))));
     (void)fflush(stdout);
 }

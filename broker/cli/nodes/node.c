@@ -1,22 +1,20 @@
 /* `skiff node`: the command line (docs/operate/scaling.md). */
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/nodes/node_job.h"
 #include "broker/cli/nodes/node_list.h"
 #include "common/array.h"
 
-static const char USAGE[] = "usage: skiff node list             the nodes, their states, versions and loads\n"
-                            "       skiff node drain ID         move all replicas off a broker, and give it no new ones\n"
-                            "       skiff node undrain ID       stop that, and let it have replicas again\n"
-                            "       skiff node remove ID        drain it, take its vote, and unregister it\n"
-                            "       skiff node replace OLD NEW  remove OLD, with its replicas going to NEW\n"
-                            "       skiff node replace ID       wait until a node that starts empty under its old id is refilled\n";
-
-static const struct {
-    const char *word;
-    enum node_action action;
-    size_t ids_max;
-} VERBS[] = {{"drain", NODE_DRAIN, 1}, {"undrain", NODE_UNDRAIN, 1}, {"remove", NODE_REMOVE, 1}, {"replace", NODE_REFILL, 2}};
+static const struct cli_verb NODE_VERBS[] = {
+    {"node list", "", "-b localhost:9092", NULL},
+    {"node drain", "NODE", "3 --throttle 100MB", NULL},
+    {"node undrain", "NODE", "3", NULL},
+    {"node remove", "NODE", "3 --dry-run\n3 --yes", NULL},
+    {"node replace", "NODE [NEW-NODE]", "3 4\n3",
+     "With NEW-NODE, it removes NODE, whose replicas go to NEW-NODE. Without, it waits until a node\n"
+     "that starts empty under its old id is refilled.\n"},
+};
 
 static int run_node_list(const struct cli_command *command, const char *bootstrap, bool is_json)
 {
@@ -33,16 +31,31 @@ static int run_node_list(const struct cli_command *command, const char *bootstra
     return status;
 }
 
-static int run_node_verb(const struct cli_command *command, struct node_job *job, size_t ids_max)
+/* The job reports a cluster that cannot be reached, or that lacks the node. */
+static bool is_node_removal_confirmed(const struct cli_command *command, const struct node_job *job)
 {
-    size_t ids = command->word_count - 1;
-    if (ids < 1 || ids > ids_max)
-        return cli_misused(command, "%s takes %s", command->words[0], ids_max == 1 ? "one node id" : "one or two node ids");
-    if (!cli_parse_node_id(command, command->words[1], &job->id)) return CLI_MISUSED;
-    if (job->action == NODE_REFILL && !cli_parse_node_id(command, command->words[ids], &job->successor)) return CLI_MISUSED;
+    const char *reason = NULL;
+    struct cluster_view view;
+    if (job->action != NODE_REMOVE || job->is_dry_run || cli_has(command, "--yes") || !confirm_has_terminal()) return true;
+    struct client *client = client_create(job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &reason);
+    if (!client) return !cli_failed(command, "%s", reason);
+    bool is_confirmed = view_load(&view, client) || !cli_failed(command, "%s", client_reason(client));
+    const struct view_node *node = is_confirmed ? view_node(&view, job->id) : NULL;
+    if (node)
+        is_confirmed = confirm_on_terminal(command, client, "move %lld replica(s) off node %d%s, and remove it from the cluster",
+                                           (long long)node->replicas, node->id, node->is_voter ? ", take its vote" : "");
+    client_destroy(client);
+    return is_confirmed;
+}
+
+static int run_node_verb(const struct cli_command *command, struct node_job *job)
+{
+    if (!cli_parse_node_id(command, command->words[0], &job->id)) return CLI_MISUSED;
+    if (job->action == NODE_REFILL && !cli_parse_node_id(command, command->words[command->word_count - 1], &job->successor))
+        return CLI_MISUSED;
     if (job->action == NODE_REFILL && job->successor != job->id) job->action = NODE_REMOVE;
     if (job->action == NODE_UNDRAIN && job->throttle) return cli_misused(command, "undrain takes no --throttle: the balancer has its own");
-    return node_job_run(command, job);
+    return is_node_removal_confirmed(command, job) ? node_job_run(command, job) : CLI_FAILED;
 }
 
 int command_node(int argc, char **argv)
@@ -53,26 +66,21 @@ int command_node(int argc, char **argv)
         CLI_OPTION_BOOTSTRAP(&job.bootstrap),
         CLI_OPTION_CLIENT_CONFIG(&client_config),
         CLI_OPTION_JSON(&job.is_json),
-        {"--throttle", "BYTES", "what each receiving broker copies in a second (50M; a refill: no limit)", .bytes = &job.throttle},
-        {"--timeout", "SECONDS", "stop waiting after this long; the cluster continues", .number = &job.timeout_s},
-        {"--dry-run", NULL, "only check, and say how much there is to copy", .flag = &job.is_dry_run},
-        {"--allow-fewer-racks", NULL, "drain the last broker of a rack", .flag = &job.allows_fewer_racks},
+        {"--throttle", "BYTES", "what each receiving broker copies in a second (50MB; a refill: no limit)", .bytes = &job.throttle,
+         .not_with = "list"},
+        {"--timeout", "SECONDS", "stop waiting after this long; the cluster continues", .number = &job.timeout_s, .not_with = "list"},
+        {"--dry-run", NULL, "only check, and say how much there is to copy", .flag = &job.is_dry_run, .not_with = "list"},
+        {"--allow-fewer-racks", NULL, "drain the last broker of a rack", .flag = &job.allows_fewer_racks, .not_with = "list"},
+        CLI_OPTION_YES_FOR("remove replace"),
     };
-    struct cli_command command = {.name = "node",
-                                  .usage = USAGE,
-                                  .verbs = "list drain undrain remove replace",
-                                  .options = options,
-                                  .option_count = ARRAY_COUNT(options)};
+    struct cli_command command = CLI_COMMAND_OF_VERB(NODE_VERBS, argv[0], options);
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &job.bootstrap)) return CLI_FAILED;
-    const char *verb = command.word_count ? command.words[0] : "";
-    for (size_t i = 0; i < ARRAY_COUNT(VERBS); i++) {
-        job.action = VERBS[i].action;
-        if (strcmp(verb, VERBS[i].word) == 0) return run_node_verb(&command, &job, VERBS[i].ids_max);
-    }
-    if (strcmp(verb, "list") != 0) return cli_misused(&command, "say what to do: list, drain, undrain, remove or replace");
-    if (command.word_count > 1 || job.throttle || job.timeout_s || job.is_dry_run || job.allows_fewer_racks)
-        return cli_misused(&command, "list takes only --bootstrap-server, --command-config and --json");
-    return run_node_list(&command, job.bootstrap, job.is_json);
+    if (cli_has(&command, "list")) return run_node_list(&command, job.bootstrap, job.is_json);
+    job.action = cli_has(&command, "drain")     ? NODE_DRAIN
+                 : cli_has(&command, "undrain") ? NODE_UNDRAIN
+                 : cli_has(&command, "remove")  ? NODE_REMOVE
+                                                : NODE_REFILL;
+    return run_node_verb(&command, &job);
 }

@@ -1,5 +1,6 @@
 /* `skiff verify`: its options. */
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/units.h"
 #include "broker/cli/verify/run.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -14,17 +15,8 @@
 
 static bool parse_time_option(const struct cli_command *command, const char *option, int64_t *ms)
 {
-    static const struct {
-        const char *suffix;
-        int64_t ms;
-    } units[] = {{"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
     const char *text = cli_value(command, option);
-    int64_t count = 0;
-    if (!text) return true;
-    for (size_t i = 0; i < ARRAY_COUNT(units); i++)
-        if (str_ends_with(text, units[i].suffix) && str_parse_i64(slice_make(text, strlen(text) - 1), &count) && count > 0 &&
-            checked_mul_i64(count, units[i].ms, ms) && *ms <= DURATION_MS_MAX)
-            return true;
+    if (!text || (units_parse_duration(slice_str(text), ms) && *ms >= 1000 && *ms <= DURATION_MS_MAX)) return true;
     (void)cli_misused(command, "%s takes a time from 1s to 365d, such as 30s, 10m or 2h, not '%s'", option, text);
     return false;
 }
@@ -117,7 +109,7 @@ int command_verify(int argc, char **argv)
         {"--move-to", "HOST:PORT,...", "for a link: SIGUSR1 stops the clients, the next starts them at the other cluster",
          .text = &to->move_to, .not_with = "--chaos"},
         {"--chaos", NULL, "check three local nodes under kills, pauses, full disks and restarts", .flag = &to->is_chaos,
-         .not_with = "--bootstrap-server --command-config"},
+         .not_with = "--bootstrap-server --command-config --profile"},
         {"--seed", "N", "of the faults (random)", .integer = &to->seed, .only_with = "--chaos"},
         CLI_OPTION_JSON(&console->is_json),
     };

@@ -8,6 +8,7 @@
 #include "broker/client/credentials.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/str.h"
 #include "tests/sim/features/operator/command.h"
 #include "tests/sim/kernel/sim_internal.h"
 
@@ -72,6 +73,8 @@ int __real_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_fsync(int descriptor);
 struct progress *__wrap_progress_begin(const char *format, ...);
+int __wrap_isatty(int descriptor);
+void __wrap_profile_current(char *name);
 const struct credentials *__wrap_credentials_get(void);
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);
 
@@ -113,6 +116,10 @@ int __wrap_fsync(int descriptor) { return (void)descriptor, 0; }
 
 /* Its thread would run on the real clock. */
 struct progress *__wrap_progress_begin(const char *format, ...) { return (void)format, NULL; }
+
+/* The operator is a script, whatever terminal and profiles the simulator's user has. */
+int __wrap_isatty(int descriptor) { return (void)descriptor, 0; }
+void __wrap_profile_current(char *name) { *name = '\0'; }
 
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers)
 {
@@ -178,12 +185,15 @@ static int call_command(const char *line)
     int count = 0;
     while ((words[count] = strsep(&rest, " ")) != NULL) ASSERT(++count < WORDS_MAX);
     ASSERT(count > 0);
-    if (strcmp(words[0], "node") == 0) return command_node(count, words);
-    if (strcmp(words[0], "quorum") == 0) return command_quorum(count, words);
-    if (strcmp(words[0], "link") == 0) return command_link(count, words);
     if (strcmp(words[0], "backup") == 0) return command_backup(count, words);
-    ASSERT(strcmp(words[0], "restore") == 0);
-    return command_restore(count, words);
+    if (strcmp(words[0], "restore") == 0) return command_restore(count, words);
+    ASSERT(count > 1);
+    words[1][-1] = ' '; /* a verb gets "NOUN VERB" as its first argument */
+    words[1] = words[0];
+    if (str_begins_with(slice_str(line), "node ")) return command_node(count - 1, words + 1);
+    if (str_begins_with(slice_str(line), "quorum ")) return command_quorum(count - 1, words + 1);
+    ASSERT(str_begins_with(slice_str(line), "link "));
+    return command_link(count - 1, words + 1);
 }
 
 static int run_until_killed(const char *line)

@@ -19,7 +19,7 @@ static int64_t throttle_of(const char *value)
 
 START_TEST(sizes_have_units_and_bounds)
 {
-    static const char *const WRONG[] = {"", "M", "0", "-1K", "1.5M", "5MB", "9223372036854775807K"};
+    static const char *const WRONG[] = {"", "M", "0", "-1K", "1.5", "5MX", "9223372036854775807K"};
     ck_assert_int_eq(throttle_of("7"), 7);
     ck_assert_int_eq(throttle_of("64k"), 65536);
     ck_assert_int_eq(throttle_of("3G"), INT64_C(3) << 30);

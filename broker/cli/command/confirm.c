@@ -1,0 +1,63 @@
+#include "broker/cli/command/confirm.h"
+
+#include "broker/client/terminal.h"
+#include "common/mem.h"
+#include "common/str.h"
+
+#include <strings.h>
+#include <unistd.h>
+
+bool confirm_has_terminal(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
+
+static void print_confirmed_cluster(const struct cli_command *command, struct client *client)
+{
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(client, &count);
+    terminal_printf(stderr, "Cluster %.*s", SLICE_ARG(client_cluster_id(client)));
+    if (count) terminal_printf(stderr, " at %s:%u", nodes[client_seed_index(client)].host, nodes[client_seed_index(client)].port);
+    if (*command->profile) terminal_printf(stderr, " (profile %s)", command->profile);
+    (void)fputs(":\n", stderr);
+}
+
+static bool is_answer_yes(void)
+{
+    char line[16] = "";
+    (void)fputs("Continue? [y/N] ", stderr);
+    if (!fgets(line, sizeof line, stdin)) (void)fputc('\n', stderr);
+    /* The rest of a long line must not answer the next prompt. */
+    for (int c = strchr(line, '\n') ? '\n' : 0; c != '\n' && c != EOF;) c = getchar();
+    struct slice answer = str_trim(slice_str(line));
+    return (answer.n == 1 || answer.n == 3) && strncasecmp((const char *)answer.p, "yes", answer.n) == 0;
+}
+
+static bool ask_for_confirmation(const struct cli_command *command, struct client *client, const char *format, va_list arguments)
+    PRINTF_LIKE(3, 0);
+static bool ask_for_confirmation(const struct cli_command *command, struct client *client, const char *format, va_list arguments)
+{
+    char *what = terminal_vformat(format, arguments);
+    (void)fflush(stdout);
+    if (client) print_confirmed_cluster(command, client);
+    (void)fprintf(stderr, "This will %s.\n", what);
+    mem_free(what);
+    if (confirm_has_terminal() && is_answer_yes()) return true;
+    cli_note(command, "nothing was changed%s", confirm_has_terminal() ? "" : ": there is no terminal to ask on, so add --yes");
+    return false;
+}
+
+bool confirm(const struct cli_command *command, struct client *client, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    bool is_confirmed = cli_has(command, "--yes") || ask_for_confirmation(command, client, format, arguments);
+    va_end(arguments);
+    return is_confirmed;
+}
+
+bool confirm_on_terminal(const struct cli_command *command, struct client *client, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    bool is_confirmed = cli_has(command, "--yes") || !confirm_has_terminal() || ask_for_confirmation(command, client, format, arguments);
+    va_end(arguments);
+    return is_confirmed;
+}
