@@ -27,6 +27,10 @@ enum js_kind {
 };
 extern const char *const js_kind_names[];
 
+enum js_draft { JS_DRAFT_4, JS_DRAFT_6, JS_DRAFT_7, JS_DRAFT_2019 };
+/* From the value of "$schema", which may be null. 2020-12 counts as 2019-09. */
+enum js_draft js_draft_of(struct slice url);
+
 /* A property, a pattern or a dependency. */
 struct js_member {
     struct slice name;

@@ -21,8 +21,6 @@ const struct js_limit js_limits[] = {
     {.keyword = NULL},
 };
 
-enum js_draft { JS_DRAFT_4, JS_DRAFT_6, JS_DRAFT_7, JS_DRAFT_2019 };
-
 struct js_loader {
     struct work *work;
     bool is_new;
@@ -311,7 +309,7 @@ static struct slice js_standard_path(struct slice url)
     return SLICE_NULL;
 }
 
-static enum js_draft js_draft_of(struct slice url)
+enum js_draft js_draft_of(struct slice url)
 {
     struct slice path = js_standard_path(url);
     if (str_begins_with(path, "draft-04/") || str_begins_with(path, "schema")) return JS_DRAFT_4;
@@ -325,7 +323,9 @@ static void js_load_targets(struct js_loader *l)
     ITEMS_FOR_EACH (l->work, l->references, struct js_node, reference) {
         struct slice url = tree_get_string(l->work, reference->json, "$ref");
         struct tree *target = js_follow(&l->documents, reference->json);
-        if (target) {
+        struct tree *keyword = tree_get(l->work, reference->json, "$ref");
+        if (target && keyword) {
+            keyword->target = target;
             reference->only = js_load(l, target, url);
         } else if (l->is_new && !js_standard_path(url).p) {
             work_fail(l->work, "The $ref \"%.*s\" points to nothing in the schema or in its references; URLs are not fetched", BRIEF(url));

@@ -28,7 +28,27 @@ enum pb_kind {
 
 /* Labels and types have the numbers of descriptor.proto. */
 enum pb_label { PB_NO_LABEL, PB_OPTIONAL, PB_REQUIRED, PB_REPEATED };
-enum { PB_TYPE_STRING = 9, PB_TYPE_GROUP = 10, PB_TYPE_MESSAGE = 11, PB_TYPE_BYTES = 12, PB_TYPE_ENUM = 14, PB_TYPE_LAST = 18 };
+enum {
+    PB_TYPE_DOUBLE = 1,
+    PB_TYPE_FLOAT,
+    PB_TYPE_INT64,
+    PB_TYPE_UINT64,
+    PB_TYPE_INT32,
+    PB_TYPE_FIXED64,
+    PB_TYPE_FIXED32,
+    PB_TYPE_BOOL,
+    PB_TYPE_STRING,
+    PB_TYPE_GROUP,
+    PB_TYPE_MESSAGE,
+    PB_TYPE_BYTES,
+    PB_TYPE_UINT32,
+    PB_TYPE_ENUM,
+    PB_TYPE_SFIXED32,
+    PB_TYPE_SFIXED64,
+    PB_TYPE_SINT32,
+    PB_TYPE_SINT64,
+    PB_TYPE_LAST = PB_TYPE_SINT64,
+};
 extern const char *const pb_label_names[], *const pb_scalar_names[];
 
 enum pb_import { PB_PLAIN_IMPORT, PB_PUBLIC_IMPORT, PB_WEAK_IMPORT };
@@ -81,9 +101,10 @@ struct pb_node {
     const struct pb_node *key, *value; /* the fields of a message with the option map_entry */
     struct items fields;               /* a message's, with those of its oneofs, by number */
     struct items messages, oneofs;     /* by name */
+    struct items files;                /* in the schema's own file: all files, itself included */
     bool is_missing;                   /* an import that is neither a reference nor built in */
     bool is_hidden;                    /* a file that the schema would have to import */
-    bool is_built_in;                  /* a file of which only the names are known */
+    bool is_built_in;                  /* a file that needs no reference; of some of its types only the names are known */
 };
 
 /* The number of a scalar type, or 0. */

@@ -200,6 +200,7 @@ void *protobuf_parse(struct work *work, const struct schema_source *source)
     pb_mark_missing_imports(work, file, source);
     if (source->needs_imports) pb_hide_unimported(&l, source);
     ITEMS_FOR_EACH (work, l.files, struct pb_node, each) pb_resolve(&l, each, each->name);
+    file->files = l.files;
     return file;
 }
 

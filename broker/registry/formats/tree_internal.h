@@ -13,6 +13,7 @@ struct tree {
     struct slice text;    /* a string's bytes; any other single value as it is printed */
     struct items items;   /* elements or members, in the order of the text */
     struct items by_name; /* the members of a parsed object */
+    const struct tree *target; /* of a "$ref" in a JSON Schema, if it is known */
 };
 
 enum tree_dialect {

@@ -5,6 +5,7 @@
 #include "common/checked.h"
 #include "common/json.h"
 #include "common/mem.h"
+#include "common/pattern.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -14,14 +15,15 @@ enum { MAGIC_ID, MAGIC_GUID };
 #define NAME_SHOWN_MAX        60
 #define OUTPUT_BYTES_PER_STEP 16u
 #define OUTPUT_KEPT_MAX       (1u << 20) /* a larger buffer is freed by the next call */
+#define STACK_KEPT_MAX        1024u
 
 static const struct {
     bool (*read)(struct value_codec *codec, const struct value_frame *frame);
     bool (*write)(struct value_codec *codec, struct slice message, const struct tree *json);
 } value_formats[] = {
     [SCHEMA_AVRO] = {avro_read_value, avro_write_value},
-    [SCHEMA_JSON] = {NULL, NULL},
-    [SCHEMA_PROTOBUF] = {NULL, NULL},
+    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value},
+    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value},
 };
 
 /* Names and values in an error come from a record, and may have been cut within a character. */
@@ -68,21 +70,39 @@ struct value_codec *value_codec_create(const struct schema *schema)
     codec->work.subject = "record";
     work_init(&codec->lasting, schema->seed);
     codec->plans = work_map(&codec->lasting);
+    codec->budget = UINT64_MAX;
     return codec;
 }
 
 void value_codec_destroy(struct value_codec *codec)
 {
     if (!codec) return;
+    for (uint32_t i = 0; i < codec->patterns.count; i++) pattern_destroy(codec->patterns.at[i]);
+    mem_free(codec->pb_values);
     work_deinit(&codec->lasting);
     writer_deinit(&codec->out);
     mem_free(codec);
 }
 
+static void allow_value_steps(struct value_codec *codec, uint64_t steps)
+{
+    codec->work.steps_max = steps < codec->budget ? steps : codec->budget;
+}
+
+bool value_pay_for_plans(struct value_codec *codec)
+{
+    uint64_t steps = codec->lasting.steps - codec->plan_steps;
+    codec->plan_steps += steps;
+    allow_value_steps(codec, codec->work.steps_max + steps);
+    if (codec->lasting.failed) work_fail(&codec->work, "%s", codec->lasting.error);
+    work_spend(&codec->work, steps);
+    return !codec->work.failed;
+}
+
 static void begin_value_call(struct value_codec *codec, size_t input_size, bool prints, struct value_error *error)
 {
     codec->work.steps = 0;
-    codec->work.steps_max = VALUE_STEPS_BASE + (uint64_t)VALUE_STEPS_PER_BYTE * input_size;
+    allow_value_steps(codec, VALUE_STEPS_BASE + (uint64_t)VALUE_STEPS_PER_BYTE * input_size);
     codec->work.failed = false;
     codec->prints = prints;
     codec->error = error;
@@ -92,12 +112,17 @@ static void begin_value_call(struct value_codec *codec, size_t input_size, bool 
 
 static bool end_value_call(struct value_codec *codec, bool fits)
 {
-    const struct work *failed = codec->lasting.failed ? &codec->lasting : codec->work.failed ? &codec->work : NULL;
+    const char *failure = codec->work.error;
     arena_deinit(&codec->work.arena);
-    if (!failed) return fits;
+    if (codec->pb_value_capacity > STACK_KEPT_MAX) {
+        mem_free(codec->pb_values);
+        codec->pb_values = NULL;
+        codec->pb_value_capacity = 0;
+    }
+    if (!codec->work.failed) return fits;
     /* The work's sentence continues that of the caller. */
-    bool is_capital = failed->error[0] >= 'A' && failed->error[0] <= 'Z';
-    (void)refuse_frame(codec->error, "%c%.500s", failed->error[0] | (is_capital ? 0x20 : 0), failed->error + 1);
+    bool is_capital = failure[0] >= 'A' && failure[0] <= 'Z';
+    (void)refuse_frame(codec->error, "%c%.500s", failure[0] | (is_capital ? 0x20 : 0), failure + 1);
     make_legible(codec->error->message);
     return false;
 }
@@ -105,13 +130,21 @@ static bool end_value_call(struct value_codec *codec, bool fits)
 static bool read_value_frame(struct value_codec *codec, const struct value_frame *frame, bool prints, struct value_error *error)
 {
     begin_value_call(codec, frame->data.n, prints, error);
-    if (!value_formats[codec->type].read) return value_refuse(codec, "only Avro values can be read");
     return end_value_call(codec, value_formats[codec->type].read(codec, frame));
 }
 
 bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error)
 {
     return read_value_frame(codec, frame, false, error);
+}
+
+bool value_check_within(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left, struct value_error *error)
+{
+    codec->budget = *steps_left;
+    bool fits = value_check(codec, frame, error);
+    codec->budget = UINT64_MAX;
+    *steps_left -= codec->work.steps < *steps_left ? codec->work.steps : *steps_left;
+    return fits;
 }
 
 struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error)
@@ -126,7 +159,6 @@ struct slice value_encode(struct value_codec *codec, int32_t id, struct slice me
     writer_i32(&codec->out, id);
     if (!text_is_utf8(json)) work_fail(&codec->work, "The JSON is not valid UTF-8");
     if (message.p && codec->type != SCHEMA_PROTOBUF) work_fail(&codec->work, "Only a Protobuf schema has messages to choose from");
-    if (!value_formats[codec->type].write) work_fail(&codec->work, "Only Avro values can be written");
     const struct tree *tree = tree_parse(&codec->work, json, TREE_VALUE);
     bool fits = !codec->work.failed && value_formats[codec->type].write(codec, message, tree);
     return end_value_call(codec, fits) ? writer_slice(&codec->out) : SLICE_NULL;

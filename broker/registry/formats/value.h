@@ -44,6 +44,10 @@ void value_codec_destroy(struct value_codec *codec);
 
 /* Whether the data is a value of the schema. */
 NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
+/* For a caller that bounds the time of many checks. Subtracts the steps that it takes, each some nanoseconds long, from *steps_left. If it
+ * returns false and leaves none, the data may still be valid. */
+NODISCARD bool value_check_within(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left,
+                                  struct value_error *error);
 
 /* The value as one line of JSON, without a line end and with all control characters escaped. It may have integers of 64 bits. Null if the
  * data does not fit the schema. The text is valid until the next call with this codec. */

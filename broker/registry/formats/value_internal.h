@@ -19,9 +19,15 @@ struct value_level {
 struct value_codec {
     enum schema_type type;
     const void *parsed;
-    struct work work;    /* of the current call */
-    struct work lasting; /* holds `plans` */
-    struct map *plans;   /* what a format has derived from a part of the schema, by the address of that part */
+    struct work work;           /* of the current call */
+    struct work lasting;        /* holds `plans` */
+    struct map *plans;          /* what a format has derived from a part of the schema, by the address of that part */
+    uint64_t plan_steps;        /* those of `lasting` that a call has paid for */
+    uint64_t budget;            /* the steps that the caller allows, with those for plans */
+    struct items patterns;      /* JSON Schema: the compiled ones */
+    bool is_undecided;          /* JSON Schema: the work has failed on a keyword that cannot be evaluated */
+    struct pb_value *pb_values; /* Protobuf: a stack */
+    size_t pb_value_count, pb_value_capacity;
     struct writer out;
     bool prints;     /* false while a value is only checked */
     unsigned trials; /* above 0 while an alternative is tried, whose errors nobody reads */
@@ -29,6 +35,10 @@ struct value_codec {
     unsigned depth;
     struct value_level path[VALUE_DEPTH_MAX + 1]; /* path[0] is not used */
 };
+
+/* Counts the steps that plans have taken against the caller's budget. They do not count against the record's own limit, or its verdict
+ * would depend on the records before it. False if the work has failed. */
+NODISCARD bool value_pay_for_plans(struct value_codec *codec);
 
 /* Sets the error, with the current path. Returns false. */
 bool value_refuse(struct value_codec *codec, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -95,5 +105,9 @@ NODISCARD bool value_parse_real(struct value_codec *codec, const struct tree *js
 /* Each format reads a frame, and prints it if the codec prints. And it writes all that follows the id. */
 bool avro_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool avro_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame);
+bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+bool protobuf_read_value(struct value_codec *codec, const struct value_frame *frame);
+bool protobuf_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
 
 #endif

@@ -1,0 +1,374 @@
+/* Checks a JSON value by a JSON Schema. The wire format is the JSON text, so decoding and encoding only check it and drop its blanks.
+ *
+ * `seen` has a flag for each item of the current array or object, which a keyword sets when it has evaluated that item. It is NULL unless
+ * "unevaluatedItems" or "unevaluatedProperties" asks for it. */
+#include "broker/registry/formats/json_schema_value_internal.h"
+
+#include "common/checked.h"
+
+#define DIVISOR_DIGITS_MAX 18u
+
+static bool js_check(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+
+static struct js_rule *js_only_rule(const struct js_plan *plan, enum js_keyword keyword)
+{
+    return plan->rules[keyword].count ? plan->rules[keyword].at[0] : NULL;
+}
+
+static bool js_is_true(const struct tree *flag) { return tree_is(flag, TREE_BOOLEAN) && flag->text.p[0] == 't'; }
+
+static struct decimal js_decimal_of(struct value_codec *codec, const struct tree *number)
+{
+    struct decimal decimal;
+    work_spend(&codec->work, 2 + number->text.n / 8);
+    return decimal_parse(number->text, &decimal) ? decimal : (struct decimal){0};
+}
+
+static size_t js_halvings(size_t count) { return count < 2 ? 1 : 1 + js_halvings(count / 2); }
+
+static bool js_refuse_by(struct value_codec *codec, const struct tree *keyword, const char *wanted, const struct tree *value)
+{
+    if (codec->trials > 0) return false;
+    struct slice shown =
+        keyword->kind > TREE_STRING || slice_equal_str(keyword->name, "const") ? tree_print(&codec->work, keyword) : keyword->text;
+    return value_expected(codec, (const char *)work_printf(&codec->work, "%s %.*s", wanted, BRIEF(shown)).p, value);
+}
+
+/* ---- any value ---- */
+
+static bool js_check_type(struct value_codec *codec, const struct js_plan *plan, const struct tree *value)
+{
+    static const enum js_kind kinds[] = {
+        [TREE_NULL] = JS_NULL,     [TREE_BOOLEAN] = JS_BOOLEAN, [TREE_INTEGER] = JS_NUMBER, [TREE_REAL] = JS_NUMBER,
+        [TREE_STRING] = JS_STRING, [TREE_ARRAY] = JS_ARRAY,     [TREE_OBJECT] = JS_OBJECT};
+    if (plan->types >> kinds[value->kind] & 1) return true;
+    bool is_integer =
+        value->kind == TREE_INTEGER || (value->kind == TREE_REAL && !plan->is_draft_4 && js_decimal_of(codec, value).exponent >= 0);
+    return (is_integer && plan->types >> JS_INTEGER & 1) || js_refuse_by(codec, plan->keywords[JS_KEY_TYPE], "the type", value);
+}
+
+static bool js_check_listed(struct value_codec *codec, const struct js_plan *plan, const struct tree *value)
+{
+    const struct tree *constant = plan->keywords[JS_KEY_CONST], *list = plan->keywords[JS_KEY_ENUM];
+    if (!constant && !list) return true;
+    js_pay_for_comparisons(&codec->work, value, js_halvings(plan->values.count));
+    if (constant && js_order_of_values(constant, value) != 0) return js_refuse_by(codec, constant, "the constant", value);
+    for (uint32_t low = 0, high = plan->values.count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        int order = js_order_of_values(value, plan->values.at[middle]);
+        if (order == 0) return true;
+        if (order > 0) low = middle + 1;
+        if (order < 0) high = middle;
+    }
+    return !list || js_refuse_by(codec, list, "one of", value);
+}
+
+/* A limit that is no natural number is ignored. */
+static bool js_check_count(struct value_codec *codec, const struct tree *least, const struct tree *most, size_t count, const char *unit)
+{
+    for (int i = 0; i < 2; i++) {
+        const struct tree *keyword = i == 0 ? least : most;
+        if (!keyword) continue;
+        struct decimal number = js_decimal_of(codec, keyword);
+        uint64_t limit;
+        if (decimal_to_integer(&number, 64, false, &limit) && (i == 0 ? count < limit : count > limit))
+            return value_refuse(codec, "it has %zu %s, but %.*s is %.*s", count, unit, BRIEF(keyword->name), BRIEF(keyword->text));
+    }
+    return true;
+}
+
+/* ---- numbers and strings ---- */
+
+/* Exact, so 0.3 is a multiple of 0.1. */
+static bool js_is_multiple(struct value_codec *codec, const struct decimal *number, const struct tree *keyword)
+{
+    struct decimal divisor = js_decimal_of(codec, keyword);
+    if (decimal_digit_count(&divisor) > DIVISOR_DIGITS_MAX)
+        return js_cannot_check(codec, "the multipleOf", keyword->text, "it has more than 18 digits");
+    uint64_t digits = 0, rest = 0;
+    for (size_t i = 0; i < decimal_digit_count(&divisor); i++) digits = 10 * digits + decimal_digit(&divisor, i);
+    if (digits == 0 || decimal_digit_count(number) == 0) return true;
+    if (number->exponent < divisor.exponent) return false;
+    /* The divisor has fewer than 64 factors 2 and 5, so further zeros change nothing. */
+    size_t count = decimal_digit_count(number) + (size_t)min_i64(number->exponent - divisor.exponent, 64);
+    work_spend(&codec->work, count);
+    for (size_t i = 0; i < count; i++) rest = (10 * rest + decimal_digit(number, i)) % digits;
+    return rest == 0;
+}
+
+/* `sign` is 1 for an upper limit, and -1 for a lower one. */
+static bool js_check_limit(struct value_codec *codec, const struct tree *limit, int sign, bool is_exclusive, const struct tree *value)
+{
+    if (!tree_is_number(limit)) return true;
+    struct decimal number = js_decimal_of(codec, value), edge = js_decimal_of(codec, limit);
+    if (sign * decimal_compare(&number, &edge) < (is_exclusive ? 0 : 1)) return true;
+    return js_refuse_by(codec, limit, is_exclusive ? (sign > 0 ? "less than" : "more than") : (sign > 0 ? "at most" : "at least"), value);
+}
+
+static bool js_check_number(struct value_codec *codec, const struct js_plan *plan, const struct tree *value)
+{
+    const struct tree *const *keywords = plan->keywords, *below = keywords[JS_KEY_EXCLUSIVE_MAXIMUM],
+                             *above = keywords[JS_KEY_EXCLUSIVE_MINIMUM];
+    if (!js_check_limit(codec, keywords[JS_KEY_MAXIMUM], 1, js_is_true(below), value) || !js_check_limit(codec, below, 1, true, value))
+        return false;
+    if (!js_check_limit(codec, keywords[JS_KEY_MINIMUM], -1, js_is_true(above), value) || !js_check_limit(codec, above, -1, true, value))
+        return false;
+    if (!keywords[JS_KEY_MULTIPLE_OF]) return true;
+    struct decimal number = js_decimal_of(codec, value);
+    return js_is_multiple(codec, &number, keywords[JS_KEY_MULTIPLE_OF]) ||
+           js_refuse_by(codec, keywords[JS_KEY_MULTIPLE_OF], "a multiple of", value);
+}
+
+static bool js_check_string(struct value_codec *codec, struct js_plan *plan, const struct tree *value)
+{
+    const struct tree *least = plan->keywords[JS_KEY_MIN_LENGTH], *most = plan->keywords[JS_KEY_MAX_LENGTH],
+                      *pattern = plan->keywords[JS_KEY_PATTERN];
+    size_t characters = 0;
+    if (least || most) work_spend(&codec->work, value->text.n / 8);
+    for (size_t i = 0; (least || most) && i < value->text.n; i++) characters += (value->text.p[i] & 0xc0) != 0x80;
+    return js_check_count(codec, least, most, characters, "characters") &&
+           (!pattern || js_finds_pattern(codec, &plan->pattern, value->text) ||
+            js_refuse_by(codec, pattern, "a match of the pattern", value));
+}
+
+/* ---- arrays and objects ---- */
+
+static bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+
+static void js_at_item(struct value_codec *codec, const struct tree *container, uint32_t index)
+{
+    value_at_index(codec, index);
+    if (container->kind == TREE_OBJECT) value_at_name(codec, ((const struct tree *)container->items.at[index])->name);
+}
+
+static bool js_check_item(struct value_codec *codec, struct js_rule *rule, const struct tree *container, uint32_t index, bool *seen)
+{
+    if (!rule) return true;
+    if (seen) seen[index] = true;
+    js_at_item(codec, container, index);
+    return js_check(codec, rule, container->items.at[index], NULL);
+}
+
+static bool js_check_unique(struct value_codec *codec, const struct tree *array)
+{
+    js_pay_for_comparisons(&codec->work, array, js_halvings(array->items.count));
+    struct items sorted = codec->work.failed ? (struct items){0} : items_sorted(&codec->work, array->items, js_order_of_values);
+    for (uint32_t i = 1; i < sorted.count; i++) {
+        if (js_order_of_values(sorted.at[i - 1], sorted.at[i]) == 0)
+            return value_refuse(codec, "its items must be unique, but two are equal");
+    }
+    return true;
+}
+
+static bool js_check_contains(struct value_codec *codec, const struct js_plan *plan, const struct tree *array, bool *seen)
+{
+    size_t count = 0;
+    ITEMS_FOR_EACH (&codec->work, array->items, const struct tree, item) {
+        if (!js_try(codec, js_only_rule(plan, JS_KEY_CONTAINS), item, NULL)) continue;
+        count++;
+        if (seen) seen[item_at] = true;
+    }
+    if (count == 0 && !plan->keywords[JS_KEY_MIN_CONTAINS]) return value_refuse(codec, "none of its items fits \"contains\"");
+    return js_check_count(codec, plan->keywords[JS_KEY_MIN_CONTAINS], plan->keywords[JS_KEY_MAX_CONTAINS], count,
+                          "items that fit \"contains\"");
+}
+
+static bool js_check_array(struct value_codec *codec, const struct js_plan *plan, const struct tree *array, bool *seen)
+{
+    const struct items *tuple = &plan->rules[JS_KEY_PREFIX_ITEMS];
+    if (!js_check_count(codec, plan->keywords[JS_KEY_MIN_ITEMS], plan->keywords[JS_KEY_MAX_ITEMS], array->items.count, "items"))
+        return false;
+    if (js_is_true(plan->keywords[JS_KEY_UNIQUE_ITEMS]) && !js_check_unique(codec, array)) return false;
+    if (plan->keywords[JS_KEY_CONTAINS] && !js_check_contains(codec, plan, array, seen)) return false;
+    for (uint32_t i = 0; i < array->items.count && work_goes_on(&codec->work); i++) {
+        if (!js_check_item(codec, i < tuple->count ? tuple->at[i] : js_only_rule(plan, JS_KEY_ITEMS), array, i, seen)) return false;
+    }
+    return true;
+}
+
+static bool js_check_required(struct value_codec *codec, const struct tree *names, const struct tree *object)
+{
+    ITEMS_FOR_EACH (&codec->work, names->items, const struct tree, name) {
+        if (name->kind != TREE_STRING || items_find(&codec->work, object->by_name, name->text)) continue;
+        value_at_name(codec, name->text);
+        return value_refuse(codec, "it is required, but missing");
+    }
+    return true;
+}
+
+static bool js_check_member(struct value_codec *codec, const struct js_plan *plan, const struct tree *object, uint32_t index, bool *seen)
+{
+    const struct tree *member = object->items.at[index];
+    struct js_rule *own = items_find(&codec->work, plan->rules[JS_KEY_PROPERTIES], member->name),
+                   *names = js_only_rule(plan, JS_KEY_PROPERTY_NAMES);
+    value_at_name(codec, member->name);
+    if (names && !js_check(codec, names, &(struct tree){.kind = TREE_STRING, .text = member->name}, NULL)) return false;
+    if (!js_check_item(codec, own, object, index, seen)) return false;
+    bool is_described = own != NULL;
+    ITEMS_FOR_EACH (&codec->work, plan->rules[JS_KEY_PATTERN_PROPERTIES], struct js_rule, rule) {
+        if (!js_finds_pattern(codec, rule, member->name)) continue;
+        if (!js_check_item(codec, rule, object, index, seen)) return false;
+        is_described = true;
+    }
+    return is_described || js_check_item(codec, js_only_rule(plan, JS_KEY_ADDITIONAL_PROPERTIES), object, index, seen);
+}
+
+static bool js_check_object(struct value_codec *codec, const struct js_plan *plan, const struct tree *object, bool *seen)
+{
+    const struct tree *const *keywords = plan->keywords;
+    if (!js_check_count(codec, keywords[JS_KEY_MIN_PROPERTIES], keywords[JS_KEY_MAX_PROPERTIES], object->items.count, "properties"))
+        return false;
+    if (keywords[JS_KEY_REQUIRED] && !js_check_required(codec, keywords[JS_KEY_REQUIRED], object)) return false;
+    for (uint32_t i = 0; i < object->items.count && work_goes_on(&codec->work); i++) {
+        if (!js_check_member(codec, plan, object, i, seen)) return false;
+    }
+    return true;
+}
+
+static bool js_check_dependencies(struct value_codec *codec, struct items rules, const struct tree *object, bool *seen)
+{
+    ITEMS_FOR_EACH (&codec->work, rules, struct js_rule, rule) {
+        if (!items_find(&codec->work, object->by_name, rule->name)) continue;
+        bool fits = rule->json->kind != TREE_ARRAY ? js_check(codec, rule, object, seen)
+                                                   : value_enter(codec) && value_leave(codec, js_check_required(codec, rule->json, object));
+        if (!fits) return false;
+    }
+    return true;
+}
+
+static bool js_check_by_kind(struct value_codec *codec, struct js_plan *plan, const struct tree *value, bool *seen)
+{
+    if (tree_is_number(value)) return js_check_number(codec, plan, value);
+    if (value->kind == TREE_STRING) return js_check_string(codec, plan, value);
+    if (value->kind == TREE_ARRAY) return value_enter(codec) && value_leave(codec, js_check_array(codec, plan, value, seen));
+    return value->kind != TREE_OBJECT || (value_enter(codec) && value_leave(codec, js_check_object(codec, plan, value, seen)) &&
+                                          js_check_dependencies(codec, plan->rules[JS_KEY_DEPENDENT_REQUIRED], value, seen) &&
+                                          js_check_dependencies(codec, plan->rules[JS_KEY_DEPENDENT_SCHEMAS], value, seen));
+}
+
+/* ---- schemas that apply to the same value ---- */
+
+static bool *js_new_flags(struct value_codec *codec, const struct tree *value)
+{
+    work_spend(&codec->work, value->items.count / 4);
+    return work_alloc(&codec->work, value->items.count * sizeof(bool));
+}
+
+/* Checks without an error. What a schema has evaluated counts only if the value fits it. */
+static bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
+{
+    bool *own = seen ? js_new_flags(codec, value) : NULL;
+    codec->trials++;
+    bool fits = js_check(codec, rule, value, own);
+    codec->trials--;
+    for (uint32_t i = 0; fits && seen && i < value->items.count; i++) seen[i] |= own[i];
+    return fits;
+}
+
+/* If only one alternative allows the value's type, as for an optional field, that one explains the refusal. */
+static bool js_refuse_alternatives(struct value_codec *codec, const struct js_plan *plan, enum js_keyword keyword, const struct tree *value)
+{
+    struct js_rule *candidate = NULL;
+    size_t count = 0;
+    if (codec->trials > 0) return false;
+    codec->trials++;
+    ITEMS_FOR_EACH (&codec->work, plan->rules[keyword], struct js_rule, rule) {
+        if (rule->plan && !js_check_type(codec, rule->plan, value)) continue;
+        candidate = rule;
+        count++;
+    }
+    codec->trials--;
+    if (count == 1) return js_check(codec, candidate, value, NULL);
+    return value_expected(codec, keyword == JS_KEY_ANY_OF ? "a value that fits \"anyOf\"" : "a value that fits \"oneOf\"", value);
+}
+
+static bool js_check_alternatives(struct value_codec *codec, const struct js_plan *plan, enum js_keyword keyword, const struct tree *value,
+                                  bool *seen)
+{
+    size_t count = 0;
+    ITEMS_FOR_EACH (&codec->work, plan->rules[keyword], struct js_rule, rule) {
+        count += js_try(codec, rule, value, seen);
+        if (count > 0 && keyword == JS_KEY_ANY_OF && !seen) break;
+        if (count > 1 && keyword == JS_KEY_ONE_OF) return value_refuse(codec, "it fits more than one alternative of \"oneOf\"");
+    }
+    return count > 0 || js_refuse_alternatives(codec, plan, keyword, value);
+}
+
+static bool js_check_combined(struct value_codec *codec, const struct js_plan *plan, const struct tree *value, bool *seen)
+{
+    const struct tree *const *keywords = plan->keywords;
+    struct js_rule *target = js_only_rule(plan, JS_KEY_REF);
+    if (keywords[JS_KEY_DYNAMIC_REF]) return js_cannot_check(codec, "the keyword", keywords[JS_KEY_DYNAMIC_REF]->name, "use $ref");
+    if (keywords[JS_KEY_REF] && !target) return js_cannot_check(codec, "the $ref", keywords[JS_KEY_REF]->text, "URLs are not fetched");
+    if (target && !js_check(codec, target, value, seen)) return false;
+    ITEMS_FOR_EACH (&codec->work, plan->rules[JS_KEY_ALL_OF], struct js_rule, rule) {
+        if (!js_check(codec, rule, value, seen)) return false;
+    }
+    if (keywords[JS_KEY_ANY_OF] && !js_check_alternatives(codec, plan, JS_KEY_ANY_OF, value, seen)) return false;
+    if (keywords[JS_KEY_ONE_OF] && !js_check_alternatives(codec, plan, JS_KEY_ONE_OF, value, seen)) return false;
+    if (keywords[JS_KEY_NOT] && js_try(codec, js_only_rule(plan, JS_KEY_NOT), value, NULL))
+        return value_expected(codec, "a value that \"not\" does not rule out", value);
+    if (!keywords[JS_KEY_IF]) return true;
+    struct js_rule *consequence = js_only_rule(plan, js_try(codec, js_only_rule(plan, JS_KEY_IF), value, seen) ? JS_KEY_THEN : JS_KEY_ELSE);
+    return !consequence || js_check(codec, consequence, value, seen);
+}
+
+static bool js_check_unevaluated(struct value_codec *codec, struct js_rule *rule, const struct tree *value, const bool *own, bool *seen)
+{
+    for (uint32_t i = 0; i < value->items.count; i++) {
+        if (!own[i] && !js_check_item(codec, rule, value, i, NULL)) return false;
+        if (seen) seen[i] = true;
+    }
+    return true;
+}
+
+static bool js_check(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
+{
+    if (!work_goes_on(&codec->work)) return false;
+    if (rule->json->kind != TREE_OBJECT)
+        return rule->json->kind != TREE_BOOLEAN || js_is_true(rule->json) || value_refuse(codec, "the schema does not allow it");
+    struct js_plan *plan = js_plan_of(codec, rule);
+    if (!plan || !work_descend(&codec->work)) return false;
+    struct js_rule *rest = js_only_rule(plan, value->kind == TREE_ARRAY ? JS_KEY_UNEVALUATED_ITEMS : JS_KEY_UNEVALUATED_PROPERTIES);
+    bool *own = rest && value->items.count > 0 ? js_new_flags(codec, value) : NULL;
+    bool fits = js_check_type(codec, plan, value) && js_check_listed(codec, plan, value) &&
+                js_check_by_kind(codec, plan, value, own ? own : seen) && js_check_combined(codec, plan, value, own ? own : seen) &&
+                (!own || (value_enter(codec) && value_leave(codec, js_check_unevaluated(codec, rest, value, own, seen))));
+    work_ascend(&codec->work);
+    return fits;
+}
+
+/* ---- the text ---- */
+
+static void js_print_value(struct value_codec *codec, const struct tree *value)
+{
+    if (value->kind == TREE_STRING) value_put_string(codec, value->text);
+    if (value->kind < TREE_STRING) value_put(codec, value->text);
+    if (value->kind <= TREE_STRING) return;
+    value_put_word(codec, value->kind == TREE_OBJECT ? "{" : "[");
+    ITEMS_FOR_EACH (&codec->work, value->items, const struct tree, item) {
+        if (value->kind == TREE_OBJECT) value_put_name(codec, item->name);
+        if (value->kind == TREE_ARRAY && item_at > 0) value_put_word(codec, ",");
+        js_print_value(codec, item);
+    }
+    value_put_word(codec, value->kind == TREE_OBJECT ? "}" : "]");
+}
+
+/* Only a check needs a verdict. What cannot be evaluated does not keep anybody from reading or writing JSON. */
+bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json)
+{
+    (void)message;
+    codec->is_undecided = false;
+    bool fits = value_pay_for_plans(codec) && js_check(codec, js_rule_of(codec, ((const struct js_node *)codec->parsed)->json), json, NULL);
+    if (!codec->prints) return fits;
+    if (codec->is_undecided) codec->work.failed = false;
+    if (fits || codec->is_undecided) js_print_value(codec, json);
+    return fits || codec->is_undecided;
+}
+
+bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame)
+{
+    if (!text_is_utf8(frame->data)) return value_refuse(codec, "the JSON is not valid UTF-8");
+    const struct tree *json = tree_parse(&codec->work, frame->data, TREE_VALUE);
+    return !codec->work.failed && json_schema_write_value(codec, SLICE_NULL, json);
+}

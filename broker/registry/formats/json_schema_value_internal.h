@@ -1,0 +1,86 @@
+/* Checks JSON values by a JSON Schema. The nodes of json_schema_internal.h follow Confluent's comparison, and drop what it ignores. So a
+ * codec derives its own plan from the JSON of each part of the schema, when a value first reaches that part. */
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_JSON_SCHEMA_VALUE_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_JSON_SCHEMA_VALUE_INTERNAL_H
+
+#include "broker/registry/formats/json_schema_internal.h"
+#include "broker/registry/formats/value_internal.h"
+
+enum js_keyword {
+    /* These hold schemas. */
+    JS_KEY_ADDITIONAL_ITEMS,
+    JS_KEY_ADDITIONAL_PROPERTIES,
+    JS_KEY_ALL_OF,
+    JS_KEY_ANY_OF,
+    JS_KEY_CONTAINS,
+    JS_KEY_DEPENDENT_REQUIRED,
+    JS_KEY_DEPENDENT_SCHEMAS, /* before 2019-09 "dependencies", which may also hold lists of names */
+    JS_KEY_ELSE,
+    JS_KEY_IF,
+    JS_KEY_ITEMS,
+    JS_KEY_NOT,
+    JS_KEY_ONE_OF,
+    JS_KEY_PATTERN_PROPERTIES,
+    JS_KEY_PREFIX_ITEMS, /* also "items" with an array */
+    JS_KEY_PROPERTIES,
+    JS_KEY_PROPERTY_NAMES,
+    JS_KEY_THEN,
+    JS_KEY_UNEVALUATED_ITEMS,
+    JS_KEY_UNEVALUATED_PROPERTIES,
+    JS_KEY_REF,
+    /* These do not. */
+    JS_KEY_CONST,
+    JS_KEY_DYNAMIC_REF,
+    JS_KEY_ENUM,
+    JS_KEY_EXCLUSIVE_MAXIMUM,
+    JS_KEY_EXCLUSIVE_MINIMUM,
+    JS_KEY_MAX_CONTAINS,
+    JS_KEY_MAX_ITEMS,
+    JS_KEY_MAX_LENGTH,
+    JS_KEY_MAX_PROPERTIES,
+    JS_KEY_MAXIMUM,
+    JS_KEY_MIN_CONTAINS,
+    JS_KEY_MIN_ITEMS,
+    JS_KEY_MIN_LENGTH,
+    JS_KEY_MIN_PROPERTIES,
+    JS_KEY_MINIMUM,
+    JS_KEY_MULTIPLE_OF,
+    JS_KEY_PATTERN,
+    JS_KEY_REQUIRED,
+    JS_KEY_TYPE,
+    JS_KEY_UNIQUE_ITEMS,
+    JS_KEY_COUNT,
+};
+
+/* A schema, or a part of one. */
+struct js_rule {
+    struct slice name; /* of its property, or its pattern */
+    const struct tree *json;
+    struct js_plan *plan;    /* use js_plan_of() */
+    struct pattern *pattern; /* of `name`, once it is compiled */
+};
+
+struct js_plan {
+    const struct tree *keywords[JS_KEY_COUNT]; /* those that the draft has, if their value is of the right kind */
+    struct items rules[JS_KEY_REF + 1];        /* of struct js_rule; members of an object are sorted by name */
+    struct items values;                       /* of "enum", sorted by js_order_of_values() */
+    struct js_rule pattern;
+    unsigned types; /* a bit for each enum js_kind */
+    bool is_draft_4;
+};
+
+/* The rule for a part that a "$ref" or the codec starts from. */
+struct js_rule *js_rule_of(struct value_codec *codec, const struct tree *json);
+/* The JSON of the rule must be an object. NULL if the work has failed. */
+struct js_plan *js_plan_of(struct value_codec *codec, struct js_rule *rule);
+/* Whether the pattern in the rule's name is found in `text`. */
+bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text);
+/* Ends the call, because the schema has something that cannot be evaluated. Returns false. */
+bool js_cannot_check(struct value_codec *codec, const char *what, struct slice text, const char *why);
+
+/* A total order in which values are equal as JSON Schema defines it: 1.0 is 1, and the order of members does not count. */
+int js_order_of_values(const void *a, const void *b);
+/* Pays for `count` comparisons with this value. */
+void js_pay_for_comparisons(struct work *work, const struct tree *value, size_t count);
+
+#endif

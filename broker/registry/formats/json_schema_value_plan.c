@@ -1,0 +1,234 @@
+/* Derives the plans of a JSON Schema, runs its patterns, and orders values. */
+#include "broker/registry/formats/json_schema_value_internal.h"
+
+#include "common/array.h"
+#include "common/checked.h"
+#include "common/pattern.h"
+
+#define KIND(kind) (1u << (kind))
+#define SCHEMA     (KIND(TREE_OBJECT) | KIND(TREE_BOOLEAN))
+#define NUMBER     (KIND(TREE_INTEGER) | KIND(TREE_REAL))
+#define MEMBERS    (KIND(TREE_OBJECT) | HAS_PARTS)
+#define LIST       (KIND(TREE_ARRAY) | HAS_PARTS)
+#define HAS_PARTS  KIND(TREE_OBJECT + 1) /* each item is a rule, not the value as a whole */
+
+#define PATTERN_STEPS_PER_INSTRUCTION 16u /* so that the limit of steps also bounds the memory of all patterns, to 40 MB */
+
+static const struct js_keyword_row {
+    const char *name;
+    enum js_keyword keyword;
+    unsigned kinds;
+    enum js_draft first, last;
+} js_keyword_rows[] = {
+    {"$dynamicRef", JS_KEY_DYNAMIC_REF, KIND(TREE_STRING), JS_DRAFT_2019, JS_DRAFT_2019},
+    {"$recursiveRef", JS_KEY_DYNAMIC_REF, KIND(TREE_STRING), JS_DRAFT_2019, JS_DRAFT_2019},
+    {"$ref", JS_KEY_REF, KIND(TREE_STRING), JS_DRAFT_4, JS_DRAFT_2019},
+    {"additionalItems", JS_KEY_ADDITIONAL_ITEMS, SCHEMA, JS_DRAFT_4, JS_DRAFT_2019},
+    {"additionalProperties", JS_KEY_ADDITIONAL_PROPERTIES, SCHEMA, JS_DRAFT_4, JS_DRAFT_2019},
+    {"allOf", JS_KEY_ALL_OF, LIST, JS_DRAFT_4, JS_DRAFT_2019},
+    {"anyOf", JS_KEY_ANY_OF, LIST, JS_DRAFT_4, JS_DRAFT_2019},
+    {"const", JS_KEY_CONST, ~HAS_PARTS, JS_DRAFT_6, JS_DRAFT_2019},
+    {"contains", JS_KEY_CONTAINS, SCHEMA, JS_DRAFT_6, JS_DRAFT_2019},
+    {"dependencies", JS_KEY_DEPENDENT_SCHEMAS, MEMBERS, JS_DRAFT_4, JS_DRAFT_7},
+    {"dependentRequired", JS_KEY_DEPENDENT_REQUIRED, MEMBERS, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"dependentSchemas", JS_KEY_DEPENDENT_SCHEMAS, MEMBERS, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"else", JS_KEY_ELSE, SCHEMA, JS_DRAFT_7, JS_DRAFT_2019},
+    {"enum", JS_KEY_ENUM, KIND(TREE_ARRAY), JS_DRAFT_4, JS_DRAFT_2019},
+    {"exclusiveMaximum", JS_KEY_EXCLUSIVE_MAXIMUM, NUMBER | KIND(TREE_BOOLEAN), JS_DRAFT_4, JS_DRAFT_2019},
+    {"exclusiveMinimum", JS_KEY_EXCLUSIVE_MINIMUM, NUMBER | KIND(TREE_BOOLEAN), JS_DRAFT_4, JS_DRAFT_2019},
+    {"if", JS_KEY_IF, SCHEMA, JS_DRAFT_7, JS_DRAFT_2019},
+    {"items", JS_KEY_ITEMS, SCHEMA, JS_DRAFT_4, JS_DRAFT_2019},
+    {"items", JS_KEY_PREFIX_ITEMS, LIST, JS_DRAFT_4, JS_DRAFT_2019},
+    {"maxContains", JS_KEY_MAX_CONTAINS, NUMBER, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"maxItems", JS_KEY_MAX_ITEMS, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"maxLength", JS_KEY_MAX_LENGTH, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"maxProperties", JS_KEY_MAX_PROPERTIES, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"maximum", JS_KEY_MAXIMUM, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"minContains", JS_KEY_MIN_CONTAINS, NUMBER, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"minItems", JS_KEY_MIN_ITEMS, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"minLength", JS_KEY_MIN_LENGTH, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"minProperties", JS_KEY_MIN_PROPERTIES, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"minimum", JS_KEY_MINIMUM, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"multipleOf", JS_KEY_MULTIPLE_OF, NUMBER, JS_DRAFT_4, JS_DRAFT_2019},
+    {"not", JS_KEY_NOT, SCHEMA, JS_DRAFT_4, JS_DRAFT_2019},
+    {"oneOf", JS_KEY_ONE_OF, LIST, JS_DRAFT_4, JS_DRAFT_2019},
+    {"pattern", JS_KEY_PATTERN, KIND(TREE_STRING), JS_DRAFT_4, JS_DRAFT_2019},
+    {"patternProperties", JS_KEY_PATTERN_PROPERTIES, MEMBERS, JS_DRAFT_4, JS_DRAFT_2019},
+    {"prefixItems", JS_KEY_PREFIX_ITEMS, LIST, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"properties", JS_KEY_PROPERTIES, MEMBERS, JS_DRAFT_4, JS_DRAFT_2019},
+    {"propertyNames", JS_KEY_PROPERTY_NAMES, SCHEMA, JS_DRAFT_6, JS_DRAFT_2019},
+    {"required", JS_KEY_REQUIRED, KIND(TREE_ARRAY), JS_DRAFT_4, JS_DRAFT_2019},
+    {"then", JS_KEY_THEN, SCHEMA, JS_DRAFT_7, JS_DRAFT_2019},
+    {"type", JS_KEY_TYPE, KIND(TREE_STRING) | KIND(TREE_ARRAY), JS_DRAFT_4, JS_DRAFT_2019},
+    {"unevaluatedItems", JS_KEY_UNEVALUATED_ITEMS, SCHEMA, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"unevaluatedProperties", JS_KEY_UNEVALUATED_PROPERTIES, SCHEMA, JS_DRAFT_2019, JS_DRAFT_2019},
+    {"uniqueItems", JS_KEY_UNIQUE_ITEMS, KIND(TREE_BOOLEAN), JS_DRAFT_4, JS_DRAFT_2019},
+};
+
+static struct js_rule *js_new_rule(struct work *work, const struct tree *json)
+{
+    struct js_rule *rule = WORK_NEW(work, struct js_rule);
+    *rule = (struct js_rule){.name = json->name, .json = json};
+    return rule;
+}
+
+struct js_rule *js_rule_of(struct value_codec *codec, const struct tree *json)
+{
+    struct js_rule *rule = map_get(codec->plans, MAP_KEY(&json));
+    if (rule) return rule;
+    rule = js_new_rule(&codec->lasting, json);
+    map_put(codec->plans, MAP_KEY(&rule->json), rule);
+    return rule;
+}
+
+static void js_plan_keyword(struct value_codec *codec, struct js_plan *plan, const struct js_keyword_row *row, const struct tree *value)
+{
+    struct work *work = &codec->lasting;
+    if (plan->keywords[row->keyword]) return;
+    plan->keywords[row->keyword] = value;
+    if (row->keyword > JS_KEY_REF) return;
+    struct items *rules = &plan->rules[row->keyword], parts = value->kind == TREE_OBJECT ? value->by_name : value->items;
+    if (row->keyword == JS_KEY_REF) {
+        if (value->target) items_add(work, rules, js_rule_of(codec, value->target));
+    } else if (row->kinds & HAS_PARTS) {
+        ITEMS_FOR_EACH (work, parts, const struct tree, part) items_add(work, rules, js_new_rule(work, part));
+    } else {
+        items_add(work, rules, js_new_rule(work, value));
+    }
+}
+
+/* A name that is no type allows anything, as in json_schema_parse.c. */
+static unsigned js_types_of(struct work *work, const struct tree *type)
+{
+    int kind = type ? word_index(js_kind_names, type->text) : -1;
+    if (!tree_is(type, TREE_ARRAY)) return kind >= 0 && kind <= JS_INTEGER ? KIND(kind) : ~0u;
+    unsigned types = 0;
+    ITEMS_FOR_EACH (work, type->items, const struct tree, name) types |= js_types_of(work, name);
+    return types;
+}
+
+static struct js_plan *js_make_plan(struct value_codec *codec, const struct tree *json)
+{
+    struct work *work = &codec->lasting;
+    struct js_plan *plan = WORK_NEW(work, struct js_plan);
+    enum js_draft draft = js_draft_of(tree_get_string(work, ((const struct js_node *)codec->parsed)->json, "$schema"));
+    bool is_only_ref = draft < JS_DRAFT_2019 && tree_get_string(work, json, "$ref").p;
+    for (const struct js_keyword_row *row = js_keyword_rows; row < js_keyword_rows + ARRAY_COUNT(js_keyword_rows); row++) {
+        bool applies = draft >= row->first && draft <= row->last && (!is_only_ref || row->keyword == JS_KEY_REF);
+        const struct tree *value = applies ? tree_get(work, json, row->name) : NULL;
+        if (value && (row->kinds & KIND(value->kind))) js_plan_keyword(codec, plan, row, value);
+    }
+    /* Behind a tuple, "additionalItems" is what 2020-12 calls "items". */
+    if (tree_is(tree_get(work, json, "items"), TREE_ARRAY)) plan->rules[JS_KEY_ITEMS] = plan->rules[JS_KEY_ADDITIONAL_ITEMS];
+    if (plan->keywords[JS_KEY_ENUM]) plan->values = items_sorted(work, plan->keywords[JS_KEY_ENUM]->items, js_order_of_values);
+    if (plan->keywords[JS_KEY_PATTERN]) plan->pattern.name = plan->keywords[JS_KEY_PATTERN]->text;
+    plan->types = js_types_of(work, plan->keywords[JS_KEY_TYPE]);
+    plan->is_draft_4 = draft == JS_DRAFT_4;
+    return plan;
+}
+
+struct js_plan *js_plan_of(struct value_codec *codec, struct js_rule *rule)
+{
+    if (rule->plan) return rule->plan;
+    rule->plan = js_make_plan(codec, rule->json);
+    return value_pay_for_plans(codec) ? rule->plan : NULL;
+}
+
+bool js_cannot_check(struct value_codec *codec, const char *what, struct slice text, const char *why)
+{
+    codec->is_undecided |= !codec->work.failed;
+    work_fail(&codec->work, "The record cannot be checked, because the schema has %s \"%.*s\": %s", what, BRIEF(text), why);
+    return false;
+}
+
+/* ---- patterns ---- */
+
+static bool js_is_hex(struct slice text, size_t at, size_t count)
+{
+    for (size_t i = at; i < at + count; i++) {
+        if (i >= text.n || text_hex_digit(text.p[i]) < 0) return false;
+    }
+    return true;
+}
+
+/* RE2 writes ECMAScript's \u00e9 as \x{00e9}. */
+static struct slice js_pattern_in_re2(struct work *work, struct slice pattern)
+{
+    struct text out = {.work = work};
+    for (size_t i = 0; i < pattern.n; i++) {
+        bool is_escape = pattern.p[i] == '\\' && i + 1 < pattern.n;
+        if (is_escape && pattern.p[i + 1] == 'u' && js_is_hex(pattern, i + 2, 4)) {
+            text_add(&out, work_printf(work, "\\x{%.4s}", pattern.p + i + 2));
+            i += 5;
+        } else {
+            text_add(&out, slice_make(pattern.p + i, is_escape ? 2 : 1));
+            i += is_escape;
+        }
+    }
+    return text_slice(&out);
+}
+
+static bool js_compile_pattern(struct value_codec *codec, struct js_rule *rule)
+{
+    char reason[PATTERN_REASON_MAX];
+    struct slice expression = js_pattern_in_re2(&codec->work, rule->name);
+    const char *wrong = expression.n > PATTERN_BYTES_MAX ? "it is too long" : pattern_syntax_error(expression);
+    if (codec->work.failed) return false;
+    struct text anywhere = {.work = &codec->work};
+    text_put(&anywhere, "(?s:.*)(?:");
+    text_add(&anywhere, expression);
+    text_put(&anywhere, ")(?s:.*)");
+    if (!wrong && !codec->work.failed) rule->pattern = pattern_create(text_slice(&anywhere), reason);
+    if (!rule->pattern) return js_cannot_check(codec, "a pattern that is not valid in RE2,", rule->name, wrong ? wrong : reason);
+    items_add(&codec->lasting, &codec->patterns, rule->pattern);
+    work_spend(&codec->lasting, (size_t)PATTERN_STEPS_PER_INSTRUCTION * pattern_size(rule->pattern) + pattern_written(rule->pattern));
+    return value_pay_for_plans(codec);
+}
+
+/* common/pattern.h knows Unicode's classes only for ASCII. */
+static bool js_needs_unicode_classes(struct slice pattern, struct slice text)
+{
+    bool has_class = false, is_ascii = true;
+    for (size_t i = 0; i + 1 < pattern.n; i++) has_class |= pattern.p[i] == '\\' && (pattern.p[++i] | 0x20) == 'p';
+    for (size_t i = 0; has_class && i < text.n; i++) is_ascii &= text.p[i] < 0x80;
+    return !is_ascii;
+}
+
+bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text)
+{
+    struct work *work = &codec->work;
+    work_spend(work, 1 + (rule->name.n + text.n) / 8);
+    if (work->failed || (!rule->pattern && !js_compile_pattern(codec, rule))) return false;
+    if (js_needs_unicode_classes(rule->name, text)) return js_cannot_check(codec, "the pattern", rule->name, "\\p works only for ASCII");
+    uint64_t before = pattern_steps(rule->pattern);
+    bool matches = pattern_matches_within(rule->pattern, text, work->steps_max - work->steps);
+    work_spend(work, pattern_steps(rule->pattern) - before);
+    return matches;
+}
+
+/* ---- the order of values ---- */
+
+int js_order_of_values(const void *a, const void *b)
+{
+    const struct tree *one = a, *other = b;
+    struct decimal x, y;
+    if (tree_is_number(one) && tree_is_number(other) && decimal_parse(one->text, &x) && decimal_parse(other->text, &y))
+        return decimal_compare(&x, &y);
+    if (one->kind != other->kind) return one->kind > other->kind ? 1 : -1;
+    if (one->kind <= TREE_STRING) return slice_compare(one->text, other->text);
+    if (one->items.count != other->items.count) return one->items.count > other->items.count ? 1 : -1;
+    bool is_object = one->kind == TREE_OBJECT;
+    int order = 0;
+    for (uint32_t i = 0; order == 0 && i < one->items.count; i++) {
+        const struct tree *left = (is_object ? one->by_name : one->items).at[i], *right = (is_object ? other->by_name : other->items).at[i];
+        if (is_object) order = slice_compare(left->name, right->name);
+        if (order == 0) order = js_order_of_values(left, right);
+    }
+    return order;
+}
+
+void js_pay_for_comparisons(struct work *work, const struct tree *value, size_t count)
+{
+    work_spend(work, count * (2 + (value->name.n + value->text.n) / 16));
+    ITEMS_FOR_EACH (work, value->items, const struct tree, item) js_pay_for_comparisons(work, item, count);
+}

@@ -1,0 +1,99 @@
+/* Protobuf values. A codec derives a plan from a message or an enum when it first meets one, with the options and names resolved. */
+#ifndef SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_VALUE_INTERNAL_H
+#define SKIFF_BROKER_REGISTRY_FORMATS_PROTOBUF_VALUE_INTERNAL_H
+
+#include "broker/registry/formats/protobuf_descriptor_internal.h"
+#include "broker/registry/formats/protobuf_internal.h"
+#include "broker/registry/formats/value_internal.h"
+
+/* How a type is written in JSON. Google's well-known types have forms of their own. */
+enum pb_form {
+    PB_FORM_USUAL,
+    PB_FORM_ANY,
+    PB_FORM_DURATION,
+    PB_FORM_FIELD_MASK,
+    PB_FORM_NULL,       /* the enum NullValue */
+    PB_FORM_ONLY_FIELD, /* wrappers, Struct and ListValue are written as their one field */
+    PB_FORM_OPAQUE,     /* a built-in message whose fields are not known here: base64 */
+    PB_FORM_TIMESTAMP,
+    PB_FORM_VALUE,
+};
+
+struct pb_field {
+    struct slice name, json_name;
+    int64_t number;
+    int type;                     /* PB_TYPE_*; 0 if nothing defines it */
+    const struct pb_node *target; /* a message or an enum */
+    struct pb_plan *plan;         /* of `target`, or of a map's entries. Use pb_plan_of_field(). */
+    int64_t oneof;                /* an index, or -1 */
+    bool is_repeated, is_map, is_packed, is_required;
+    bool has_presence; /* otherwise its zero value is left out */
+    bool needs_utf8;
+};
+
+/* A field, by either of its names. */
+struct pb_field_name {
+    struct slice name;
+    struct pb_field *field;
+};
+
+/* The member of a oneof that counts, while one message is sorted out. */
+struct pb_choice {
+    const struct pb_field *field;
+    bool is_settled;
+};
+
+struct pb_plan {
+    const struct pb_node *node; /* for the entries of a map: its field */
+    enum pb_form form;
+    struct pb_field *fields; /* by number */
+    uint32_t field_count;
+    struct items by_name;   /* of struct pb_field_name; for an enum its constants */
+    struct items constants; /* by number */
+    struct items required;  /* of struct pb_field */
+    struct pb_choice *choices;
+};
+
+/* These return NULL if the work has failed. */
+struct pb_plan *pb_plan_of(struct value_codec *codec, const struct pb_node *node);
+struct pb_plan *pb_plan_of_field(struct value_codec *codec, struct pb_field *field);
+
+/* The first constant with this number, or NULL. */
+const struct pb_node *pb_constant_numbered(const struct pb_plan *plan, int32_t number);
+static inline bool pb_is_closed_enum(const struct pb_plan *plan) { return plan->node->file->syntax != 3; }
+/* `name` is relative to the file or message `scope`, and may have dots. NULL if there is no such message. */
+const struct pb_node *pb_message_within(struct work *work, const struct pb_node *scope, struct slice name);
+const struct pb_node *pb_message_by_full_name(struct work *work, const struct pb_node *file, struct slice name);
+/* The message that the URL in an Any names, in any file of the schema, or NULL. */
+const struct pb_node *pb_message_of_url(struct value_codec *codec, struct slice url);
+/* Whether a message index counts this declaration. protobuf_encode.c says why groups do not. */
+static inline bool pb_is_indexed(const struct pb_node *node) { return node->kind == PB_MESSAGE && !node->group; }
+
+struct pb_scalar {
+    unsigned wire;
+    unsigned bits; /* of an integer; 0 for other types */
+    bool is_signed, is_zigzag;
+};
+extern const struct pb_scalar pb_scalars[PB_TYPE_LAST + 1];
+static inline bool pb_may_be_packed(const struct pb_field *field)
+{
+    return field->is_repeated && pb_scalars[field->type].wire != WIRE_BYTES && field->type != PB_TYPE_GROUP;
+}
+static inline size_t pb_fixed_size(unsigned wire) { return wire == WIRE_FIXED64 ? 8 : 4; }
+
+/* ---- protobuf_value_text.c: the well-known types that are strings in JSON ---- */
+
+struct pb_time {
+    int64_t seconds;
+    int32_t nanos;
+};
+/* These print nothing and return false if the value has no such form. */
+bool pb_print_timestamp(struct value_codec *codec, struct pb_time time);
+bool pb_print_duration(struct value_codec *codec, struct pb_time time);
+NODISCARD bool pb_parse_timestamp(struct slice text, struct pb_time *time);
+NODISCARD bool pb_parse_duration(struct slice text, struct pb_time *time);
+/* "price_by_id" and "priceById". */
+struct slice pb_camel_case(struct work *work, struct slice name);
+struct slice pb_snake_case(struct work *work, struct slice name);
+
+#endif

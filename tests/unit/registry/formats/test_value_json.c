@@ -1,0 +1,104 @@
+/* JSON values by JSON Schema. tests/compat/schemas asks Python's jsonschema about many more. */
+#include "tests/unit/registry/formats/value_rows.h"
+
+#define MODERN(keywords)  "{`$schema`:`https://json-schema.org/draft/2020-12/schema`," keywords "}"
+#define DRAFT_4(keywords) "{`$schema`:`http://json-schema.org/draft-04/schema#`," keywords "}"
+#define LOOK_AHEAD        "{`pattern`:`^(?=a)`}"
+
+START_TEST(each_keyword_takes_one_value_and_refuses_another)
+{
+    static const char *const rows[][4] = {
+        {"{`type`:`integer`}", "1.0", "1.5", "expected the type integer, but found 1.5"},
+        {DRAFT_4("`type`:`integer`"), "1", "1.0", "expected the type integer"},
+        {"{`type`:[`null`,`string`]}", "null", "[]", "expected the type [`null`,`string`], but found an array"},
+        {"{`enum`:[1,{`a`:1,`b`:[2]},`x`]}", "{`b`:[2.0],`a`:1}", "true", "expected one of [1,"},
+        {"{`const`:`a`}", "`a`", "`b`", "expected the constant `a`"},
+        {"{`maximum`:9007199254740992}", "9007199254740992", "9007199254740993", "expected at most 9007199254740992"},
+        {"{`exclusiveMinimum`:-0.5}", "-0.25", "-5e-1", "expected more than -0.5"},
+        {DRAFT_4("`minimum`:0,`exclusiveMinimum`:true"), "1e-400", "-0", "expected more than 0"},
+        {"{`multipleOf`:0.04}", "1e900", "0.3", "expected a multiple of 0.04"},
+        {"{`maxLength`:2}", "`é😀`", "`abc`", "it has 3 characters, but maxLength is 2"},
+        {"{`pattern`:`b\\\\u00e9+$`}", "`a\\u000abéé`", "`béc`", "expected a match of the pattern"},
+        {"{`items`:[{`type`:`null`}],`additionalItems`:false}", "[null]", "[null,1]", "field [1]: the schema does not allow it"},
+        {MODERN("`prefixItems`:[true],`items`:{`type`:`null`}"), "[1,null]", "[1,2]", "field [1]: expected the type null"},
+        {"{`uniqueItems`:true}", "[1,true,[1],`1`]", "[1,2,1.0]", "must be unique"},
+        {"{`contains`:{`const`:1}}", "[0,1]", "[]", "none of its items"},
+        {MODERN("`contains`:{`const`:1},`minContains`:0,`maxContains`:1"), "[]", "[1,1]", "maxContains is 1"},
+        {"{`properties`:{`a`:{`items`:{`required`:[`b`]}}}}", "{`a`:[{`b`:1}]}", "{`a`:[{}]}", "field a[0].b: it is required, but missing"},
+        {"{`patternProperties`:{`^x`:true},`additionalProperties`:false}", "{`x1`:1}", "{`ax`:1}",
+         "field ax: the schema does not allow it"},
+        {"{`propertyNames`:{`maxLength`:1},`minProperties`:1}", "{`a`:1}", "{`ab`:1}", "field ab: it has 2 characters"},
+        {"{`dependencies`:{`a`:[`b`],`c`:false}}", "{`b`:1}", "{`a`:1}", "field b: it is required"},
+        {"{`oneOf`:[{`minimum`:1},{`maximum`:2}]}", "3", "2", "more than one alternative"},
+        {"{`anyOf`:[{`type`:`null`},{`properties`:{`a`:{`type`:`null`}}}]}", "null", "{`a`:1}", "field a: expected the type null"},
+        {"{`if`:{`minimum`:5},`then`:{`const`:7},`else`:{`not`:{`const`:1}}}", "7", "1", "`not`"},
+        {"{`type`:`array`,`items`:{`$ref`:`#`,`minItems`:9}}", "[[],[[]]]", "[[],[1]]", "field [1][0]: expected the type array"},
+        {"{`items`:{`$ref`:`ref`}}\f{`type`:`string`}", "[`a`]", "[1]", "field [0]: expected the type string"},
+        {MODERN("`anyOf`:[{`properties`:{`a`:{`const`:1}}},true],`unevaluatedProperties`:false"), "{`a`:1}", "{`a`:2}",
+         "field a: the schema"},
+        {MODERN("`allOf`:[{`prefixItems`:[true]}],`unevaluatedItems`:false"), "[1]", "[1,2]", "field [1]: the schema"},
+        {"{`format`:`date`}", "`x`", "`x` y", "invalid JSON at line 1, column 5"},
+        {"true", "`\\u001b`", "`\xff`", "not valid UTF-8"},
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        struct value_error error;
+        for (enum row_call call = ROW_CHECK; call <= ROW_ENCODE; call++) {
+            struct slice good = row_text(rows[i][1]), result = row_call(SCHEMA_JSON, rows[i][0], call, good, &error);
+            ck_assert_msg(call == ROW_CHECK ? result.p != NULL : slice_equal(result, good), "%s: %s", rows[i][0], error.message);
+            expect_error(SCHEMA_JSON, rows[i][0], call, row_text(rows[i][2]), rows[i][3]);
+        }
+    }
+}
+END_TEST
+
+START_TEST(what_cannot_be_evaluated_fails_only_a_check)
+{
+    static const char *const schemas[] = {LOOK_AHEAD, "{`not`:" LOOK_AHEAD "}", "{`pattern`:`\\\\p{L}`}", MODERN("`$dynamicRef`:`#a`"),
+                                          "{`$ref`:`http://json-schema.org/draft-07/schema#`}"};
+    for (size_t i = 0; i < COUNT_OF(schemas); i++) {
+        struct value_error error;
+        expect_error(SCHEMA_JSON, schemas[i], ROW_CHECK, row_text("`é`"), "the record cannot be checked");
+        ck_assert(slice_equal(row_call(SCHEMA_JSON, schemas[i], ROW_DECODE, row_text(" `é`\n"), &error), row_text("`é`")));
+        ck_assert(slice_equal(row_call(SCHEMA_JSON, schemas[i], ROW_ENCODE, row_text(" `é`\n"), &error), row_text("`é`")));
+    }
+}
+END_TEST
+
+START_TEST(json_values_meet_their_limits)
+{
+    expect_error(SCHEMA_JSON, "true", ROW_CHECK, row_text(row_repeated("", "[", 1000, "")), "the record is nested more than 200 levels");
+    expect_error(SCHEMA_JSON, "{`allOf`:[{`$ref`:`#`}]}", ROW_CHECK, row_text("1"), "more than 2000 levels");
+    const char *doubling = row_repeated("{`$ref`:`d0`,`definitions`:{", "`#`:{`$id`:`d#`,`allOf`:[{`$ref`:`d@`},{`$ref`:`d@`}]},", 40,
+                                        "`end`:{`$id`:`d40`}}}");
+    expect_error(SCHEMA_JSON, doubling, ROW_CHECK, row_text("1"), "the record is too complex");
+    expect_error(SCHEMA_JSON, "{`pattern`:`(a?){1000}b`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "`")),
+                 "the record is too complex");
+    expect_error(SCHEMA_JSON, "{`pattern`:`^(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")), "expected a match");
+}
+END_TEST
+
+START_TEST(a_budget_ends_a_check_without_a_verdict)
+{
+    struct schema *schema = row_schema(SCHEMA_JSON, "{`items`:{`pattern`:`^a+$`}}");
+    struct value_codec *codec = value_codec_create(schema);
+    struct value_frame frame = {.data = row_text("[`a`,`aa`]")};
+    struct value_error error;
+    uint64_t budget = 0, left = 0;
+    for (; !value_check_within(codec, &frame, &left, &error); left = ++budget) ck_assert_uint_eq(left, 0);
+    ck_assert_uint_gt(budget, 10);
+    ck_assert(value_check(codec, &frame, &error));
+    value_codec_destroy(codec);
+    schema_destroy(schema);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST(each_keyword_takes_one_value_and_refuses_another),
+        TEST(what_cannot_be_evaluated_fails_only_a_check),
+        TEST(json_values_meet_their_limits),
+        TEST(a_budget_ends_a_check_without_a_verdict),
+    };
+    return check_main("value_json", tests, COUNT_OF(tests), rows_setup, rows_teardown);
+}
