@@ -33,9 +33,9 @@ static bool fits_deserializers(const struct formatter *formatter, const rd_kafka
     const struct cli_command *command = formatter->console->command;
     struct slice header;
     for (size_t i = 0; formatter->header_type && header_of_message(formatter, message, i, &header); i++)
-        if (!value_check(command, formatter->header_type, header, "header", message->offset)) return false;
-    return value_check(command, formatter->key_type, key_of_message(message), "key", message->offset) &&
-           value_check(command, formatter->value_type, value_of_message(message), "value", message->offset);
+        if (!value_fits(command, formatter->header_type, header, "header", message->offset)) return false;
+    return value_fits(command, formatter->key_type, key_of_message(message), "key", message->offset) &&
+           value_fits(command, formatter->value_type, value_of_message(message), "value", message->offset);
 }
 
 /* ---- DefaultMessageFormatter ---- */

@@ -139,8 +139,8 @@ static void dump_value(struct dump *dump, const char *name, const struct value_t
 static bool dump_record_data(struct dump *dump, const struct record *record)
 {
     if (dump->decodes_offsets || dump->decodes_transactions || dump->decodes_share_states) return dump_coordinator_record(dump, record);
-    if (!value_check(dump->command, dump->key_type, record->key, "key", record->offset)) return false;
-    if (!value_check(dump->command, dump->value_type, record->value, "value", record->offset)) return false;
+    if (!value_fits(dump->command, dump->key_type, record->key, "key", record->offset)) return false;
+    if (!value_fits(dump->command, dump->value_type, record->value, "value", record->offset)) return false;
     dump_value(dump, "key", dump->key_type, record->key);
     dump_value(dump, "payload", dump->value_type, record->value);
     return true;

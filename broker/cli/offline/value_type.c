@@ -46,7 +46,7 @@ const struct value_type *value_type_find(const struct cli_command *command, cons
     return NULL;
 }
 
-bool value_check(const struct cli_command *command, const struct value_type *type, struct slice bytes, const char *what, int64_t offset)
+bool value_fits(const struct cli_command *command, const struct value_type *type, struct slice bytes, const char *what, int64_t offset)
 {
     if (!type || !type->size || slice_is_null(bytes) || bytes.n == type->size) return true;
     cli_note(command, "the %s at offset %lld is not a valid %s: it has %zu bytes, not %u; choose another deserializer", what,
