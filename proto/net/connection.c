@@ -7,7 +7,6 @@
 #include "common/charset.h"
 #include "common/limits.h"
 #include "common/mem.h"
-#include "proto/net/connection_list.h"
 #include "common/reader.h"
 #include "proto/api.h"
 #include "proto/net/stand_in.h"
@@ -312,6 +311,12 @@ static struct request *parse_request(struct connection *connection, struct buf *
     return NULL;
 }
 
+static void keep_client_id(struct connection *connection, struct slice client_id)
+{
+    connection->client_id = mem_alloc(client_id.n + 1);
+    if (client_id.n) memcpy(connection->client_id, client_id.p, client_id.n);
+}
+
 static void start_request(struct connection *connection, struct buf *frame)
 {
     struct server *server = connection->server;
@@ -324,7 +329,7 @@ static void start_request(struct connection *connection, struct buf *frame)
         connection_refuse(connection, SERVER_BAD_FRAME, "the header of a request is cut short");
         return;
     }
-    if (!connection->client_id) connection_set_client_id(connection, request->client_id);
+    if (!connection->client_id) keep_client_id(connection, cut_client_text(request->client_id));
     request->memory = connection->memory;
     request->charged = connection->charged;
     connection->charged = 0;

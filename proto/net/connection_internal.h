@@ -58,10 +58,20 @@ struct connection {
     bool is_output_full;
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
-    char *client_id, *software; /* for connection_list.h; NULL until the client has sent them */
+    char *client_id, *software; /* for connection_list.h: the first that the client has sent, or NULL */
     void *user;
     struct connection_notes notes;
 };
+
+#define CONNECTION_TEXT_MAX 128 /* longer texts of a client are cut */
+/* Does not cut through a character of UTF-8. */
+static inline struct slice cut_client_text(struct slice text)
+{
+    if (text.n <= CONNECTION_TEXT_MAX) return text;
+    text.n = CONNECTION_TEXT_MAX;
+    while (text.n > 0 && (text.p[text.n] & 0xC0) == 0x80) text.n--;
+    return text;
+}
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,
                      struct seat *seat, int64_t now_us);

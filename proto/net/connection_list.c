@@ -5,23 +5,6 @@
 
 #include <stdio.h>
 
-/* Does not cut through a character of UTF-8. */
-static struct slice cut_client_text(struct slice text)
-{
-    if (text.n <= CONNECTION_TEXT_MAX) return text;
-    text.n = CONNECTION_TEXT_MAX;
-    while (text.n > 0 && (text.p[text.n] & 0xC0) == 0x80) text.n--;
-    return text;
-}
-
-void connection_set_client_id(struct connection *connection, struct slice client_id)
-{
-    struct slice kept = cut_client_text(client_id);
-    if (connection->client_id) return;
-    connection->client_id = mem_alloc(kept.n + 1);
-    if (kept.n) memcpy(connection->client_id, kept.p, kept.n);
-}
-
 void connection_set_software(struct connection *connection, struct slice name, struct slice version)
 {
     char text[CONNECTION_TEXT_MAX + 1];

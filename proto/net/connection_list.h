@@ -6,10 +6,7 @@
 #include "gen/kmsg.h"
 #include "proto/net/connection.h"
 
-#define CONNECTION_TEXT_MAX 128 /* longer texts of a client are cut */
-
-/* A connection keeps the first client id and the first software that it is given. */
-void connection_set_client_id(struct connection *connection, struct slice client_id);
+/* A connection keeps the first software that it is given. */
 void connection_set_software(struct connection *connection, struct slice name, struct slice version);
 /* Lists the oldest `count_max` connections in the arena, and returns how many these are. */
 int32_t server_list_connections(const struct server *server, uint32_t count_max, struct arena *arena,
