@@ -3,7 +3,7 @@
 # or also the long targets (deps.sh long). `make image` needs deps.sh image, and `make static` deps.sh static.
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
-build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev)
+build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev libyaml-dev)
 demo=(procps)
 image=(busybox tini ca-certificates g++ libsnappy-dev libunistring-dev libsasl2-modules-gssapi-mit)
 tests=(procps check kcat "${image[@]}" dpkg-dev curl iproute2 python3 zsh openssl)
@@ -52,7 +52,7 @@ install_linters() {
 
 if ! command -v dpkg-query >/dev/null; then
   missing=()
-  for lib in libuv openssl libzstd liblz4 zlib libprotobuf-c libmicrohttpd jansson rdkafka libcurl libpcre2-8 mit-krb5-gssapi; do pkg-config --exists "$lib" 2>/dev/null || missing+=("$lib"); done
+  for lib in libuv openssl libzstd liblz4 zlib libprotobuf-c libmicrohttpd jansson rdkafka libcurl libpcre2-8 mit-krb5-gssapi yaml-0.1; do pkg-config --exists "$lib" 2>/dev/null || missing+=("$lib"); done
   for tool in gcc make protoc-c; do command -v "$tool" >/dev/null || missing+=("$tool"); done
   [ ${#missing[@]} = 0 ] && { install_linters; exit 0; }
   echo "Not a Debian system: install the development files of these, then run this again:" >&2

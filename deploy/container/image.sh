@@ -28,7 +28,7 @@ add_programs() {
   # Whole, these two would take 4 MB for a few functions: snappy brings the C++ library.
   relink libsnappy.so.1 "$(exports_of libsnappy.so.1 | grep ^snappy_)" libsnappy.a libstdc++.a
   # These are loaded on first use; the C library loads libgcc_s to end a thread.
-  for name in lib{microhttpd.so.12,snappy.so.1,jansson.so.4,rdkafka.so.1,ssl.so.3,pcre2-8.so.0,curl.so.4,gssapi_krb5.so.2,gcc_s.so.1}; do
+  for name in lib{microhttpd.so.12,snappy.so.1,jansson.so.4,rdkafka.so.1,ssl.so.3,pcre2-8.so.0,curl.so.4,gssapi_krb5.so.2,yaml-0.so.2,gcc_s.so.1}; do
     add_library "$top" "$name"
   done
   add_plugin ossl-modules/legacy.so "cannot read PKCS12 files of Java 8"

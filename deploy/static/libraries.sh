@@ -109,6 +109,11 @@ build_libuv1() { run_cmake install -DLIBUV_BUILD_SHARED=OFF; }
 build_jansson() { run_cmake install -DJANSSON_{BUILD_DOCS,EXAMPLES}=OFF -DJANSSON_WITHOUT_TESTS=ON; }
 build_pcre2() { run_cmake install -DPCRE2_BUILD_{PCRE2GREP,TESTS}=OFF; }
 
+build_libyaml() {
+  compile yaml cc -Iinclude -DYAML_VERSION_{MAJOR=0,MINOR=2,PATCH=5,STRING='"0.2.5"'} src/{api,reader,scanner,parser}.c
+  cp include/yaml.h "$prefix/include"
+}
+
 # Without HTTPS it may be used under the eCos licence, which allows static linking. Skiff does the TLS itself.
 build_libmicrohttpd() {
   ./configure --host="$cpu-unknown-${system,}" --prefix="$prefix" \

@@ -30,6 +30,7 @@ skiff_libraries:
   libsnappy.so.1: libsnappy1v5
   libprotobuf-c.so.1: libprotobuf-c1
   libjansson.so.4: libjansson4
+  libyaml-0.so.2: libyaml-0-2
   librdkafka.so.1: librdkafka1
   libmicrohttpd.so.12: libmicrohttpd12
 
