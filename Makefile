@@ -100,7 +100,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
-NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h
+NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
 LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static compat oracle compat-clients compat-suites soak
 INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
 ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
@@ -178,6 +178,8 @@ $(call folder, broker/process,                        system cold,  broker/serve
 $(call folder, broker/cli/command,                    system cold,  broker/client)
 $(call folder, broker/cli/admin,                      system cold,  broker/cli/command)
 $(call folder, broker/cli/schemas,                    system cold,  broker/registry/core broker/cli/admin)
+$(call folder, broker/cli/apply,                      system cold,  broker/cli/admin)
+$(call folder, broker/cli/bundle,                     system cold,  broker/cli/admin)
 $(call folder, broker/cli/groups,                     system cold,  broker/cli/admin)
 $(call folder, broker/cli/nodes,                      system cold,  broker/cli/command)
 $(call folder, broker/cli/doctor,                     system cold,  broker/cli/command)

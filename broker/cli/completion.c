@@ -4,16 +4,14 @@
 #include "broker/cli/command/catalog.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "broker/cli/command/subcommand.h"
 #include "common/array.h"
 #include "common/config/config.h"
 #include "common/config/group_config.h"
 #include "common/config/topic_config.h"
-#include "common/os/os.h"
 #include "common/str.h"
 
 #include <stdio.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #define OUTPUT_BYTES_MAX (4 << 20)
 #define ARENA_BYTES_MAX  (128 << 20)
@@ -81,24 +79,9 @@ struct typed_line {
 /* The lines that `skiff ARGUMENT...` prints in time. */
 static struct names lines_of_command(struct names arguments)
 {
-    char *text = arena_alloc(arguments.arena, OUTPUT_BYTES_MAX + 1);
-    char **argv = arena_calloc(arguments.arena, arguments.count + 2, sizeof *argv);
-    int ends[2];
-    for (size_t i = 0; i <= arguments.count; i++) argv[i] = arena_text(arguments.arena, slice_str(i ? arguments.at[i - 1] : "skiff"));
-    if (pipe(ends) != 0) return (struct names){.arena = arguments.arena};
-    pid_t child = fork();
-    if (child == 0) {
-        (void)close(ends[0]);
-        (void)alarm(PATIENCE_S);
-        if (dup2(ends[1], STDOUT_FILENO) >= 0) (void)execv(os_program_path(), argv);
-        _exit(CLI_FAILED);
-    }
-    (void)close(ends[1]);
-    size_t size = 0;
-    for (ssize_t got; (got = read(ends[0], text + size, OUTPUT_BYTES_MAX - size)) > 0;) size += (size_t)got;
-    (void)close(ends[0]);
-    if (child > 0) (void)waitpid(child, NULL, 0);
-    return names_split(arguments.arena, text, '\n');
+    struct subcommand child = {arguments.at, arguments.count, PATIENCE_S, OUTPUT_BYTES_MAX, .takes_errors = false};
+    subcommand_run(&child, arguments.arena);
+    return names_split(arguments.arena, child.output, '\n');
 }
 
 /* The lister must ask the cluster that the line names. */

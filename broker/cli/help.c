@@ -25,6 +25,7 @@ int help_overview(void)
         if (entry->section == SECTION_NOUN) (void)printf("  %-10s%s\n", entry->name, entry->summary);
     (void)printf("   or: skiff COMMAND ...\n");
     print_section_line(SECTION_RECORDS, "Records:");
+    print_section_line(SECTION_FILE, "Declare:");
     print_section_line(SECTION_RUN, "Run:");
     print_section_line(SECTION_CHECK, "Check:");
     print_section_line(SECTION_KEEP, "Copy:");

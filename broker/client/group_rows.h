@@ -30,6 +30,7 @@ struct group_rows {
     struct arena *arena;
     struct group_row *at;
     size_t count, capacity;
+    bool is_read_committed; /* for group_ask_offsets(), a log ends at its last stable offset */
 };
 
 /* Adds a row in which everything is unknown. The pointer is valid until the next call. */

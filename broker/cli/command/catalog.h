@@ -7,6 +7,7 @@ enum catalog_section {
     SECTION_NOUN,
     SECTION_VERB,
     SECTION_RECORDS,
+    SECTION_FILE,
     SECTION_RUN,
     SECTION_CHECK,
     SECTION_KEEP,

@@ -81,7 +81,8 @@ static const char *fill_console_settings(struct console *console)
 bool console_load_settings(struct console *console)
 {
     const struct cli_command *command = console->command;
-    for (size_t i = 0; i < command->word_count; i++) console->client_properties.at[console->client_properties.count++] = command->words[i];
+    for (size_t i = 0; !command->arguments && i < command->word_count; i++)
+        console->client_properties.at[console->client_properties.count++] = command->words[i];
     if (!pairs_load(&console->settings, command, client_config_path(console->bootstrap.config_path), console->client_properties))
         return false;
     console->bootstrap.has_read_config = true; /* it may be a pipe, which can be read only once */
@@ -100,7 +101,8 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
     console->command = command;
     console->settings.arena = &console->arena;
     console->client_properties.at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
-    console->format_properties.at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
+    for (size_t i = 0; i < command->option_count; i++)
+        if (command->options[i].texts) command->options[i].texts->at = arena_calloc(&console->arena, (size_t)argc, sizeof(char *));
     if (cli_parse(command, argc, argv, &status)) status = console_load_settings(console) ? run(console) : CLI_FAILED;
     arena_deinit(&console->arena);
     return status == CLI_OK && ending_signal ? STATUS_AFTER_SIGNAL + ending_signal : status;

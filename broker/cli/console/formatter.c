@@ -3,36 +3,11 @@
 #include "broker/cli/offline/coordinator_record.h"
 #include "broker/client/terminal.h"
 
-static struct slice key_of_message(const rd_kafka_message_t *message) { return slice_make(message->key, message->key_len); }
-static struct slice value_of_message(const rd_kafka_message_t *message) { return slice_make(message->payload, message->len); }
-
-/* Returns the header's key; NULL behind the last one. */
-static const char *header_of_message(const struct formatter *formatter, const rd_kafka_message_t *message, size_t index,
-                                     struct slice *value)
-{
-    const struct rdkafka *rd = &formatter->console->rd;
-    rd_kafka_headers_t *headers = NULL;
-    const char *key = NULL;
-    const void *bytes = NULL;
-    size_t size = 0;
-    if (rd->message_headers(message, &headers) || rd->header_get_all(headers, index, &key, &bytes, &size)) return NULL;
-    *value = slice_make(bytes, size);
-    return key;
-}
-
-/* Returns the name of its type; NULL if the record has no timestamp. */
-static const char *timestamp_of_message(const struct formatter *formatter, const rd_kafka_message_t *message, int64_t *timestamp)
-{
-    rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-    *timestamp = formatter->console->rd.message_timestamp(message, &type);
-    return type == RD_KAFKA_TIMESTAMP_CREATE_TIME ? "CreateTime" : type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "LogAppendTime" : NULL;
-}
-
 static bool fits_deserializers(const struct formatter *formatter, const rd_kafka_message_t *message)
 {
     const struct cli_command *command = formatter->console->command;
     struct slice header;
-    for (size_t i = 0; formatter->header_type && header_of_message(formatter, message, i, &header); i++)
+    for (size_t i = 0; formatter->header_type && header_of_message(&formatter->console->rd, message, i, &header); i++)
         if (!value_fits(command, formatter->header_type, header, "header", message->offset)) return false;
     return value_fits(command, formatter->key_type, key_of_message(message), "key", message->offset) &&
            value_fits(command, formatter->value_type, value_of_message(message), "value", message->offset);
@@ -65,7 +40,7 @@ static void print_headers_column(const struct formatter *formatter, const rd_kaf
 {
     struct slice value;
     size_t count = 0;
-    for (const char *key; (key = header_of_message(formatter, message, count, &value)); count++) {
+    for (const char *key; (key = header_of_message(&formatter->console->rd, message, count, &value)); count++) {
         (void)printf("%s%s:", count ? formatter->header_end : "", key);
         print_nullable_value(formatter, formatter->header_type, value);
     }
@@ -75,7 +50,7 @@ static void print_headers_column(const struct formatter *formatter, const rd_kaf
 static void print_timestamp_column(const struct formatter *formatter, const rd_kafka_message_t *message)
 {
     int64_t timestamp = 0;
-    const char *type = timestamp_of_message(formatter, message, &timestamp);
+    const char *type = timestamp_of_message(&formatter->console->rd, message, &timestamp);
     if (type)
         (void)printf("%s:%lld", type, (long long)timestamp);
     else
@@ -123,7 +98,7 @@ static bool format_as_json(const struct formatter *formatter, const rd_kafka_mes
     struct json json = {.print = terminal_print_json, .is_inline = true};
     struct slice value;
     int64_t timestamp = 0;
-    const char *key = NULL, *timestamp_type = timestamp_of_message(formatter, message, &timestamp);
+    const char *key = NULL, *timestamp_type = timestamp_of_message(&formatter->console->rd, message, &timestamp);
     if (!fits_deserializers(formatter, message)) return false;
     json_begin_object(&json, NULL);
     json_put_text(&json, "topic", slice_str(formatter->console->rd.topic_name(message->rkt)));
@@ -132,7 +107,7 @@ static bool format_as_json(const struct formatter *formatter, const rd_kafka_mes
     json_put_known(&json, "timestamp", timestamp);
     json_put_text(&json, "timestamp_type", slice_str(timestamp_type));
     json_begin_array(&json, "headers");
-    for (size_t i = 0; (key = header_of_message(formatter, message, i, &value)); i++) {
+    for (size_t i = 0; (key = header_of_message(&formatter->console->rd, message, i, &value)); i++) {
         json_begin_object(&json, NULL);
         json_put_text(&json, "key", slice_str(key));
         value_put_json(formatter->header_type, &json, "value", value);

@@ -49,6 +49,9 @@ static const struct unused_setting {
     {"metadata.broker.list", NULL}, /* console_connect() has found the brokers */
     {"max.poll.records", NULL},
     {"config.providers*", NULL}, /* console.c has filled in their values */
+    {"schema.registry.*", NULL}, /* these three are for registry_client.c */
+    {"basic.auth.*", NULL},
+    {"bearer.auth.*", NULL},
     {"zookeeper.*", "there is no ZooKeeper"},
     {"security.protocol", NULL}, /* java_login.c translates it, and with it ssl.* and sasl.* */
     {"ssl.*", "security.protocol is PLAINTEXT"},

@@ -23,3 +23,21 @@ const char *rdkafka_load(struct rdkafka *rd)
     return library_open(RDKAFKA_FILE, required, rd);
 #endif
 }
+
+const char *header_of_message(const struct rdkafka *rd, const rd_kafka_message_t *message, size_t index, struct slice *value)
+{
+    rd_kafka_headers_t *headers = NULL;
+    const char *key = NULL;
+    const void *bytes = NULL;
+    size_t size = 0;
+    if (rd->message_headers(message, &headers) || rd->header_get_all(headers, index, &key, &bytes, &size)) return NULL;
+    *value = slice_make(bytes, size);
+    return key;
+}
+
+const char *timestamp_of_message(const struct rdkafka *rd, const rd_kafka_message_t *message, int64_t *timestamp)
+{
+    rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+    *timestamp = rd->message_timestamp(message, &type);
+    return type == RD_KAFKA_TIMESTAMP_CREATE_TIME ? "CreateTime" : type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "LogAppendTime" : NULL;
+}

@@ -276,7 +276,7 @@ static void serve_receiver(struct receiver *receiver, int64_t now_us)
     if (trouble) rd->message_destroy(trouble); /* no record depends on the own group */
 }
 
-static bool is_lasting_receive_error(rd_kafka_resp_err_t err)
+bool receiver_is_lasting_error(rd_kafka_resp_err_t err)
 {
     static const rd_kafka_resp_err_t LASTING[] = {RD_KAFKA_RESP_ERR__FATAL,
                                                   RD_KAFKA_RESP_ERR__BAD_MSG,
@@ -302,7 +302,7 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
     rd_kafka_message_t *message = receiver->group && receiver->member ? rd->consumer_poll(receiver->member, timeout_ms)
                                                                       : rd->consume_queue(receiver->queue, timeout_ms);
     if (!message || !message->err) return message;
-    if (is_lasting_receive_error(message->err))
+    if (receiver_is_lasting_error(message->err))
         fail_receiver(receiver, "cannot continue reading", rd->message_errstr(message));
     else
         console_warn(receiver->console, rd->message_errstr(message));

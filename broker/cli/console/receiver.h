@@ -39,6 +39,8 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms);
 /* Lets the group commit the record's offset. */
 void receiver_confirm(struct receiver *receiver, const rd_kafka_message_t *message);
 bool receiver_may_go_on(const struct receiver *receiver);
+/* Whether librdkafka will not get over this error of a consumer. */
+bool receiver_is_lasting_error(rd_kafka_resp_err_t err);
 /* Commits, and leaves the group. Returns false if the receiver has failed. Ends the process if the coordinator stays silent. */
 NODISCARD bool receiver_close(struct receiver *receiver);
 

@@ -27,7 +27,8 @@ static const struct send_failure {
 } SEND_FAILURES[] = {
     {RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, false,
      "raise max.request.size (--command-property) and the topic's max.message.bytes; for small records, lower batch.size (--batch-size)"},
-    {RD_KAFKA_RESP_ERR_INVALID_RECORD, false, "a compacted topic needs keys, and timestamps must be near the broker's clock"},
+    {RD_KAFKA_RESP_ERR_INVALID_RECORD, false,
+     "a compacted topic needs keys, one with schema.check needs skiff produce --encode, and timestamps must be near the broker's clock"},
     {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false,
      "too few replicas can store it; skiff doctor says if brokers are down or disks are full"},
     {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acls --add --producer"},
@@ -71,8 +72,8 @@ static const char *explain_lacking_replicas(struct console *console, const char 
 
 static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_resp_err_t err)
 {
-    if (err == RD_KAFKA_RESP_ERR__FATAL)
-        err = sender->console->rd.fatal_error(sender->handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX);
+    rd_kafka_resp_err_t fatal = sender->console->rd.fatal_error(sender->handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX);
+    if (fatal && (err == RD_KAFKA_RESP_ERR__FATAL || err == RD_KAFKA_RESP_ERR__PURGE_QUEUE)) err = fatal; /* it purges the queue */
     struct send_failure failure = {.cure = "skiff doctor looks for the cause"};
     for (size_t i = 0; i < ARRAY_COUNT(SEND_FAILURES); i++)
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
@@ -102,6 +103,7 @@ static int32_t choose_record_partition(const rd_kafka_topic_t *topic, const void
 {
     struct sender *sender = user;
     const struct rdkafka *rd = &sender->console->rd;
+    if (sender->partition) return *sender->partition;
     if (key && !sender->ignores_keys) return rd->msg_partitioner_murmur2(topic, key, size, count, NULL, NULL);
     /* At the start partitions become available one by one, which must not split a run. */
     uint64_t run = ((const struct ticket *)ticket)->run, last = sender->last_choice;
@@ -195,7 +197,8 @@ bool sender_open(struct sender *sender)
     fit_batches_to_topic(sender);
     rd_kafka_conf_t *conf = rd->conf_new();
     rd_kafka_topic_conf_t *topic_conf = rd->topic_conf_new();
-    if (!pairs_get(&console->settings, "partitioner", NULL)) rd->topic_conf_set_partitioner_cb(topic_conf, choose_record_partition);
+    if (sender->partition || !pairs_get(&console->settings, "partitioner", NULL))
+        rd->topic_conf_set_partitioner_cb(topic_conf, choose_record_partition);
     rd->topic_conf_set_opaque(topic_conf, sender);
     rd->conf_set_default_topic_conf(conf, topic_conf);
     rd->conf_set_dr_msg_cb(conf, on_record_outcome);
@@ -219,7 +222,7 @@ static int64_t pending_records(const struct sender *sender) { return sender->sen
 static struct ticket *issue_ticket(struct sender *sender, size_t bytes)
 {
     struct ticket *ticket = mem_alloc(sizeof *ticket);
-    *ticket = (struct ticket){.number = ++sender->sent, .sent_us = console_now_us(), .run = sender->run};
+    *ticket = (struct ticket){.number = ++sender->sent + sender->skipped, .sent_us = console_now_us(), .run = sender->run};
     sender->run_bytes += (int64_t)bytes + RECORD_OVERHEAD;
     if (sender->run_bytes >= sender->run_bytes_max) {
         sender->run++;

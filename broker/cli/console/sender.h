@@ -20,6 +20,8 @@ struct sender {
     void (*on_outcome)(struct sender *sender, const struct ticket *ticket, const rd_kafka_message_t *message); /* optional */
     struct progress *progress; /* optional; sender_finish() ends it */
     bool is_transactional;     /* the owner uses send_transactions.h */
+    const int32_t *partition;  /* optional: all records go there */
+    int64_t skipped;           /* lines that have become no record; they count in the numbers of the tickets */
     rd_kafka_t *handle;
     rd_kafka_topic_t *topic_handle;
     int64_t sent, written, failed;

@@ -58,8 +58,7 @@ static const char *find_registry_setting(struct registry_client *registry, const
     return value || strcmp(name, "url") == 0 ? value : options->find(options->user, name);
 }
 
-/* A URL may hold a password, which must not reach a message. */
-static const char *printable_registry_url(struct registry_client *registry)
+const char *registry_url(struct registry_client *registry)
 {
     const char *host = strstr(registry->url, "://") + strlen("://"), *at = strrchr(host, '@');
     return at ? ARENA_TEXT(&registry->arena, "%.*s%s", (int)(host - registry->url), registry->url, at + 1) : registry->url;
@@ -110,7 +109,7 @@ static void explain_registry_status(struct registry_client *registry)
 {
     struct registry_response *response = &registry->response;
     json_t *error = doc_parse_object(response->body);
-    const char *message = doc_text(error, "message"), *url = printable_registry_url(registry);
+    const char *message = doc_text(error, "message"), *url = registry_url(registry);
     if (response->status == HTTP_UNAUTHORIZED)
         (void)fail_registry_request(registry, "the schema registry at %s refuses the login (%s): set basic.auth.user.info=USER:PASSWORD",
                                     url, message ? message : "status 401");
@@ -158,7 +157,7 @@ static bool send_registry_request(struct registry_client *registry, const char *
     CURLcode result = registry->lib->curl_easy_perform(registry->curl);
     SET(CURLOPT_ERRORBUFFER, NULL);
     if (result != CURLE_OK) {
-        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s", printable_registry_url(registry),
+        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s", registry_url(registry),
                                     result == CURLE_WRITE_ERROR ? "it has more than 32 MiB" : error);
         return strcmp(method, "GET") != 0 && result != CURLE_COULDNT_CONNECT && result != CURLE_COULDNT_RESOLVE_HOST;
     }

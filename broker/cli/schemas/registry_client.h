@@ -41,6 +41,8 @@ void registry_client_destroy(struct registry_client *registry);
 const struct registry_response *registry_request(struct registry_client *registry, const char *method, const char *path, struct slice body);
 /* Why the last request has failed, as a sentence for a person. */
 const char *registry_reason(const struct registry_client *registry);
+/* The server that has responded to the last request, without a password. */
+const char *registry_url(struct registry_client *registry);
 /* Whether the last request has failed because there is neither a URL nor a broker with a registry. */
 bool registry_is_absent(const struct registry_client *registry);
 /* Percent-encodes a subject or a version for a path. */

@@ -1,4 +1,5 @@
 """See grammar.sh."""
+
 import json
 import os
 import re
@@ -9,8 +10,21 @@ from pathlib import Path
 
 from rig import TOOL, check, finish, matches, read, reserve_port, same, write
 
-DESTROYING = {"delete", "delete-offsets", "remove", "purge", "empty", "reset", "abort", "terminate", "unregister", "failover", "resync",
-              "elect", "upgrade"}
+DESTROYING = {
+    "delete",
+    "delete-offsets",
+    "remove",
+    "purge",
+    "empty",
+    "reset",
+    "abort",
+    "terminate",
+    "unregister",
+    "failover",
+    "resync",
+    "elect",
+    "upgrade",
+}
 KAFKAS = {"cluster cluster-id", "cluster list-endpoints", "cluster unregister"}  # misuse is status 1, as in kafka-cluster
 AMOUNT = re.compile(r"--(.*-)?(timeout|ms|seconds|duration|throttle|rate|bytes|size|since|until|window)$")
 DEAD, OTHER = (f"127.0.0.1:{reserve_port()}" for _ in range(2))  # nothing listens there
@@ -20,8 +34,9 @@ os.environ.pop("SKIFF_COMMAND_CONFIG", None)
 
 
 def skiff(*arguments, **environment):
-    return subprocess.run([TOOL, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False,
-                          env=os.environ | environment)
+    return subprocess.run(
+        [TOOL, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False, env=os.environ | environment
+    )
 
 
 def candidates(*words):
@@ -52,8 +67,11 @@ def faults_of(name, reference, manual):
         "is suggested": words[-1] in skiff(*words[:-1], words[-1] + "x").stderr.partition("did you mean")[2],
         "is completed": words[-1] in candidates(*words[:-1], words[-1][:2]) and "--json" in candidates(*words, "--j"),
         "has --yes": words[-1] not in DESTROYING or "--yes" in options,
-        "its amounts take units": all(argument in ("MS", "SECONDS", "MINUTES", "BYTES", "DURATION", "TIME")
-                                      for option, argument in options.items() if AMOUNT.match(option) and argument),
+        "its amounts take units": all(
+            argument in ("MS", "SECONDS", "MINUTES", "BYTES", "DURATION", "TIME")
+            for option, argument in options.items()
+            if AMOUNT.match(option) and argument
+        ),
         "is in the reference and the man page": f"# skiff {name}\n" in reference and f".SS skiff {name}\n" in manual,
     }
     if words[0] != "profile":
@@ -102,14 +120,17 @@ def test_mistakes():
 def test_profiles():
     secret = 'a b\\"#=\tä'
     write("ca.pem", "")
-    write("login.properties", "\ufeffssl.truststore.location = ca.pem \r\nclient.id=a b\\\\\"#=\\tä\r\nssl.key.password=hunter2\r\n")
+    write("login.properties", '\ufeffssl.truststore.location = ca.pem \r\nclient.id=a b\\\\"#=\\tä\r\nssl.key.password=hunter2\r\n')
     same("a profile needs an address", 2, skiff("profile", "set", "prod").returncode)
     skiff("profile", "set", "prod", "-b", OTHER, "--from", "login.properties", "--use")
     skiff("profile", "set", "prod", "default.api.timeout.ms=5", "--unset", "ssl.truststore.location")
     skiff("profile", "set", "tls", "-b", OTHER, "--from", "login.properties")
     shown = json.loads(skiff("profile", "describe", "--json").stdout)
-    same("its settings survive a change, and secrets are not shown",
-         {"client.id": secret, "ssl.key.password": None, "bootstrap.servers": OTHER, "default.api.timeout.ms": "5"}, shown["configs"])
+    same(
+        "its settings survive a change, and secrets are not shown",
+        {"client.id": secret, "ssl.key.password": None, "bootstrap.servers": OTHER, "default.api.timeout.ms": "5"},
+        shown["configs"],
+    )
     same("only its owner can read it", 0o600, stat.S_IMODE(os.stat(shown["file"]).st_mode))
     matches("its files are found from any directory", re.escape(os.path.abspath("ca.pem")), skiff("profile", "describe", "tls").stdout)
     for command in ("node list", "health", "backup copy", "topics --list"):

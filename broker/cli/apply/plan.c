@@ -1,0 +1,171 @@
+#include "broker/cli/apply/plan.h"
+
+#include "broker/cli/command/units.h"
+
+struct planner {
+    struct tool *tool;
+    struct plan *plan;
+    bool prunes;
+    bool is_possible;
+};
+
+static void add_plan_change(struct planner *planner, struct plan_change change)
+{
+    struct plan_step *step = &planner->plan->steps[change.action][change.entry->kind];
+    ARRAY_GROW_IN(planner->tool->arena, step->at, step->count, step->capacity, 16);
+    step->at[step->count++] = change;
+    planner->plan->change_count++;
+}
+
+/* Planning goes on, so that one run reports all such entries. */
+static void refuse_plan_entry(struct planner *planner, const struct state_entry *entry, const char *reason)
+{
+    tool_report_failure(planner->tool, "%s:%zu: %s %s %s", planner->plan->path, entry->line, state_kind_name(entry->kind), entry->title,
+                        reason);
+    planner->is_possible = false;
+}
+
+static const char *setting_with_unit(struct arena *arena, const char *name, const char *value)
+{
+    const char *text = units_setting_text(arena, name, slice_str(value));
+    return text ? text : *value ? value : "\"\"";
+}
+
+static void plan_creation(struct planner *planner, const struct state_entry *entry)
+{
+    struct arena *arena = planner->tool->arena;
+    struct names details = {.arena = arena};
+    if (entry->kind == STATE_USER && !entry->user.password) {
+        refuse_plan_entry(planner, entry, "does not exist, so it needs passwordFile or passwordEnv");
+        return;
+    }
+    if (entry->kind == STATE_TOPIC && entry->topic.partitions != STATE_UNSET) NAMES_ADD(&details, "partitions %d", entry->topic.partitions);
+    if (entry->kind == STATE_TOPIC && entry->topic.replication_factor != STATE_UNSET)
+        NAMES_ADD(&details, "replication factor %d", entry->topic.replication_factor);
+    for (const struct state_setting *setting = entry->settings; setting < entry->settings + entry->setting_count; setting++) {
+        if (entry->kind == STATE_USER)
+            names_add(&details, setting->name);
+        else
+            NAMES_ADD(&details, "%s %s", setting->name, setting_with_unit(arena, setting->name, setting->value));
+    }
+    add_plan_change(planner,
+                    (struct plan_change){PLAN_CREATE, entry, NULL, entry->settings, entry->setting_count, names_join(&details, ", ")});
+}
+
+/* Returns how a setting of the file changes the cluster, or NULL. */
+static const char *describe_setting_change(struct planner *planner, const struct plan_change *change, const struct state_setting *setting)
+{
+    struct arena *arena = planner->tool->arena;
+    const struct state_entry *entry = change->entry;
+    const char *name = setting->name, *now = state_find_setting(change->before, name);
+    if (entry->kind == STATE_USER) {
+        if (!now && !entry->user.password)
+            refuse_plan_entry(planner, entry, TEXT_OF(arena, "lacks %s, so it needs passwordFile or passwordEnv", name));
+        return !now ? TEXT_OF(arena, "add %s", name) : entry->user.has_other_password ? TEXT_OF(arena, "new password for %s", name) : NULL;
+    }
+    if (now && strcmp(now, setting->value) == 0) return NULL;
+    return TEXT_OF(arena, "%s %s -> %s", name, now ? setting_with_unit(arena, name, now) : "(default)",
+                   setting_with_unit(arena, name, setting->value));
+}
+
+static void plan_settings(struct planner *planner, const struct state_entry *entry, const struct state_entry *before)
+{
+    struct arena *arena = planner->tool->arena;
+    struct names details = {.arena = arena};
+    struct plan_change change = {.action = PLAN_ALTER,
+                                 .entry = entry,
+                                 .before = before,
+                                 .settings = arena_calloc(arena, entry->setting_count + before->setting_count, sizeof *change.settings)};
+    for (const struct state_setting *setting = entry->settings; setting < entry->settings + entry->setting_count; setting++) {
+        const char *detail = describe_setting_change(planner, &change, setting);
+        if (!detail) continue;
+        names_add(&details, detail);
+        change.settings[change.setting_count++] = *setting;
+    }
+    bool names_all = entry->kind != STATE_USER || entry->setting_count > 0; /* a user that is only named keeps its mechanisms */
+    for (const struct state_setting *setting = before->settings; names_all && setting < before->settings + before->setting_count;
+         setting++) {
+        if (state_find_setting(entry, setting->name) || state_is_internal_setting(setting->name)) continue;
+        NAMES_ADD(&planner->plan->removals, "%s of %s %s", setting->name, state_kind_name(entry->kind), entry->title);
+        if (!planner->prunes) continue;
+        if (entry->kind == STATE_USER)
+            NAMES_ADD(&details, "remove %s", setting->name);
+        else
+            NAMES_ADD(&details, "%s %s -> (default)", setting->name, setting_with_unit(arena, setting->name, setting->value));
+        change.settings[change.setting_count++] = (struct state_setting){setting->name, NULL};
+    }
+    change.detail = names_join(&details, ", ");
+    if (change.setting_count) add_plan_change(planner, change);
+}
+
+static void plan_topic_shape(struct planner *planner, const struct state_entry *entry, const struct state_entry *before)
+{
+    struct arena *arena = planner->tool->arena;
+    int32_t partitions = entry->topic.partitions, factor = entry->topic.replication_factor;
+    if (partitions > before->topic.partitions)
+        add_plan_change(planner,
+                        (struct plan_change){.action = PLAN_GROW,
+                                             .entry = entry,
+                                             .before = before,
+                                             .detail = TEXT_OF(arena, "partitions %d -> %d", before->topic.partitions, partitions)});
+    if (partitions != STATE_UNSET && partitions < before->topic.partitions && !entry->topic.may_have_more)
+        refuse_plan_entry(planner, entry,
+                          TEXT_OF(arena, "has %d partitions and cannot shrink to %d", before->topic.partitions, partitions));
+    if (factor > before->topic.replication_factor)
+        refuse_plan_entry(planner, entry,
+                          TEXT_OF(arena, "has %d of %d replicas: add the others with skiff reassign-partitions",
+                                  before->topic.replication_factor, factor));
+    if (factor != STATE_UNSET && factor < before->topic.replication_factor)
+        cli_note(&planner->tool->command, "topic %s keeps its %d replicas, although the file says %d", entry->title,
+                 before->topic.replication_factor, factor);
+}
+
+static void plan_deletion(struct planner *planner, const struct state_entry *entry, const struct names *kept_users)
+{
+    struct arena *arena = planner->tool->arena;
+    if (entry->kind == STATE_USER && names_contain(kept_users, entry->title)) {
+        if (planner->prunes)
+            cli_note(&planner->tool->command, "user %s is not in the file, but stays: it is you, or a super user", entry->title);
+        return;
+    }
+    NAMES_ADD(&planner->plan->removals, "%s %s", state_kind_name(entry->kind), entry->title);
+    if (!planner->prunes) return;
+    struct plan_change change = {PLAN_DELETE, entry, entry, arena_calloc(arena, entry->setting_count, sizeof *change.settings), 0, ""};
+    for (size_t i = 0; i < entry->setting_count; i++) change.settings[change.setting_count++].name = entry->settings[i].name;
+    if (entry->kind == STATE_TOPIC) change.detail = "with all its records";
+    add_plan_change(planner, change);
+}
+
+bool plan_make(struct tool *tool, const struct cluster_state *wanted, const struct cluster_state *found, bool prunes,
+               const struct names *kept_users, struct plan *plan)
+{
+    struct planner planner = {tool, plan, prunes, true};
+    *plan = (struct plan){.path = wanted->path, .removals.arena = tool->arena};
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        for (size_t i = 0; i < found->sections[kind].count; i++)
+            if (!state_find(wanted, kind, found->sections[kind].at[i].key))
+                plan_deletion(&planner, &found->sections[kind].at[i], kept_users);
+        for (size_t i = 0; i < wanted->sections[kind].count; i++) {
+            const struct state_entry *entry = &wanted->sections[kind].at[i], *before = state_find(found, kind, entry->key);
+            if (!before) plan_creation(&planner, entry);
+            if (before) plan_settings(&planner, entry, before);
+            if (before && kind == STATE_TOPIC) plan_topic_shape(&planner, entry, before);
+        }
+    }
+    return planner.is_possible;
+}
+
+void plan_print_change(struct tool *tool, const struct plan_change *change)
+{
+    static const char *const WORDS[PLAN_ACTIONS] = {"create", "change", "change", "delete"};
+    static const char SIGNS[PLAN_ACTIONS] = {'+', '~', '~', '-'};
+    const char *kind = state_kind_name(change->entry->kind);
+    tool_print(tool, "%c %s %s%s%s\n", SIGNS[change->action], kind, change->entry->title, *change->detail ? ": " : "", change->detail);
+    if (!tool->is_json) return;
+    json_begin_object(&tool->json, NULL);
+    json_put_text(&tool->json, "action", slice_str(WORDS[change->action]));
+    json_put_text(&tool->json, "kind", slice_str(kind));
+    json_put_text(&tool->json, "name", slice_str(change->entry->title));
+    json_put_text(&tool->json, "detail", slice_str(change->detail));
+    json_end(&tool->json);
+}

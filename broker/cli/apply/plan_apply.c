@@ -1,0 +1,251 @@
+/* Sends the changes of a plan, many to a request. */
+#include "broker/cli/admin/acl_forms.h"
+#include "broker/cli/admin/config_users.h"
+#include "broker/cli/apply/plan.h"
+#include "controller/metadata/config_resource.h"
+#include "proto/api.h"
+
+#include <stdlib.h>
+
+#define CREATE_TOPICS_VERSION     5
+#define DELETE_TOPICS_VERSION     5
+#define CREATE_PARTITIONS_VERSION 2
+#define ALTER_CONFIGS_VERSION     1
+#define ACLS_VERSION              3
+#define QUOTAS_VERSION            1
+#define CONFIG_SET                0
+#define CONFIG_DELETE             1
+/* A controller takes 10,000 records at once: one for each partition and setting. The default number of partitions is not known here. */
+#define CHANGES_PER_REQUEST 50
+#define RECORDS_PER_REQUEST 2000
+
+/* The changes of one request. */
+struct plan_batch {
+    struct tool *tool;
+    const struct plan *plan;
+    const struct plan_change *changes;
+    int32_t count;
+    bool only_validates;
+    int32_t settled_count;
+    bool has_failed;
+};
+
+#define NEW_FOR_BATCH(batch, field)                                                                                                        \
+    ((field) = arena_calloc((batch)->tool->arena, (size_t)(batch)->count, sizeof *(field)), field##_count = (batch)->count)
+
+static void *send_plan_batch(struct plan_batch *batch, int16_t api_key, int16_t version, void *request)
+{
+    void *response =
+        batch->only_validates ? tool_ask(batch->tool, api_key, version, request) : tool_change(batch->tool, api_key, version, request);
+    batch->has_failed |= !response;
+    return response;
+}
+
+static void settle_plan_change(struct plan_batch *batch, const struct plan_change *change, int16_t error, struct slice message)
+{
+    struct tool *tool = batch->tool;
+    const struct state_entry *entry = change->entry;
+    const char *place = entry->line ? TEXT_OF(tool->arena, "%s:%zu: ", batch->plan->path, entry->line) : "";
+    batch->settled_count++;
+    batch->has_failed |= error != KAFKA_NONE;
+    if (error)
+        tool_report_failure(tool, "%s%s %s: %s", place, state_kind_name(entry->kind), entry->title, tool_error_text(tool, error, message));
+    if (!error && !batch->only_validates) plan_print_change(tool, change);
+}
+
+/* Kafka returns the results for topics in any order. */
+static void settle_topic_change(struct plan_batch *batch, struct slice topic, int16_t error, struct slice message)
+{
+    for (int32_t i = 0; i < batch->count; i++)
+        if (slice_equal(batch->changes[i].entry->key, topic)) settle_plan_change(batch, &batch->changes[i], error, message);
+}
+
+/* ---- topics ---- */
+
+static void create_planned_topics(struct plan_batch *batch)
+{
+    struct create_topics_request request = {.validate_only = batch->only_validates, .timeout_ms = tool_request_timeout_ms(batch->tool)};
+    NEW_FOR_BATCH(batch, request.topics);
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct state_entry *entry = batch->changes[i].entry;
+        struct create_topics_request_topics *topic = &request.topics[i];
+        *topic = (struct create_topics_request_topics){.name = entry->key,
+                                                       .num_partitions = entry->topic.partitions,
+                                                       .replication_factor = (int16_t)entry->topic.replication_factor,
+                                                       .configs =
+                                                           arena_calloc(batch->tool->arena, entry->setting_count, sizeof *topic->configs)};
+        for (size_t s = 0; s < entry->setting_count; s++)
+            topic->configs[topic->configs_count++] = (struct create_topics_request_configs){.name = slice_str(entry->settings[s].name),
+                                                                                            .value = slice_str(entry->settings[s].value)};
+    }
+    const struct create_topics_response *response = send_plan_batch(batch, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->topics_count; i++)
+        settle_topic_change(batch, response->topics[i].name, response->topics[i].error_code, response->topics[i].error_message);
+}
+
+static void alter_planned_topics(struct plan_batch *batch)
+{
+    struct incremental_alter_configs_request request = {.validate_only = batch->only_validates};
+    NEW_FOR_BATCH(batch, request.resources);
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct plan_change *change = &batch->changes[i];
+        struct incremental_alter_configs_request_resources *resource = &request.resources[i];
+        *resource = (struct incremental_alter_configs_request_resources){
+            .resource_type = CONFIG_RESOURCE_TOPIC,
+            .resource_name = change->entry->key,
+            .configs = arena_calloc(batch->tool->arena, change->setting_count, sizeof *resource->configs)};
+        for (const struct state_setting *setting = change->settings; setting < change->settings + change->setting_count; setting++)
+            resource->configs[resource->configs_count++] =
+                (struct incremental_alter_configs_request_configs){.name = slice_str(setting->name),
+                                                                   .config_operation = setting->value ? CONFIG_SET : CONFIG_DELETE,
+                                                                   .value = slice_str(setting->value)};
+    }
+    const struct incremental_alter_configs_response *response =
+        send_plan_batch(batch, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->responses_count; i++)
+        settle_topic_change(batch, response->responses[i].resource_name, response->responses[i].error_code,
+                            response->responses[i].error_message);
+}
+
+static void grow_planned_topics(struct plan_batch *batch)
+{
+    struct create_partitions_request request = {.validate_only = batch->only_validates, .timeout_ms = tool_request_timeout_ms(batch->tool)};
+    NEW_FOR_BATCH(batch, request.topics);
+    for (int32_t i = 0; i < batch->count; i++)
+        request.topics[i] = (struct create_partitions_request_topics){
+            .name = batch->changes[i].entry->key, .count = batch->changes[i].entry->topic.partitions, .assignments_count = -1};
+    const struct create_partitions_response *response = send_plan_batch(batch, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->results_count; i++)
+        settle_topic_change(batch, response->results[i].name, response->results[i].error_code, response->results[i].error_message);
+}
+
+static void delete_planned_topics(struct plan_batch *batch)
+{
+    struct delete_topics_request request = {0};
+    NEW_FOR_BATCH(batch, request.topic_names);
+    for (int32_t i = 0; i < batch->count; i++) request.topic_names[i] = batch->changes[i].entry->key;
+    const struct delete_topics_response *response = send_plan_batch(batch, API_DELETE_TOPICS, DELETE_TOPICS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->responses_count; i++)
+        settle_topic_change(batch, response->responses[i].name, response->responses[i].error_code, response->responses[i].error_message);
+}
+
+/* ---- quotas and users: a request for each ---- */
+
+static void alter_planned_quota(struct plan_batch *batch, const struct plan_change *change)
+{
+    const struct quota_subject *subject = &change->entry->quota;
+    struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
+    struct alter_client_quotas_request_entries entry = {
+        .entity = parts, .entity_count = subject->count, .ops = arena_calloc(batch->tool->arena, change->setting_count, sizeof *entry.ops)};
+    struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1, .validate_only = batch->only_validates};
+    for (int32_t i = 0; i < subject->count; i++) {
+        parts[i].entity_type = slice_str(subject->types[i]);
+        if (*subject->names[i]) parts[i].entity_name = slice_str(subject->names[i]);
+    }
+    for (const struct state_setting *limit = change->settings; limit < change->settings + change->setting_count; limit++)
+        entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){
+            .key = slice_str(limit->name), .value = limit->value ? strtod(limit->value, NULL) : 0, .remove = !limit->value};
+    const struct alter_client_quotas_response *response = send_plan_batch(batch, API_ALTER_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
+    if (response && response->entries_count == 1)
+        settle_plan_change(batch, change, response->entries->error_code, response->entries->error_message);
+}
+
+static void alter_planned_quotas(struct plan_batch *batch)
+{
+    for (int32_t i = 0; i < batch->count && !batch->has_failed; i++) alter_planned_quota(batch, &batch->changes[i]);
+}
+
+/* A new password keeps the iterations of the old one. */
+static void alter_planned_users(struct plan_batch *batch)
+{
+    struct arena *arena = batch->tool->arena;
+    for (const struct plan_change *change = batch->changes; change < batch->changes + batch->count && !batch->has_failed; change++) {
+        struct config_edit edit = {.keys.arena = arena, .values.arena = arena};
+        for (const struct state_setting *mechanism = change->settings; mechanism < change->settings + change->setting_count; mechanism++) {
+            const char *iterations = change->before ? state_find_setting(change->before, mechanism->name) : NULL;
+            const char *first = iterations ? TEXT_OF(arena, "iterations=%s,", iterations) : "";
+            names_add(&edit.keys, mechanism->name);
+            names_add(&edit.values, mechanism->value ? TEXT_OF(arena, "%spassword=%s", first, change->entry->user.password) : NULL);
+        }
+        if (config_users_alter(batch->tool, change->entry->title, &edit))
+            settle_plan_change(batch, change, KAFKA_NONE, SLICE_NULL);
+        else
+            settle_plan_change(batch, change, KAFKA_UNKNOWN_SERVER_ERROR, SLICE_LITERAL("its change has failed"));
+    }
+}
+
+/* ---- ACLs ---- */
+
+static void create_planned_acls(struct plan_batch *batch)
+{
+    struct create_acls_request request = {0};
+    NEW_FOR_BATCH(batch, request.creations);
+    for (int32_t i = 0; i < batch->count; i++) request.creations[i] = acl_as_creation(&batch->changes[i].entry->acl);
+    const struct create_acls_response *response = send_plan_batch(batch, API_CREATE_ACLS, ACLS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->results_count && i < batch->count; i++)
+        settle_plan_change(batch, &batch->changes[i], response->results[i].error_code, response->results[i].error_message);
+}
+
+static void delete_planned_acls(struct plan_batch *batch)
+{
+    struct delete_acls_request request = {0};
+    NEW_FOR_BATCH(batch, request.filters);
+    for (int32_t i = 0; i < batch->count; i++) request.filters[i] = acl_as_filter(&batch->changes[i].entry->acl);
+    const struct delete_acls_response *response = send_plan_batch(batch, API_DELETE_ACLS, ACLS_VERSION, &request);
+    for (int32_t i = 0; response && i < response->filter_results_count && i < batch->count; i++)
+        settle_plan_change(batch, &batch->changes[i], response->filter_results[i].error_code, response->filter_results[i].error_message);
+}
+
+/* ---- the plan ---- */
+
+static const struct plan_sender {
+    void (*send)(struct plan_batch *batch);
+    bool can_validate;
+} PLAN_SENDERS[PLAN_ACTIONS][STATE_KINDS] = {
+    [PLAN_CREATE] = {{create_planned_topics, true},
+                     {alter_planned_quotas, true},
+                     {alter_planned_users, false},
+                     {create_planned_acls, false}},
+    [PLAN_ALTER] = {{alter_planned_topics, true}, {alter_planned_quotas, true}, {alter_planned_users, false}},
+    [PLAN_GROW] = {{grow_planned_topics, true}},
+    [PLAN_DELETE] = {{delete_planned_topics, false},
+                     {alter_planned_quotas, true},
+                     {alter_planned_users, false},
+                     {delete_planned_acls, false}},
+};
+
+static int32_t count_changes_of_batch(const struct plan_change *changes, size_t left)
+{
+    int32_t count = 0;
+    for (int64_t records = 0; (size_t)count < left && count < CHANGES_PER_REQUEST; count++) {
+        const struct state_entry *entry = changes[count].entry;
+        records += (int64_t)changes[count].setting_count + (entry->kind == STATE_TOPIC ? entry->topic.partitions : 0);
+        if (count > 0 && records > RECORDS_PER_REQUEST) break;
+    }
+    return count;
+}
+
+static bool send_plan(struct tool *tool, const struct plan *plan, bool only_validates)
+{
+    for (enum plan_action action = 0; action < PLAN_ACTIONS; action++)
+        for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+            const struct plan_step *step = &plan->steps[action][kind];
+            const struct plan_sender *sender = &PLAN_SENDERS[action][kind];
+            for (size_t at = 0; at < step->count && (sender->can_validate || !only_validates);) {
+                struct plan_batch batch = {.tool = tool,
+                                           .plan = plan,
+                                           .changes = step->at + at,
+                                           .count = count_changes_of_batch(step->at + at, step->count - at),
+                                           .only_validates = only_validates};
+                sender->send(&batch);
+                if (batch.has_failed) return false;
+                if (batch.settled_count != batch.count)
+                    return TOOL_FAIL(tool, "the broker has returned %d results for %d changes", batch.settled_count, batch.count);
+                at += (size_t)batch.count;
+            }
+        }
+    return true;
+}
+
+bool plan_validate(struct tool *tool, const struct plan *plan) { return send_plan(tool, plan, true); }
+bool plan_apply(struct tool *tool, const struct plan *plan) { return send_plan(tool, plan, false); }

@@ -1,0 +1,163 @@
+"""See records.sh."""
+
+import json
+import os
+import pty
+import signal
+import subprocess
+import time
+
+import secured_node
+import wire_cases as w
+from rig import finish, matches, reserve_port, same, write
+from secured_node import User
+from wire_peer import Peer
+
+node = secured_node.start()
+admin = User(node)
+peer = Peer(node.address("PLAINTEXT"))
+NOW_MS, MINUTE_MS = int(time.time() * 1000), 60_000
+ADDRESS = {"type": "record", "name": "Address", "fields": [{"name": "city", "type": "string"}]}
+ORDER = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}, {"name": "to", "type": "Address"}]}
+ORDERS = ['{"id":9007199254740993,"to":{"city":"Oslo"}}', '{"id":2,"to":{"city":"Köln"}}']
+
+
+def create(topic, partitions=1):
+    peer.insist("CreateTopics", 7, w.create(peer, "=" + topic, partitions=partitions))
+
+
+def send(topic, partition, values, minutes_ago=0, transactional=None, **header):
+    batch = w.batch([str(value).encode() for value in values], timestamp=NOW_MS - minutes_ago * MINUTE_MS, **header)
+    peer.insist("Produce", 12, w.produce(peer, 12, batch, topic, partition, transactional=transactional))
+
+
+def send_in_transaction(topic, name, values, commits):
+    """It stays open if `commits` is None."""
+    init = {"TransactionalId": name, "TransactionTimeoutMs": 600000}
+    peer.insist("FindCoordinator", 3, {"Key": name, "KeyType": 1})
+    peer.insist("InitProducerId", 4, init)
+    given = peer.must("InitProducerId", 4, init)
+    own = {"TransactionalId": name, "ProducerId": given["ProducerId"], "ProducerEpoch": given["ProducerEpoch"]}
+    send(topic, 0, values, transactional=name, attributes=0x10, pid=own["ProducerId"], epoch=own["ProducerEpoch"], sequence=0)
+    if commits is not None:
+        peer.insist("EndTxn", 5, {**own, "Committed": commits})
+        peer.insist("InitProducerId", 4, init)  # succeeds when the markers are written
+
+
+def test_produce():
+    create("plain", 3)
+    same(
+        "arguments are values", ["Wrote 2 records to plain."], admin.lines("produce", "plain", "a", "b", "-p", 2, "-k", "k", "-H", "h=1=2")
+    )
+    shown = admin.lines("consume", "plain", "-e", "--print", "partition,offset,key,headers,value")
+    same("with their partition, key and header", ["2\t0\tk\th=1=2\ta", "2\t1\tk\th=1=2\tb"], shown)
+    lines = b"\xef\xbb\xbfx\t1\r\n\r\ny\tgone\r\n"
+    written = admin.objects("produce", "plain", "-p", 1, "--key-separator", "\\t", "--null", "gone", data=lines)
+    same("a file from Windows reads like a clean one", [(1, 0), (3, 1)], [(each["line"], each["offset"]) for each in written])
+    read = admin.objects("consume", "plain", "-e", "-p", 1)
+    same("and has a tombstone", [("x", "1"), ("y", None)], [(each["key"], each["value"]) for each in read])
+    admin.lines("produce", "plain", "-p", 0, "--file", "-", data=b"\x1b[2J\n\xff")
+    same("a whole file is one value", b"\x1b[2J\n\xff\n", admin.run("consume", "plain", "-e", "-p", 0).stdout)
+    screen, terminal = pty.openpty()
+    subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
+    same("which cannot control a terminal", b"\\x1B[2J\\n\\xFF\r\n", os.read(screen, 100))
+    matches("a typo creates no topic", r"^1 .*no topic plian \(did you mean plain\?\)", admin.run("produce", "plian", "a").said)
+    matches("nor reads one", "^1 .*no topic plian", admin.run("consume", "plian").said)
+    matches("a partition must exist", "^1 .*partitions 0 to 2", admin.run("produce", "plain", "a", "-p", 3).said)
+
+
+def test_ranges():
+    create("timed", 2)
+    for minutes_ago in range(50, 0, -10):
+        send("timed", minutes_ago // 10 % 2, [f"{minutes_ago}-{i}" for i in range(100)], minutes_ago)
+
+    def values(*options):
+        return admin.lines("consume", "timed", *options)
+
+    same("--last merges the partitions by time", [f"20-{i}" for i in (98, 99)] + [f"10-{i}" for i in range(100)], values("--last", 102))
+    same("it searches back as far as a filter needs", ["50-77", "40-77", "30-77", "20-77", "10-77"], values("--last", 9, "--filter", "-77"))
+    same("and takes an end", ["30-99"], values("--last", 1, "--until", "25m"))
+    same("--from and --until", ["30-99", "40-99"], sorted(values("--from", "45m", "--until", "25m", "--filter", "-99")))
+    same("--offset and --max", ["30-0", "30-1"], values("-p", 1, "--offset", 100, "-n", 2))
+    matches("an offset behind the end is an error", "^1 .*ends at offset 300", admin.run("consume", "timed", "-p", 1, "--offset", 301).said)
+    same("a time behind the end gives nothing", [], values("--from", "1m", "-e"))
+    first, second = values("-g", "readers", "-n", 200), values("-g", "readers", "-n", 300)
+    same("a group goes on behind what it has printed", sorted(values("-e")), sorted(first + second))
+    with subprocess.Popen(admin.command("consume", "timed", "--last", 1, "--follow"), stdout=subprocess.PIPE, text=True) as tail:
+        seen = [tail.stdout.readline()]
+        send("timed", 0, ["new"])
+        seen.append(tail.stdout.readline())
+        tail.send_signal(signal.SIGINT)
+    same("--follow goes on until ^C", (["10-99\n", "new\n"], 130), (seen, tail.returncode))
+
+
+def test_transactions():
+    create("paid")
+    send_in_transaction("paid", "first", ["kept"], True)
+    send_in_transaction("paid", "second", ["aborted"] * 40, False)
+    same("the end may be a marker", ["kept"], admin.lines("consume", "paid", "-e"))
+    send_in_transaction("paid", "third", ["open"] * 40, None)
+    same("--last passes aborted and open transactions", ["kept"], admin.lines("consume", "paid", "--last", 1))
+    same("unless they are wanted", ["open"], admin.lines("consume", "paid", "--last", 1, "--uncommitted"))
+
+
+def test_schemas():
+    create("orders")
+    write("address.avsc", b"\xef\xbb\xbf" + json.dumps(ADDRESS, indent=2).replace("\n", "\r\n").encode())
+    write("order.json", json.dumps(ORDER))
+    admin.lines("schema", "register", "a/b c", "address.avsc")
+    registered = admin.objects("schema", "register", "orders-value", "order.json", "--reference", "Address=a/b c:1")
+    same("a schema is registered with a reference", [{"subject": "orders-value", "version": 1, "id": 2}], registered)
+    admin.lines("schema", "register", "orders-key", "-", "--type", "avro", data=b'"string"')
+    same("subjects are listed", ["a/b c", "orders-key", "orders-value"], [each["subject"] for each in admin.objects("schema", "list")])
+    same("a schema is printed", ADDRESS, json.loads(admin.lines("schema", "get", "--id", 1)[0]))
+    matches("the topic's name is corrected", "^1 .*did you mean orders-value", admin.run("schema", "describe", "orders").said)
+    write("wrong.avsc", json.dumps({**ADDRESS, "fields": [{"name": "zip", "type": "int"}]}))
+    matches("a check names the field", "^1 .*zip.*not compatible", admin.run("schema", "check", "a/b c", "wrong.avsc").said)
+    admin.lines("schema", "config", "a/b c", "--compatibility", "none")
+    matches("and follows the level", "^0 .*is compatible", admin.run("schema", "check", "a/b c", "wrong.avsc").said)
+    level = admin.objects("schema", "config", "a/b c", "--compatibility", "default")
+    same("which can be taken back", [{"subject": "a/b c", "compatibility": "BACKWARD", "mode": "READWRITE"}], level)
+
+
+def test_decoding():
+    lines = "\n".join([*ORDERS, '{"id":3,"to":{"city":7}}', ORDERS[1]]).encode()
+    refused = admin.run("produce", "orders", "--encode", "--encode-key", "-k", '"ann"', data=lines).said
+    matches("a bad line stops the input, and its field is named", r"^1 Wrote 2 records.*line 3 .*to\.city", refused)
+    raw = admin.run("consume", "orders", "--last", 1, "--raw").stdout
+    same("the bytes are Confluent's", b"\0\0\0\0\2\4\x0aK\xc3\xb6ln\n", raw)
+    same("records are decoded", ORDERS, admin.lines("consume", "orders", "-e"))
+    found = admin.objects("consume", "orders", "-e", "--key", "ann", "--filter", '"city":"Oslo"')
+    same("and filtered as JSON", [("ann", json.loads(ORDERS[0]), 2)], [(e["key"], e["value"], e["value_schema_id"]) for e in found])
+    for kind, schema in (
+        ("proto", 'syntax = "proto3"; message A { bool b = 1; } message B { string s = 1; }'),
+        ("json", '{"properties":{}}'),
+    ):
+        admin.lines("schema", "register", kind, write("other." + kind, schema))
+        admin.lines("produce", "orders", '{"s": "x"}', "--subject", kind, *(["--message", "B"] if kind == "proto" else []))
+        same(f"so is a value of a .{kind} file", [{"s": "x"}], [each["value"] for each in admin.objects("consume", "orders", "--last", 1)])
+    matches("a deletion asks", "^1 .*delete the subject json with 1 version.*--yes", admin.run("schema", "delete", "json").said)
+    admin.lines("schema", "delete", "json", "--permanent", "--yes")
+    matches(
+        "a record without its schema says so", '^0 .*"value_error":"Schema 5', admin.run("consume", "orders", "--last", 1, "--json").said
+    )
+
+
+def test_rights():
+    admin.lines("configs", "--alter", "--user", "bob", "--add-config", "SCRAM-SHA-512=[password=bob-sesame]")
+    admin.lines("acls", "--add", "--allow-principal", "User:bob", "--topic", "orders", "--operation", "Read")
+    bob = User(node, "bob", "bob-sesame", "SCRAM-SHA-512")
+    matches(
+        "the registry has the user's rights", "^1 .*needs AlterConfigs", bob.run("schema", "config", "proto", "--mode", "READONLY").said
+    )
+    matches("so has the topic", "^1 Wrote 0 records.*needs Write", bob.run("produce", "orders", "a").said)
+    dead = f"http://ann:sesame@127.0.0.1:{reserve_port()}"
+    said = admin.run("consume", "orders", "-n", 2, "--registry", dead).said
+    matches("without a registry, bytes and a note", r"^0 (?!.*sesame).*Oslo.*not decoded: no response from the schema registry", said)
+    matches("but nothing is sent", "^1 .*nothing was sent", admin.run("produce", "orders", "{}", "--encode", "--registry", dead).said)
+
+
+for test in (test_produce, test_ranges, test_transactions, test_schemas, test_decoding, test_rights):
+    test()
+node.stop()
+finish()
