@@ -15,6 +15,6 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Set up the topics
+    - name: Set up the topics, users, ACLs and quotas
       ansible.builtin.import_role: {name: skiff, tasks_from: topics}
       run_once: true

@@ -27,6 +27,7 @@ sasl:
 topics: []
 users: []
 acls: []
+quotas: []
 
 registry:
   enabled: false

@@ -47,15 +47,25 @@ accept_and_use() {
 
 require() {
   take_step required open
-  play "they are required, and ACLs can be written" site.yml
-  must "the user gets its ACLs" as_node "acls --add --allow-principal User:app --producer --consumer --topic secured --group '*'"
+  cat >"$work/cluster.yaml" <<'END'
+users:
+  - {name: app, mechanisms: SCRAM-SHA-512}
+  - {name: other, passwordFile: other}
+acls:
+  - {principal: "User:app", topic: secured, operations: [Read, Write, Create]}
+  - {principal: "User:app", group: "*", operations: Read}
+END
+  set_variable skiff_cluster_file "$work/cluster.yaml"
+  set_variable skiff_passwords "{other: another secret}"
+  play "they are required, and the file's users and ACLs are written" site.yml
+  check "the cluster has them" shows 'name: other' as_node export
   take_step required required
   play "ACLs are required" site.yml
   must "the user's producer has lost nothing" client_finish
   check "a stranger is refused" fails "$tools/skiff" topics --list --bootstrap-server "$bootstrap"
   unchanged "a second run" site.yml
   check "the dashboard still reaches the cluster" shows secured on 1 "python3 -c 'import urllib.request as u; print(u.urlopen(\"http://127.0.0.1:9644/topics\").read())'"
-  check "the journal has no secret" lacks 'PRIVATE KEY|user_node' on 1 journalctl
+  check "the journal has no secret" lacks 'PRIVATE KEY|user_node|another secret' on 1 journalctl
 }
 
 (($#)) || set -- install_open accept_and_use require

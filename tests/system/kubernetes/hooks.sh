@@ -48,6 +48,8 @@ check "topics are created" hook apply "$first"
 check "one grows, with a short retention" hook apply 'topics=[{"name": "a.b", "partitions": 4, "config": {"retention.ms": 1000}}]'
 check "a rollback passes" hook apply "$first"
 check "and restores the retention" shows 'PartitionCount: 4.*retention.ms=-1' tool topics --describe
+check "a quota is set" hook apply 'quotas=[{"clientId": "batch", "config": {"producer_byte_rate": 10485760}}]'
+check "and the cluster has it" shows 'producer_byte_rate: 10M' tool export --only quotas
 
 check "a setting in extraEnv is refused" refuses 'no effect' render --set 'extraEnv[0].name=KAFKA_CFG_LOG_RETENTION_MS'
 # shellcheck disable=SC2016 # a placeholder

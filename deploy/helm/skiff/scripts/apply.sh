@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# After an install, an upgrade or a rollback: finishes shrinking or growing, and applies users, ACLs and topics.
+# After an install, an upgrade or a rollback: finishes shrinking or growing, and applies topics, users, ACLs and quotas.
 . "${0%/*}/hook.sh"
 
 await() { # WHAT COMMAND...: Helm's --timeout is the limit
@@ -50,27 +50,12 @@ grow_from_one_node() {
   skiff quorum add 1 2
 }
 
-apply_user() { # PASSWORD-FILE NAME
-  local password
-  password=$(read_password "$1" "$2")
-  { property SCRAM-SHA-256 "password=$password" && property SCRAM-SHA-512 "password=$password"; } |
-    sed 's/ /\\u0020/g' >/run/skiff/user.properties
-  skiff configs --alter --user="$2" --add-config-file /run/skiff/user.properties
-}
-
 remove_user() { # NAME
   local described mechanism
   described=$(skiff configs --describe --user="$1")
   for mechanism in SCRAM-SHA-256 SCRAM-SHA-512; do
     [[ $described != *$mechanism=iterations* ]] || skiff configs --alter --user="$1" --delete-config "$mechanism"
   done
-}
-
-# Partitions cannot be removed, and that must not keep a rollback from restoring the topics' settings.
-apply_topic() { # NAME PARTITIONS ARGUMENT...
-  local count
-  count=$(skiff topics --describe --if-exists --topic="${1//./\\.}" | awk '$5 == "PartitionCount:" { print $6 }')
-  skiff topic apply "$1" --partitions $((count > $2 ? count : $2)) "${@:3}"
 }
 
 check_config
@@ -82,5 +67,6 @@ voter_count=$(skiff quorum status | grep -cE '^ *[0-9]+ +(leader|voter) ')
 ((voter_count >= VOTERS)) || grow_from_one_node
 # A config file's value counts only when the cluster forms.
 skiff configs --alter --broker-defaults --add-config "min.insync.replicas=$MIN_INSYNC_REPLICAS"
+skiff apply /etc/skiff/chart/cluster.json
 # shellcheck source=/dev/null
-. /etc/skiff/chart/declared.sh
+. /etc/skiff/chart/removals.sh

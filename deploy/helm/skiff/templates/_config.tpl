@@ -98,10 +98,34 @@ values.sh: |
 {{ (.Files.Glob "scripts/{config,node}.sh").AsConfig }}
 {{- end }}
 
-{{/* Users, ACLs and topics, as commands for scripts/apply.sh. */}}
-{{- define "skiff.declared" -}}
+{{/* The file for `skiff apply`. Partitions cannot be removed, and that must not keep a rollback from restoring a topic's settings. */}}
+{{- define "skiff.clusterFile" -}}
+{{- $file := dict "topics" list }}
+{{- range .Values.topics }}
+  {{- $topic := pick . "name" "replicationFactor" }}
+  {{- with .partitions }}{{ $_ := set $topic "minPartitions" . }}{{ end }}
+  {{- $config := dict }}
+  {{- range $key, $value := .config }}{{ $_ := set $config $key (include "skiff.text" $value) }}{{ end }}
+  {{- $_ := set $file "topics" (append $file.topics (set $topic "config" $config)) }}
+{{- end }}
 {{- range $index, $user := .Values.users }}
-{{ if .absent }}remove_user{{ else }}apply_user /etc/skiff/users/{{ $index }}{{ end }}{{ include "skiff.words" (list .name) }}
+  {{- if not .absent }}
+    {{- $_ := set $file "users" (append (default list $file.users) (dict "name" .name "passwordFile" (print "/etc/skiff/users/" $index))) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.acls }}
+  {{- if not .absent }}{{ $_ := set $file "acls" (append (default list $file.acls) (omit . "absent")) }}{{ end }}
+{{- end }}
+{{- with .Values.quotas }}{{ $_ := set $file "quotas" . }}{{ end }}
+{{- toPrettyJson $file }}
+{{- end }}
+
+{{/* The users and ACLs that are marked as absent, as commands for scripts/apply.sh. */}}
+{{- define "skiff.removals" -}}
+{{- range .Values.users }}
+  {{- if .absent }}
+remove_user{{ include "skiff.words" (list .name) }}
+  {{- end }}
 {{- end }}
 {{- range $acl := .Values.acls }}
   {{- $words := list (printf "--%s-principal=%s" (empty .deny | ternary "allow" "deny") .principal) }}
@@ -111,13 +135,8 @@ values.sh: |
   {{- end }}
   {{- if .cluster }}{{ $words = append $words "--cluster" }}{{ end }}
   {{- if .prefixed }}{{ $words = append $words "--resource-pattern-type=prefixed" }}{{ end }}
-skiff acls {{ if .absent }}--remove --force{{ else }}--add{{ end }}{{ include "skiff.words" $words }}
-{{- end }}
-{{- range .Values.topics }}
-  {{- $words := list .name }}
-  {{- with .partitions }}{{ $words = append $words . }}{{ end }}
-  {{- with .replicationFactor }}{{ $words = concat $words (list "--replication-factor" .) }}{{ end }}
-  {{- range $key, $value := .config }}{{ $words = append $words (print $key "=" (include "skiff.text" $value)) }}{{ end }}
-{{ if .partitions }}apply_topic{{ else }}skiff topic apply{{ end }}{{ include "skiff.words" $words }}
+  {{- if .absent }}
+skiff acls --remove --force{{ include "skiff.words" $words }}
+  {{- end }}
 {{- end }}
 {{- end }}

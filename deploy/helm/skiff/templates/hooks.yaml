@@ -19,7 +19,7 @@ data:
     MIN_INSYNC_REPLICAS={{ get $settings "min.insync.replicas" | int }}
     DRAIN_THROTTLE={{ $.Values.drainThrottle }}
   {{- if eq $hook "apply" }}
-  {{- dict "declared.sh" (include "skiff.declared" $ | trim) | toYaml | nindent 2 }}
+  {{- dict "cluster.json" (include "skiff.clusterFile" $) "removals.sh" (include "skiff.removals" $ | trim) | toYaml | nindent 2 }}
   {{- end }}
 ---
 apiVersion: batch/v1

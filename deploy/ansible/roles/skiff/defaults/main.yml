@@ -25,6 +25,9 @@ skiff_package: ""
 skiff_tool_binary: ""
 
 skiff_topics: []
+skiff_cluster_file: ""
+skiff_passwords: {}
+skiff_prune: false
 skiff_wait_seconds: 600
 skiff_drain_throttle: ""
 skiff_purge_data: false

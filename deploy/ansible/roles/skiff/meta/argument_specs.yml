@@ -79,6 +79,15 @@ argument_specs:
       skiff_tool_binary:
         description: A current program that checks settings and asks the cluster. Only needed to install 0.1.0, which can do neither.
         type: str
+      skiff_cluster_file:
+        description: A file for `skiff apply` on the control machine, with topics, users, ACLs and quotas.
+        type: str
+      skiff_passwords:
+        description: The passwords for that file, by the names that its users give as passwordFile.
+        type: dict
+      skiff_prune:
+        description: Also delete what that file lacks.
+        type: bool
       skiff_topics:
         description: Topics to create or to change. Other topics and other settings stay as they are.
         type: list
