@@ -11,7 +11,7 @@
 #include "broker/http/server.h"
 #include "broker/registry/core/registry.h"
 #include "broker/registry/rest.h"
-#include "broker/registry/schemas_topic.h"
+#include "broker/registry/topic/schemas_topic.h"
 #include "common/config/review.h"
 #include "controller/metadata/delta.h"
 #include "controller/security/node_security.h"

@@ -4,7 +4,7 @@ SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run stop drop_operati
                       progress_begin isatty profile_current)
 # programs/crypto_model.c, and the login of commands.
 SIM_SECURITY_WRAP := $(call wrap,crypto_pbkdf2 $(addprefix public_key_,of_curve destroy verifies) credentials_get)
-$(call program, sim, tests/sim/programs/*.c tests/sim/*_scenario/*.c broker/registry/rest_queue.c broker/registry/schemas_topic.c, \
+$(call program, sim, tests/sim/programs/*.c tests/sim/*_scenario/*.c broker/registry/rest_queue.c, \
   $(SIM_ARCHIVES) $(PURE_ARCHIVES) $(foreach f,admin backup link nodes,$(call archives,broker/cli/$f)), $(SIM_WRAP) $(SIM_COMMAND_WRAP) \
   $(SIM_SECURITY_WRAP))
 sim: $(B)/sim

@@ -1,4 +1,4 @@
-#include "broker/registry/schemas_topic.h"
+#include "broker/registry/topic/schemas_topic.h"
 
 #include "broker/registry/core/records.h"
 #include "common/array.h"
