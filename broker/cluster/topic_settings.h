@@ -31,6 +31,7 @@ struct topic_settings {
     /* The notes of controller/metadata/links.h, or NULL. Only the settings of replicas have them. */
     const struct Skiff__LinkedTopic *linked;
     const char *read_only_for;
+    const struct schema_rules *schema_rules; /* NULL: records are not checked. Only the settings of replicas have them. */
 };
 
 /* Kafka's defaults, which server.properties overrides. */

@@ -159,10 +159,8 @@ static struct rest *create_rest(const struct rest_options *options)
     map_init(&rest->clients, 0);
     image_init(&rest->image, env_random64(rest->env));
     image_delta_init(&rest->delta, &rest->image);
-    rest->topic =
-        (struct schemas_topic){.env = rest->env, .config = options->config, .image = &rest->image, .own_port = options->broker_port};
-    if (!*host || strcmp(host, "0.0.0.0") == 0) host = "127.0.0.1";
-    (void)snprintf(rest->topic.own_host, sizeof rest->topic.own_host, "%s", strcmp(host, "::") == 0 ? "::1" : host);
+    rest->topic = (struct schemas_topic){.env = rest->env, .config = options->config, .image = &rest->image};
+    schemas_topic_set_own_address(&rest->topic, host, options->broker_port);
     rest_queue_init(rest);
     schemas_topic_init(&rest->topic);
     return rest;

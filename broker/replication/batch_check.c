@@ -10,7 +10,7 @@
 #define BRIEFLY_CONVERTED    ((size_t)32 << 10)  /* ... and the same if it must also be compressed again */
 #define EXPANSION_MAX        64
 #define DECOMPRESSED_LEAST   ((int64_t)64 << 20)
-#define CONVERTED_MAX        ((size_t)64 << 20) /* the limit for a batch that is compressed again, because it is held in memory */
+#define CONVERTED_MAX        ((size_t)64 << 20) /* the limit for a batch that is compressed again or has schemas, because it is held in memory */
 #define ZSTD_FROM_VERSION    7
 #define FAULTS_MAX           1000
 #define COMPRESSION_OF(head) ((enum compression)((head)[RECORD_BATCH_CRC_FROM + 1] & RECORD_BATCH_COMPRESSION))
@@ -67,13 +67,20 @@ static void rewrite(struct batch_check *check, const struct record_batch *batch,
     }
 }
 
-static void convert(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch, enum compression codec,
-                    int32_t level)
+/* Validates the batch. Returns its decompressed records, or NULL if it is invalid or not compressed. */
+static struct buf *open_checked(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch)
 {
     struct record_batch_rules rules = check->rules;
     struct buf *opened = NULL;
     rules.decompressed_max = min_size(rules.decompressed_max, CONVERTED_MAX);
     check->verdict = record_batch_validate_and_open(walker, batch, &rules, &opened);
+    return opened;
+}
+
+static void convert(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch, enum compression codec,
+                    int32_t level)
+{
+    struct buf *opened = open_checked(check, walker, batch);
     if (check->verdict.error == KAFKA_NONE) rewrite(check, batch, opened ? buf_slice(opened) : record_batch_payload(batch), codec, level);
     buf_unref(opened);
 }
@@ -85,6 +92,24 @@ static void correct_time(const struct batch_check *check, const struct record_ba
     if (check->is_timed_by_log || check->verdict.max_timestamp == batch->max_timestamp) return;
     uint8_t *bytes = check->buf->data + (check->records.p - check->buf->data);
     record_batch_set_max_timestamp(bytes, check->records.n, check->verdict.max_timestamp);
+}
+
+static NOINLINE void check_with_schemas(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch)
+{
+    struct buf *opened = open_checked(check, walker, batch);
+    struct slice records = opened ? buf_slice(opened) : record_batch_payload(batch);
+    enum compression own = record_batch_compression(batch), codec = check->is_recompressed ? check->compression : own;
+    if (check->verdict.error == KAFKA_NONE) record_check_run(check->schemas, batch, records, check->is_on_loop);
+    if (check->schemas->state == RECORD_CHECK_PASSED && (codec != own || check->verdict.is_misnumbered))
+        rewrite(check, batch, records, codec, check->is_recompressed ? check->level : compression_default_level(codec));
+    else if (check->schemas->state == RECORD_CHECK_PASSED)
+        correct_time(check, batch);
+    buf_unref(opened);
+}
+
+static bool is_in_schema_state(const struct batch_check *check, enum record_check_state state)
+{
+    return check->schemas && check->verdict.error == KAFKA_NONE && check->schemas->state == state;
 }
 
 void batch_check_run(struct batch_check *check, struct record_walker *walker)
@@ -101,7 +126,9 @@ void batch_check_run(struct batch_check *check, struct record_walker *walker)
         check->verdict = refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "zstd requires Produce version 7 or later.");
         return;
     }
-    if (check->is_recompressed && codec != check->compression) {
+    if (check->schemas) {
+        check_with_schemas(check, walker, &batch);
+    } else if (check->is_recompressed && codec != check->compression) {
         convert(check, walker, &batch, check->compression, check->level);
     } else {
         check->verdict = record_batch_validate(walker, &batch, &check->rules);
@@ -117,6 +144,8 @@ void batch_check_deinit(struct batch_check *check)
 {
     mem_free(check->faults);
     check->faults = NULL;
+    if (check->schemas) record_check_destroy(check->schemas);
+    check->schemas = NULL;
 }
 
 static void check_free(struct batch_check *check)
@@ -143,7 +172,8 @@ struct check_job {
 struct batch_checker {
     struct env *env;
     struct record_walker *walker; /* the loop's */
-    struct list waiting;
+    struct list waiting;          /* for a job */
+    struct list looking_up;       /* checks that wait for schemas */
     struct check_job *jobs[JOBS];
 };
 
@@ -175,6 +205,48 @@ static void job_start(struct check_job *job)
     if (!list_is_empty(&job->checks)) env_work(checker->env, &job->op, job_work, job);
 }
 
+static void on_schemas_looked_up(void *user);
+
+static void queue_check(struct batch_checker *checker, struct batch_check *check)
+{
+    if (is_in_schema_state(check, RECORD_CHECK_NEEDS_SCHEMAS)) {
+        check->checker = checker;
+        list_push_back(&checker->looking_up, &check->node);
+        record_check_look_up(check->schemas, on_schemas_looked_up, check);
+        return;
+    }
+    list_push_back(&checker->waiting, &check->node);
+    for (size_t i = 0; i < JOBS; i++) {
+        struct check_job *job = checker->jobs[i];
+        if (!list_is_empty(&job->checks)) continue;
+        if (!job->walker) job->walker = record_walker_create();
+        job_start(job);
+        return;
+    }
+}
+
+static bool is_check_open(const struct batch_check *check)
+{
+    return is_in_schema_state(check, RECORD_CHECK_NEEDS_SCHEMAS) || is_in_schema_state(check, RECORD_CHECK_NEEDS_TIME);
+}
+
+static void end_or_queue_check(struct batch_checker *checker, struct batch_check *check)
+{
+    if (check->part && is_check_open(check)) {
+        queue_check(checker, check);
+        return;
+    }
+    check->done(check);
+    check_free(check);
+}
+
+static void on_schemas_looked_up(void *user)
+{
+    struct batch_check *check = user;
+    list_remove(&check->node);
+    end_or_queue_check(check->checker, check);
+}
+
 static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
@@ -184,11 +256,7 @@ static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
     list_init(&checked);
     for (struct list_node *node; (node = list_pop_front(&job->checks));) list_push_back(&checked, node);
     job_start(job);
-    for (struct list_node *node; (node = list_pop_front(&checked));) {
-        struct batch_check *check = check_of(node);
-        check->done(check);
-        check_free(check);
-    }
+    for (struct list_node *node; (node = list_pop_front(&checked));) end_or_queue_check(job->checker, check_of(node));
 }
 
 static void drop_checks(struct list *checks)
@@ -214,6 +282,7 @@ struct batch_checker *batch_checker_create(struct env *env)
     checker->env = env;
     checker->walker = record_walker_create();
     list_init(&checker->waiting);
+    list_init(&checker->looking_up);
     for (size_t i = 0; i < JOBS; i++) {
         struct check_job *job = mem_alloc(sizeof *job);
         *job = (struct check_job){.op = {.done = on_job_done, .dropped = on_job_dropped}, .checker = checker};
@@ -227,6 +296,7 @@ void batch_checker_destroy(struct batch_checker *checker)
 {
     if (!checker) return;
     drop_checks(&checker->waiting);
+    drop_checks(&checker->looking_up);
     for (size_t i = 0; i < JOBS; i++) {
         struct check_job *job = checker->jobs[i];
         job->checker = NULL;
@@ -251,23 +321,18 @@ bool batch_checker_try(struct batch_checker *checker, struct batch_check *check)
     size_t size = check->records.n, cap = check->rules.decompressed_max;
     bool is_refused = size < RECORD_BATCH_HEADER || size > check->rules.bytes_max;
     bool converts = !is_refused && is_converted(check);
-    if (!is_refused && size >= LONG_FROM && (converts || is_opened(check))) return false;
+    if (!is_refused && size >= LONG_FROM && (converts || check->schemas || is_opened(check))) return false;
     size_t cap_here = min_size(cap, converts ? BRIEFLY_CONVERTED : BRIEFLY_OPENED_MAX);
     check->rules.decompressed_max = cap_here;
+    check->is_on_loop = true;
     batch_check_run(check, checker->walker);
     check->rules.decompressed_max = cap;
-    return !check->verdict.is_beyond_cap || cap_here == cap;
+    return (!check->verdict.is_beyond_cap || cap_here == cap) && !is_check_open(check);
 }
 
 void batch_checker_submit(struct batch_checker *checker, struct batch_check *check)
 {
     (void)buf_ref(check->buf);
-    list_push_back(&checker->waiting, &check->node);
-    for (size_t i = 0; i < JOBS; i++) {
-        struct check_job *job = checker->jobs[i];
-        if (!list_is_empty(&job->checks)) continue;
-        if (!job->walker) job->walker = record_walker_create();
-        job_start(job);
-        return;
-    }
+    check->is_on_loop = false;
+    queue_check(checker, check);
 }

@@ -6,10 +6,14 @@
  *        v
  *   batch_checker_submit() ---- on another thread, together with other waiting batches ----> done()
  *
+ * If the topic has a schema.check, the records are also checked against their schemas. A batch with a schema that the shard does not have
+ * is submitted, too. It waits for the lookup, and is then checked again on another thread.
+ *
  * The other thread uses only the fields under "In" and "Out", and the bytes of the batch. */
 #ifndef SKIFF_BROKER_REPLICATION_BATCH_CHECK_INTERNAL_H
 #define SKIFF_BROKER_REPLICATION_BATCH_CHECK_INTERNAL_H
 
+#include "broker/registry/check/record_check.h"
 #include "common/env.h"
 #include "common/list.h"
 #include "proto/records/record_batch.h"
@@ -26,12 +30,15 @@ struct batch_check {
     enum compression compression;
     int32_t level;
     struct record_batch_rules rules;
+    struct record_check *schemas; /* owned; NULL: the topic has no schema.check. Its state matters only if `verdict` has no error. */
     /* Out. */
     struct record_batch_verdict verdict;
     struct record_fault *faults; /* the invalid records; NULL: there are none, or the batch as a whole is invalid */
     int32_t fault_count;
     int32_t last_offset_delta;
     struct buf *converted; /* a reference to the batch to append instead; NULL: append it as it came */
+    bool is_on_loop;       /* for the checker */
+    struct batch_checker *checker; /* for the checker, during a lookup */
     /* For the owner. */
     struct produce_partition *part; /* NULL: the request no longer waits */
     void (*done)(struct batch_check *check);
@@ -41,7 +48,7 @@ struct batch_check {
 
 /* The most that a batch may expand to: 64 times the topic's limit for a batch, but at least 64 MiB. */
 size_t batch_check_decompressed_max(int64_t message_bytes_max);
-/* Frees `faults`. The caller owns `converted`. */
+/* Frees `faults` and `schemas`. The caller owns `converted`. */
 void batch_check_deinit(struct batch_check *check);
 /* Checks the batch on this thread, however long it takes. */
 void batch_check_run(struct batch_check *check, struct record_walker *walker);

@@ -56,6 +56,7 @@ struct replica_manager_options {
     uint64_t locked_dirs;      /* from shard_layout_settle() */
     struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
     struct local_calls *local; /* towards this broker; see struct peer_network */
+    struct schema_finder *schema_finder; /* for topics with schema.check; of the first shard */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
     struct cleaner_settings cleaner;
@@ -158,6 +159,7 @@ struct produce_partition {
     struct produce_waiter waiter;
     struct buf *buf;           /* contains `records` while they wait for the append */
     struct batch_check *check; /* NULL: no check is under way */
+    struct record_check *failed_schemas; /* the batch is to be refused when it is the first in the queue; otherwise NULL */
     int32_t last_offset_delta;
     int64_t producer_id; /* -1: not idempotent */
     int16_t producer_epoch;

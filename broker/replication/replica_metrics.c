@@ -177,6 +177,8 @@ static void put_counters(struct metrics *metrics, const struct replica_counters 
     metrics_put(metrics, METRIC_REPLICATION_BYTES_OUT, (double)counters->replication_bytes_out);
     metrics_put(metrics, METRIC_PRODUCE_BATCHES, (double)counters->produce_batches);
     metrics_put(metrics, METRIC_PRODUCE_FAILED, (double)counters->produce_failed);
+    metrics_put(metrics, METRIC_SCHEMA_REFUSED_RECORDS, (double)counters->schema_refused_records);
+    metrics_put(metrics, METRIC_SCHEMA_POSTPONED_BATCHES, (double)counters->schema_postponed_batches);
     metrics_put(metrics, METRIC_FETCH_PARTITIONS, (double)counters->fetch_partitions);
     metrics_put(metrics, METRIC_FETCH_FAILED, (double)counters->fetch_failed);
     metrics_put(metrics, METRIC_ISR_SHRINKS, (double)counters->isr_shrinks);

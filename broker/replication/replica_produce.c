@@ -10,7 +10,9 @@
 #include "broker/replication/replica_tier_internal.h"
 #include "common/arena.h"
 #include "common/checked.h"
+#include "common/log_limit.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "proto/records/record_batch.h"
 
 #include <stdio.h>
@@ -24,6 +26,8 @@ static struct produce_part *produce_part(const struct replica *replica) { return
 
 struct produce_queue {
     struct batch_checker *checker;
+    struct schema_cache *schemas; /* NULL until a topic with schema.check gets a batch */
+    struct log_limit schema_refusals;
     struct list to_append; /* replicas that have batches in `produced` */
     struct list waiting;   /* requests */
     struct list answered;  /* requests: done() is due */
@@ -214,6 +218,8 @@ static void dequeue(struct produce_partition *part)
     part->buf = NULL;
     if (part->check) part->check->part = NULL;
     part->check = NULL;
+    if (part->failed_schemas) record_check_destroy(part->failed_schemas);
+    part->failed_schemas = NULL;
     count_dequeued(part->request);
 }
 
@@ -221,6 +227,10 @@ static void dequeue(struct produce_partition *part)
 static void take_checked(struct produce_partition *part, struct batch_check *check)
 {
     part->last_offset_delta = check->last_offset_delta;
+    if (check->schemas && check->schemas->state != RECORD_CHECK_PASSED) {
+        part->failed_schemas = check->schemas;
+        check->schemas = NULL;
+    }
     if (!check->converted) return;
     buf_unref(part->buf);
     part->buf = check->converted;
@@ -314,6 +324,13 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     return error;
 }
 
+static NOINLINE struct record_check *create_record_check(const struct replica *replica)
+{
+    struct replica_manager *m = replica->manager;
+    if (!m->produces->schemas) m->produces->schemas = schema_cache_create(m->env, m->options.schema_finder);
+    return record_check_create(m->produces->schemas, replica->settings->schema_rules);
+}
+
 static void admit(const struct replica *replica, struct produce_partition *part)
 {
     enqueue(replica, part);
@@ -322,6 +339,8 @@ static void admit(const struct replica *replica, struct produce_partition *part)
         return;
     }
     struct batch_check check = describe_check(replica, part);
+    /* A restore brings back what was accepted once, maybe before the schemas. */
+    if (replica->settings->schema_rules && !part->request->is_restore) check.schemas = create_record_check(replica);
     if (!batch_checker_try(replica->manager->produces->checker, &check)) {
         check_elsewhere(part, &check);
         return;
@@ -389,6 +408,7 @@ static void begin_produce(struct replica_manager *m, struct replica_produce *req
         part->is_marker = false;
         part->buf = NULL;
         part->check = NULL;
+        part->failed_schemas = NULL;
         list_node_init(&part->node);
         list_node_init(&part->waiter.node);
     }
@@ -502,16 +522,65 @@ static struct producer_origin origin_of_produced(const struct produce_partition 
                                     .guarded_end = part->guard.log_end};
 }
 
+static bool is_in_log_already(const struct replica *replica, const struct produce_partition *part)
+{
+    const struct producer_batch *original = NULL;
+    struct producer_event event = {.producer_id = part->producer_id,
+                                   .producer_epoch = part->producer_epoch,
+                                   .first_sequence = part->sequence,
+                                   .offset_delta = part->last_offset_delta};
+    return part->producer_id >= 0 && producer_state_check(plog_producers(replica->log), &event, &original) == PRODUCER_DUPLICATE &&
+           !MUTANT("schema_check_refuses_retry");
+}
+
+static void explain_failed_schemas(struct produce_partition *part)
+{
+    const struct record_check *check = part->failed_schemas;
+    struct replica_manager *m = part->request->manager;
+    struct arena *arena = part->request->arena;
+    log_line_limited(env_logger(m->env), &m->produces->schema_refusals, env_now_us(m->env), "batches that schema checks refused", "schemas",
+                     "%s", check->message);
+    if (!arena) return;
+    struct record_fault *faults = arena_calloc(arena, (size_t)check->fault_count, sizeof *faults);
+    for (int32_t i = 0; i < check->fault_count; i++) {
+        faults[i] = check->faults[i];
+        faults[i].message = arena_text(arena, slice_str(faults[i].message));
+    }
+    part->error_message = arena_text(arena, slice_str(check->message));
+    part->faults = faults;
+    part->fault_count = check->fault_count;
+}
+
+/* broker/registry/check/DESIGN.md says why this waits until the batch is the first in the queue. */
+static NOINLINE void refuse_by_schemas(struct produce_partition *part)
+{
+    struct replica_counters *counters = &part->request->manager->counters;
+    bool is_final = part->failed_schemas->state == RECORD_CHECK_REFUSED;
+    counters->schema_refused_records += is_final ? (uint64_t)part->last_offset_delta + 1 : 0;
+    counters->schema_postponed_batches += !is_final;
+    explain_failed_schemas(part);
+    dequeue(part);
+    if (is_final)
+        settle_refused(part, KAFKA_INVALID_RECORD);
+    else
+        (MUTANT("schema_wait_leaves_no_gap") ? settle_refused : settle_postponed)(part, KAFKA_NOT_ENOUGH_REPLICAS);
+}
+
 /* Takes up to APPEND_BATCHES_MAX batches from the queue. Refuses those that may no longer be appended. */
 static size_t collect_produce(const struct replica *replica, struct produce_partition **parts, struct plog_batch *batches)
 {
     struct produce_partition *part = NULL;
     size_t count = 0;
     while (count < APPEND_BATCHES_MAX && (part = next_checked(replica)) != NULL) {
+        if (part->failed_schemas && count > 0) break; /* the log must have the earlier ones first */
         enum kafka_error error = check_append(replica, part);
         if (error != KAFKA_NONE) {
             dequeue(part);
             settle_postponed(part, error);
+            continue;
+        }
+        if (part->failed_schemas && !is_in_log_already(replica, part)) {
+            refuse_by_schemas(part);
             continue;
         }
         parts[count] = part;
@@ -618,6 +687,7 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env)
     while (list_pop_front(&queue->answered) != NULL) continue;
     env_timer_clear(env, &queue->resume);
     batch_checker_destroy(queue->checker);
+    schema_cache_destroy(queue->schemas);
     producer_gaps_deinit(&queue->gaps);
     mem_free(queue);
 }

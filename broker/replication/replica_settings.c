@@ -1,4 +1,5 @@
 /* The settings of a topic, shared by its replicas. They never change: after a change of the metadata each replica takes new ones. */
+#include "broker/registry/check/schema_rules.h"
 #include "broker/replication/replica_internal.h"
 #include "common/mem.h"
 #include "controller/metadata/links.h"
@@ -7,7 +8,7 @@ struct shared_settings {
     struct topic_settings settings;
     struct uuid topic_id;
     uint32_t references;
-    struct arena arena; /* for the settings of a link */
+    struct arena arena; /* for the settings of a link, and the schema rules */
 };
 
 struct settings_cache {
@@ -32,6 +33,7 @@ const struct topic_settings *replica_settings_ref(struct replica_manager *m, con
         cache->last->references = 1;
         topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, &cache->last->settings);
         take_link_notes(cache->last, topic);
+        cache->last->settings.schema_rules = schema_rules_read(topic, &cache->last->arena);
     }
     cache->last->references++;
     return &cache->last->settings;

@@ -6,6 +6,7 @@
 #include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/link/links.h"
+#include "broker/registry/check/schema_finder.h"
 #include "broker/server/broker_metrics.h"
 #include "broker/server/catalog.h"
 #include "broker/server/server_internal.h"
@@ -193,6 +194,7 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     links_apply(shard->links, &shard->delta);
     note_late_brokers(shard, now_us);
     if (is_first_shard(shard)) health_check_on_metadata(shard->node->health);
+    if (is_first_shard(shard)) schema_finder_on_image(shard->node->schemas);
     image_delta_clear(&shard->delta, &shard->image);
     controller_channel_on_applied(shard->controller, announce);
     leader_hold_on_image(&shard->dispatch.hold, now_us);
@@ -315,6 +317,7 @@ static enum err open_replicas(struct broker_shard *shard, const struct log_dir_n
     options.scrub_bytes_per_second = max_i64(options.scrub_bytes_per_second / count, options.scrub_bytes_per_second > 0);
     options.dialer = node_security_to_brokers(shard->security);
     options.local = &shard->local;
+    options.schema_finder = node->schemas;
     options.on_failed = on_disks_failed;
     options.recovery_progress = &node->recovery;
     options.on_leader_lost = on_leader_lost;
@@ -406,10 +409,19 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->admit_user = shard;
 }
 
+static struct schema_finder *create_schema_finder(struct broker_shard *shard)
+{
+    size_t own = shard->node->listeners.inter_broker;
+    return schema_finder_create(&(struct schema_finder_options){shard->env, shard->config, &shard->image,
+                                                                node_security_to_brokers(shard->security),
+                                                                shard->node->listeners.items[own].host, shard->node->ports[own]});
+}
+
 enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_names *dirs, char reason[static CONFIG_LINE_MAX])
 {
     struct broker_node *node = shard->node;
     ASSERT(shard->state == BROKER_STARTING && shard->replicas == NULL);
+    if (is_first_shard(shard)) node->schemas = create_schema_finder(shard);
     enum err err = open_replicas(shard, dirs, reason);
     if (err) return err;
     open_controller_channel(shard);
@@ -465,6 +477,7 @@ void broker_shard_destroy(struct broker_shard *shard)
         controller_channel_destroy(shard->controller);
     }
     if (shard->replicas) replica_manager_destroy(shard->replicas);
+    if (is_first_shard(shard)) schema_finder_destroy(shard->node->schemas);
     group_coordinator_destroy(shard->groups);
     queues_destroy(shard->queues);
     hanging_watch_destroy(shard->hanging);

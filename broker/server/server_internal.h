@@ -63,6 +63,7 @@ struct broker_node {
     struct shard_layout layout;
     struct broker_shard *shards[SHARDS_MAX];
     struct dispatch *dispatches[SHARDS_MAX];
+    struct schema_finder *schemas; /* the first shard's; all send lookups to it */
     struct node_disks *disks;    /* shard_rounds.c; NULL with one shard */
     struct health_check *health; /* NULL until the broker is active */
     bool is_listening;

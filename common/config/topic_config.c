@@ -1,5 +1,7 @@
 #include "common/config/topic_config.h"
 
+#include "common/str.h"
+
 #include "common/array.h"
 
 const struct setting topic_config_table[TOPIC_CONFIG_COUNT] = {
@@ -57,4 +59,9 @@ struct slice topic_config_of_file(const struct config *file, enum topic_config k
     if (broker_key == CONFIG_COUNT || !config_is_set(file, broker_key)) return SLICE_NULL;
     *name = config_table[broker_key].name;
     return file->values[broker_key].text;
+}
+
+bool topic_may_check_schemas(struct slice topic)
+{
+    return !str_list_has(SLICE_LITERAL("__consumer_offsets,__transaction_state,__share_group_state,_schemas"), topic);
 }

@@ -4,6 +4,9 @@
 
 #include "common/config/config.h"
 
+#define SUBJECT_STRATEGY(name) "io.confluent.kafka.serializers.subject." name "Strategy"
+#define SUBJECT_STRATEGIES     SUBJECT_STRATEGY("TopicName") "|" SUBJECT_STRATEGY("RecordName") "|" SUBJECT_STRATEGY("TopicRecordName")
+
 enum topic_config {
 #define TOPIC_CONFIG(id, name, type, default_text, range, use, broker_name, doc) TOPIC_CONFIG_##id,
 #include "common/config/topic_config.def"
@@ -23,5 +26,14 @@ static inline bool topic_config_is_of_delays(const struct setting *setting)
     return setting == &topic_config_table[TOPIC_CONFIG_SHARE_DELAY_MS] ||
            setting == &topic_config_table[TOPIC_CONFIG_SHARE_DELAY_HEADERS_ENABLE];
 }
+
+static inline bool topic_config_is_of_schemas(const struct setting *setting)
+{
+    ptrdiff_t key = setting - topic_config_table;
+    return key == TOPIC_CONFIG_SCHEMA_CHECK || key == TOPIC_CONFIG_SCHEMA_CHECK_KEYS ||
+           (key >= TOPIC_CONFIG_CONFLUENT_KEY_VALIDATION && key <= TOPIC_CONFIG_CONFLUENT_VALUE_STRATEGY);
+}
+/* False for the topics of the coordinators and of the registry, whose records have no schemas. */
+bool topic_may_check_schemas(struct slice topic);
 
 #endif

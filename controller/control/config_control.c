@@ -194,7 +194,7 @@ static struct refusal check_tiering(struct control *control)
     return feature_check_level(control, SKIFF_LEVEL_TIERS, "Topics with tiered storage");
 }
 
-static struct refusal check_topic_value(struct control *control, struct slice name, struct slice value)
+static struct refusal check_topic_value(struct control *control, struct slice topic, struct slice name, struct slice value)
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
     if (!setting) return REFUSE(control, INVALID_CONFIG, "Unknown topic config name: %.*s", SLICE_ARG(name));
@@ -206,6 +206,13 @@ static struct refusal check_topic_value(struct control *control, struct slice na
     if (setting == &topic_config_table[TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES]) {
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Topics with internal.segment.bytes");
         if (is_refused(refusal)) return refusal;
+    }
+    if (topic_config_is_of_schemas(setting)) {
+        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SCHEMA_CHECK, "Topics that check schemas");
+        if (is_refused(refusal)) return refusal;
+        if (!topic_may_check_schemas(topic))
+            return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name,
+                          SLICE_ARG(topic));
     }
     if (topic_config_is_of_delays(setting)) {
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_QUEUES, "Topics with delayed records");
@@ -264,7 +271,7 @@ static struct refusal check_unknown_of_broker(const struct config_edit *edit, st
 /* The broker that forwards the request has checked broker configs with its own table. That of an older version allows more. */
 static struct refusal check_named(const struct config_edit *edit, struct slice name, struct slice value)
 {
-    if (edit->type == CONFIG_RESOURCE_TOPIC) return check_topic_value(edit->control, name, value);
+    if (edit->type == CONFIG_RESOURCE_TOPIC) return check_topic_value(edit->control, slice_str(edit->resource_name), name, value);
     if (edit->type == CONFIG_RESOURCE_CLIENT_METRICS) return check_client_metrics_value(edit, name, value);
     const struct setting *setting = setting_of(edit, name);
     if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
@@ -582,8 +589,8 @@ void config_alter(struct control *control, const struct alter_configs_request *r
     map_deinit(&counts);
 }
 
-struct refusal config_check_new_topic(struct control *control, const struct create_topics_request_configs *configs, int32_t count,
-                                      const struct topic_default *defaults)
+struct refusal config_check_new_topic(struct control *control, struct slice topic, const struct create_topics_request_configs *configs,
+                                      int32_t count, const struct topic_default *defaults)
 {
     struct slice own[TOPIC_CONFIG_COUNT] = {{0}};
     char reason[CONFIG_LINE_MAX];
@@ -593,7 +600,7 @@ struct refusal config_check_new_topic(struct control *control, const struct crea
             return REFUSE(control, INVALID_CONFIG, "Null value not supported for topic configs: %.*s", SLICE_ARG(configs[i].name));
         if (has_key_before(&configs->name, i, sizeof *configs, configs[i].name))
             return REFUSE(control, INVALID_CONFIG, "Duplicate topic config: %.*s", SLICE_ARG(configs[i].name));
-        struct refusal refusal = check_topic_value(control, configs[i].name, configs[i].value);
+        struct refusal refusal = check_topic_value(control, topic, configs[i].name, configs[i].value);
         if (is_refused(refusal)) return refusal;
         own[setting_find(topic_config_table, TOPIC_CONFIG_COUNT, configs[i].name) - topic_config_table] = configs[i].value;
     }

@@ -13,7 +13,7 @@ void config_incremental_alter(struct control *control, const struct incremental_
 void config_alter(struct control *control, const struct alter_configs_request *request, struct alter_configs_response *response);
 
 /* Checks the configs of a topic that is being created, also together with the defaults. */
-struct refusal config_check_new_topic(struct control *control, const struct create_topics_request_configs *configs, int32_t count,
-                                      const struct topic_default *defaults);
+struct refusal config_check_new_topic(struct control *control, struct slice topic, const struct create_topics_request_configs *configs,
+                                      int32_t count, const struct topic_default *defaults);
 
 #endif

@@ -242,7 +242,8 @@ static struct refusal create_one(struct creation *creation, const struct create_
     if (!is_refused(refusal) && image_topic_by_name(control->image, topic->name))
         refusal = REFUSE(control, TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", SLICE_ARG(topic->name));
     if (!is_refused(refusal)) refusal = check_collision(control, &creation->taken, topic->name);
-    if (!is_refused(refusal)) refusal = config_check_new_topic(control, topic->configs, topic->configs_count, creation->defaults);
+    if (!is_refused(refusal))
+        refusal = config_check_new_topic(control, topic->name, topic->configs, topic->configs_count, creation->defaults);
     if (is_refused(refusal)) return refusal;
 
     struct growth growth = {.control = control, .placement = &creation->placement, .topic_id = new_topic_id(control)};

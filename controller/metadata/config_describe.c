@@ -141,8 +141,10 @@ static void describe_config_topic(const struct asked_node *node, const struct de
         topic_chain(&chain, node, topic, (enum topic_config)i);
         if (chain.count == 0 && topic_config_table[i].use == SETTING_INTERNAL) continue;
         /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with one of these, and a copy must not become expendable. */
-        describe_one_config(node, request, &topic_config_table[i], &chain,
-                            i == TOPIC_CONFIG_DISK_PRIORITY || topic_config_is_of_delays(&topic_config_table[i]), out);
+        const struct setting *setting = &topic_config_table[i];
+        describe_one_config(node, request, setting, &chain,
+                            i == TOPIC_CONFIG_DISK_PRIORITY || topic_config_is_of_delays(setting) || topic_config_is_of_schemas(setting),
+                            out);
     }
 }
 

@@ -15,6 +15,7 @@
 #define SKIFF_LEVEL_SAFE_DELETION 8 /* replicas that refuse a truncation, deleted topics that are kept, the owner of the object store */
 #define SKIFF_LEVEL_DEMOTION      8 /* brokers ping each other, and unhealthy ones are demoted */
 #define SKIFF_LEVEL_LINKS         8 /* links to other clusters, and the batch at which a log forgets its producers */
+#define SKIFF_LEVEL_SCHEMA_CHECK  8 /* leaders check records against their schemas */
 #define SKIFF_LEVEL_MAX           8
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

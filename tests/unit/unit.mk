@@ -6,7 +6,7 @@ named = $(filter $(addprefix %/test_,$1),$(UNIT))
 UNIT_SLOW := $(call named,disk_move group_snapshot journal_crash log_clean log_recovery log_torn log_txn request_limits)
 # `make long-sim` runs these a second time, on nodes with three shards. The others look into the files or the timing of one.
 UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off demotion error_versions full_disk group_coordinator handlers log_admin \
-                  produce_records produce_refusal produce_txn refusal request_limits settings_told tiers txn_coordinator waiting_requests)
+                  produce_records produce_refusal produce_txn refusal request_limits schema_check settings_told tiers txn_coordinator waiting_requests)
 
 # Its system calls answer as some kernels and signals make them.
 LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync getaddrinfo)

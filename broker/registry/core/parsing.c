@@ -120,31 +120,36 @@ json_t *rest_sort_references(struct rest_call *call, const json_t *references)
 
 /* ---- texts ---- */
 
-/* `source` says only how to parse. NULL: see *error. */
-static struct schema *parse_body_as(struct rest_call *call, const char *subject, const json_t *body, struct schema_source source,
-                                    struct slice *error)
+bool rest_fill_source(struct rest_call *call, const char *subject, const json_t *body, struct schema_source *source, struct slice *error)
 {
-    struct reference_walk walk = {.call = call, .is_new = source.is_new};
-    source.text = slice_str(doc_text(body, "schema"));
-    source.seed = call->catalog->seed;
-    if (!schema_type_parse(slice_str(doc_text(body, "schemaType")), &source.type)) {
+    struct reference_walk walk = {.call = call, .is_new = source->is_new};
+    source->text = slice_str(doc_text(body, "schema"));
+    source->seed = call->catalog->seed;
+    if (!schema_type_parse(slice_str(doc_text(body, "schemaType")), &source->type)) {
         *error = SLICE_LITERAL("Its type is not AVRO, JSON or PROTOBUF.");
-        return NULL;
+        return false;
     }
-    const json_t *config = source.is_new ? rest_config_in_force(call) : NULL;
-    source.needs_imports = json_is_true(doc_get(config, "validateFields"));
+    const json_t *config = source->is_new ? rest_config_in_force(call) : NULL;
+    source->needs_imports = json_is_true(doc_get(config, "validateFields"));
     if (json_is_false(doc_get(config, "validateNewSchemas"))) {
         walk.is_new = false;
-        source.is_new = source.type != SCHEMA_AVRO; /* no client could load what fails the checks of the other types */
+        source->is_new = source->type != SCHEMA_AVRO; /* no client could load what fails the checks of the other types */
     }
     if (doc_get(body, "references")) walk.found = arena_calloc(&call->arena, SCHEMA_REFERENCES_MAX, sizeof *walk.found);
     map_init(&walk.names, call->catalog->seed);
     bool is_complete = walk_references(&walk, subject, body);
     map_deinit(&walk.names);
     *error = walk.error;
-    source.references = walk.found;
-    source.reference_count = walk.count;
-    return is_complete ? schema_parse(&source, &call->arena, error) : NULL;
+    source->references = walk.found;
+    source->reference_count = walk.count;
+    return is_complete;
+}
+
+/* `source` says only how to parse. NULL: see *error. */
+static struct schema *parse_body_as(struct rest_call *call, const char *subject, const json_t *body, struct schema_source source,
+                                    struct slice *error)
+{
+    return rest_fill_source(call, subject, body, &source, error) ? schema_parse(&source, &call->arena, error) : NULL;
 }
 
 static struct schema *parse_schema_body(struct rest_call *call, const char *subject, const json_t *body, bool is_new, struct slice *error)

@@ -92,6 +92,8 @@ void rest_answer_version(struct rest_call *call, const struct subject_version *v
 
 /* ---- parsing.c ---- */
 
+/* Adds the type, the text and the references of `body` to a source that says only how to parse. False: see *error. */
+bool rest_fill_source(struct rest_call *call, const char *subject, const json_t *body, struct schema_source *source, struct slice *error);
 /* Parses a body as a schema of this subject, and returns its text in the arena. Null: *error says why; the call is not refused. */
 struct slice rest_schema_text(struct rest_call *call, const char *subject, json_t *body, bool is_new, enum schema_form form,
                               struct slice *error);

@@ -372,3 +372,11 @@ bool json_schema_read_value(struct value_codec *codec, const struct value_frame 
     const struct tree *json = tree_parse(&codec->work, frame->data, TREE_VALUE);
     return !codec->work.failed && json_schema_write_value(codec, SLICE_NULL, json);
 }
+
+struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *frame)
+{
+    (void)frame;
+    struct slice title = tree_get_string(&codec->work, ((const struct js_node *)codec->parsed)->json, "title");
+    if (title.n == 0) (void)value_refuse(codec, "the schema has no title to name its subject after");
+    return title.n ? title : SLICE_NULL;
+}

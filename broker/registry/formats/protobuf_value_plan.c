@@ -38,7 +38,7 @@ static struct pb_field pb_typed_field(const struct pb_node *node, const struct p
                              .needs_utf8 = node->file->syntax == 3};
 }
 
-static void pb_index_fields(struct work *work, struct pb_plan *plan)
+static struct items pb_names_of_fields(struct work *work, const struct pb_plan *plan)
 {
     struct items names = {0};
     for (struct pb_field *field = plan->fields; field < plan->fields + plan->field_count; field++) {
@@ -47,9 +47,20 @@ static void pb_index_fields(struct work *work, struct pb_plan *plan)
         both[1] = (struct pb_field_name){field->name, field};
         items_add(work, &names, &both[0]);
         if (!slice_equal(field->name, field->json_name)) items_add(work, &names, &both[1]);
+    }
+    return items_by_name(work, names);
+}
+
+/* If two fields would have one name in JSON, all keep the names of the schema. */
+static void pb_index_fields(struct work *work, struct pb_plan *plan)
+{
+    plan->by_name = pb_names_of_fields(work, plan);
+    bool is_ambiguous = items_repeated(plan->by_name) || items_find(work, plan->by_name, SLICE_LITERAL("@type"));
+    for (struct pb_field *field = plan->fields; field < plan->fields + plan->field_count; field++) {
+        if (is_ambiguous) field->json_name = field->name;
         if (field->is_required) items_add(work, &plan->required, field);
     }
-    plan->by_name = items_by_name(work, names);
+    if (is_ambiguous) plan->by_name = pb_names_of_fields(work, plan);
 }
 
 /* With a key that protoc would refuse, the field stays a list of entries. */

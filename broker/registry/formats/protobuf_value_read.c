@@ -447,9 +447,22 @@ static const struct pb_node *pb_read_indexes(struct value_codec *codec, struct r
     return NULL;
 }
 
+/* A header that ends with the id means the first message. */
+static struct reader pb_reader_of_indexes(const struct value_frame *frame)
+{
+    return reader_make(frame->indexes.n ? frame->indexes : frame->indexes.p ? SLICE_LITERAL("\0") : frame->data);
+}
+
+struct slice protobuf_type_name(struct value_codec *codec, const struct value_frame *frame)
+{
+    struct reader in = pb_reader_of_indexes(frame);
+    const struct pb_node *message = pb_read_indexes(codec, &in);
+    return message ? message->full_name : SLICE_NULL;
+}
+
 bool protobuf_read_value(struct value_codec *codec, const struct value_frame *frame)
 {
-    struct reader in = reader_make(frame->indexes.n ? frame->indexes : frame->indexes.p ? SLICE_LITERAL("\0") : frame->data);
+    struct reader in = pb_reader_of_indexes(frame);
     const struct pb_node *message = pb_read_indexes(codec, &in);
     const struct pb_plan *plan = message ? pb_plan_of(codec, message) : NULL;
     if (frame->indexes.p) in = reader_make(frame->data);

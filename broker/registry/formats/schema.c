@@ -96,6 +96,8 @@ void schema_destroy(struct schema *schema)
     mem_free(schema);
 }
 
+size_t schema_memory(const struct schema *schema) { return schema->arena.used; }
+
 struct slice schema_text(const struct schema *schema, enum schema_form form, struct arena *arena, struct slice *error)
 {
     struct work work;

@@ -58,6 +58,8 @@ struct schema;
 /* Copies what it needs from `source`. On failure returns NULL and sets *error to a sentence in `arena`. */
 struct schema *schema_parse(const struct schema_source *source, struct arena *arena, struct slice *error);
 void schema_destroy(struct schema *schema);
+/* The bytes that it takes. */
+size_t schema_memory(const struct schema *schema);
 
 enum schema_form {
     SCHEMA_CANONICAL,  /* what the registry stores and returns */

@@ -20,10 +20,11 @@ enum { MAGIC_ID, MAGIC_GUID };
 static const struct {
     bool (*read)(struct value_codec *codec, const struct value_frame *frame);
     bool (*write)(struct value_codec *codec, struct slice message, const struct tree *json);
+    struct slice (*type_name)(struct value_codec *codec, const struct value_frame *frame);
 } value_formats[] = {
-    [SCHEMA_AVRO] = {avro_read_value, avro_write_value},
-    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value},
-    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value},
+    [SCHEMA_AVRO] = {avro_read_value, avro_write_value, avro_type_name},
+    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value, json_schema_type_name},
+    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value, protobuf_type_name},
 };
 
 /* Names and values in an error come from a record, and may have been cut within a character. */
@@ -138,13 +139,27 @@ bool value_check(struct value_codec *codec, const struct value_frame *frame, str
     return read_value_frame(codec, frame, false, error);
 }
 
+static void end_value_budget(struct value_codec *codec, uint64_t *steps_left)
+{
+    codec->budget = UINT64_MAX;
+    *steps_left -= codec->work.steps < *steps_left ? codec->work.steps : *steps_left;
+}
+
 bool value_check_within(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left, struct value_error *error)
 {
     codec->budget = *steps_left;
     bool fits = value_check(codec, frame, error);
-    codec->budget = UINT64_MAX;
-    *steps_left -= codec->work.steps < *steps_left ? codec->work.steps : *steps_left;
+    end_value_budget(codec, steps_left);
     return fits;
+}
+
+struct slice value_type_name(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left, struct value_error *error)
+{
+    codec->budget = *steps_left;
+    begin_value_call(codec, frame->data.n, false, error);
+    struct slice name = value_formats[codec->type].type_name(codec, frame);
+    end_value_budget(codec, steps_left);
+    return end_value_call(codec, name.p != NULL) ? name : SLICE_NULL;
 }
 
 struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error)

@@ -49,6 +49,10 @@ NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *
 NODISCARD bool value_check_within(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left,
                                   struct value_error *error);
 
+/* The name that Confluent's RecordNameStrategy takes for the subject: of the Avro type, of the Protobuf message, or the JSON Schema's
+ * title. It lives as long as the schema. Null if there is none. `steps_left` is as for value_check_within(). */
+struct slice value_type_name(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left, struct value_error *error);
+
 /* The value as one line of JSON, without a line end and with all control characters escaped. It may have integers of 64 bits. Null if the
  * data does not fit the schema. The text is valid until the next call with this codec. */
 struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);

@@ -102,12 +102,15 @@ void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);
 /* The reverse. False if `json` is no such number, or too large. With `may_be_quoted`, any number may be in a string. */
 NODISCARD bool value_parse_real(struct value_codec *codec, const struct tree *json, size_t size, bool may_be_quoted, uint64_t *bits);
 
-/* Each format reads a frame, and prints it if the codec prints. And it writes all that follows the id. */
+/* Each format reads a frame, and prints it if the codec prints. It writes all that follows the id, and names the type. */
 bool avro_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool avro_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+struct slice avro_type_name(struct value_codec *codec, const struct value_frame *frame);
 bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *frame);
 bool protobuf_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool protobuf_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+struct slice protobuf_type_name(struct value_codec *codec, const struct value_frame *frame);
 
 #endif

@@ -350,7 +350,7 @@ static void fetch_schemas(struct schemas_topic *topic)
                                                  .fetch_offset = topic->catalog.next_offset,
                                                  .last_fetched_epoch = topic->last_epoch,
                                                  .log_start_offset = -1,
-                                                 .partition_max_bytes = FETCH_BYTES,
+                                                 .partition_max_bytes = topic->fetch_bytes ? topic->fetch_bytes : FETCH_BYTES,
                                                  .high_watermark = INT64_MAX};
     struct fetch_request_topics wanted = {.topic_id = topic->id, .partitions = &partition, .partitions_count = 1};
     struct fetch_request request;
@@ -412,6 +412,13 @@ void schemas_topic_sync(struct schemas_topic *topic)
 {
     topic->wants_round = true;
     if (topic->round_begun_us == 0) step_topic_after(topic, 0);
+}
+
+void schemas_topic_set_own_address(struct schemas_topic *topic, const char *host, uint16_t port)
+{
+    if (!*host || strcmp(host, "0.0.0.0") == 0) host = "127.0.0.1";
+    (void)snprintf(topic->own_host, sizeof topic->own_host, "%s", strcmp(host, "::") == 0 ? "::1" : host);
+    topic->own_port = port;
 }
 
 void schemas_topic_init(struct schemas_topic *topic)

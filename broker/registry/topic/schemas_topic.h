@@ -52,6 +52,7 @@ struct schemas_topic {
     struct dialer *dialer;
     char own_host[HOST_MAX + 1]; /* where this node's broker listens */
     uint16_t own_port;
+    int32_t fetch_bytes; /* that it reads and applies at once; 0: 1 MiB */
     void (*on_round_begun)(struct schemas_topic *topic);
     void (*on_round_over)(struct schemas_topic *topic);
     void (*on_appended)(struct schemas_topic *topic, enum append_outcome outcome);
@@ -72,6 +73,8 @@ struct schemas_topic {
     bool is_batch_stored;
 };
 
+/* `host` is that of the listener for brokers, which may be empty or stand for all addresses. */
+void schemas_topic_set_own_address(struct schemas_topic *topic, const char *host, uint16_t port);
 void schemas_topic_init(struct schemas_topic *topic);
 void schemas_topic_deinit(struct schemas_topic *topic);
 bool schemas_topic_exists(const struct schemas_topic *topic);

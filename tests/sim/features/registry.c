@@ -136,14 +136,18 @@ static void on_beat(struct env_message *message, int64_t now_us)
 
 /* ---- the feature ---- */
 
-/* jansson gets its memory as all other code does, so that it goes with a process that crashes. */
-static void draw_registry(struct cluster *cluster, struct prng *prng)
+void sim_give_jansson_memory(void)
 {
     void (*set_alloc_funcs)(json_malloc_t, json_free_t) = NULL;
     void *library = dlopen("libjansson.so.4", RTLD_NOW);
     ASSERT(library != NULL);
     *(void **)&set_alloc_funcs = dlsym(library, "json_set_alloc_funcs");
     set_alloc_funcs(mem_alloc, mem_free);
+}
+
+static void draw_registry(struct cluster *cluster, struct prng *prng)
+{
+    sim_give_jansson_memory();
     registries_in(cluster)->model.verdict = &cluster->verdict;
     registries_in(cluster)->model.prng = *prng;
 }

@@ -51,6 +51,9 @@ struct schema_request {
     char target[96], body[256];
 };
 
+/* registry.c. jansson gets its memory as all other code does, so that it goes with a process that crashes. */
+void sim_give_jansson_memory(void);
+
 /* registry_model.c. With `is_final` the request is a SCHEMA_DUMP. */
 void registry_model_draw(struct registry_model *model, struct schema_request *request, bool is_final, int64_t now_us);
 void registry_model_check(struct registry_model *model, const struct schema_request *request, unsigned status, struct slice body,

@@ -43,7 +43,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
     (void)snprintf(local_bytes, sizeof local_bytes, "%d", topic->local_retention_bytes);
     (void)snprintf(retention, sizeof retention, "%d", topic->retention_ms ? topic->retention_ms : WEEK_MS);
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
-    struct create_topics_request_configs configs[9] = {
+    struct create_topics_request_configs configs[10] = {
         {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
         {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
         {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
@@ -53,6 +53,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
         configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
     if (topic->is_trimmable || topic->has_low_priority)
         configs[count++] = config_of_topic("disk.priority", topic->is_trimmable ? "expendable" : "low");
+    if (topic->checks_schemas) configs[count++] = config_of_topic("schema.check", "content");
     if (topic->is_tiered) {
         configs[count++] = config_of_topic("remote.storage.enable", "true");
         configs[count++] = config_of_topic("local.retention.ms", local_ms);

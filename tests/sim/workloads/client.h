@@ -19,6 +19,8 @@ enum client_connection {
     CONNECTION_TXN_ADMIN,
     CONNECTION_TXNS,
     CONNECTION_SHARES,
+    CONNECTION_SCHEMAS,
+    CONNECTION_BAD_RECORDS,
     CONNECTION_COUNT
 };
 struct client_broker {

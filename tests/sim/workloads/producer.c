@@ -2,6 +2,7 @@
  * their sequences; after a failure the failed one and what follows is sent again, as Kafka's idempotent producer does. */
 #include "tests/sim/workloads/client.h"
 
+#include "broker/registry/formats/value.h"
 #include "proto/records/record_batch.h"
 #include "tests/sim/checkers/share_history.h"
 
@@ -50,12 +51,17 @@ static struct buf *build_records(struct model_producer *producer, const struct b
         memset(bytes, 'x', sizeof value + padding);
         memcpy(bytes, &value, sizeof value);
         uint64_t key = record_key(value);
-        struct record_header headers[2] = {{SLICE_LITERAL("id"), slice_make(bytes, sizeof value + padding)}};
+        const struct slice padded = slice_make(bytes, sizeof value + padding);
+        struct record_header headers[3] = {{SLICE_LITERAL("id"), padded}};
         char delay[24];
         bool is_tombstone = is_compacted && record_is_tombstone(value);
         int32_t header_count = draw_delay_header(client, &headers[1], delay) ? 2 : is_tombstone;
+        uint8_t schema[5] = {0};
+        big_endian_store(schema + 1, (uint32_t)client->workload->schema_id, 4);
+        if (workload_topic_of(client->workload, producer->partition)->checks_schemas)
+            headers[header_count++] = (struct record_header){SLICE_LITERAL(VALUE_VALUE_HEADER), slice_make(schema, sizeof schema)};
         record_batch_builder_add(&builder, env_wall_ms(client->env), is_compacted ? slice_make(&key, sizeof key) : SLICE_NULL,
-                                 is_tombstone ? SLICE_NULL : headers[0].value, headers, header_count);
+                                 is_tombstone ? SLICE_NULL : padded, headers, header_count);
     }
     return record_batch_builder_finish(&builder);
 }
@@ -132,7 +138,7 @@ static void pump(struct model_producer *producer)
     if (is_over(producer)) return;
     bool may_add = !workload->is_stopping && sim_now_us(workload->sim) >= workload->rests_until_us &&
                    producer->batch_count < workload->window && producer->next_number < topic->records_max;
-    if (may_add) add_batch(producer);
+    if (may_add && (!topic->checks_schemas || workload->schema_id > 0)) add_batch(producer);
     if (client->partitions[producer->partition].leader < 0) {
         client_refresh(client);
         schedule(producer, BACKOFF_US);

@@ -120,6 +120,7 @@ struct workload_topic {
     int32_t delete_delay_ms;
     bool is_kept;         /* retention was switched off, for the final read */
     bool is_trimmable, has_low_priority; /* disk.priority is expendable, or low */
+    bool checks_schemas;                 /* schema.check=content */
     bool is_tiered;
     int32_t local_retention_ms, local_retention_bytes; /* if it is */
     uint32_t first;                                    /* number of its partition 0 among all */
@@ -150,6 +151,7 @@ struct workload {
     uint32_t window;      /* batches under way of a producer */
     int64_t think_us;     /* mean pause between the steps of a transaction */
     bool compresses, has_large_batches;
+    int32_t schema_id; /* the newest, for topics that check schemas; 0: none yet */
     int16_t produce_version, fetch_version, metadata_version;
     /* Whether that node leads the partition in that epoch, as committed metadata has it. */
     bool (*leads)(void *context, uint32_t partition, int32_t node, int32_t leader_epoch);

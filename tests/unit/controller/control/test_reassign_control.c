@@ -444,7 +444,7 @@ START_TEST(an_older_level_writes_nothing_that_it_lacks)
     cluster_unregister_broker(&meta.control, 4, &unregistered);
     ck_assert_int_eq(unregistered.error_code, KAFKA_UNSUPPORTED_VERSION);
     struct create_topics_request_configs priority = {.name = SLICE_LITERAL("disk.priority"), .value = SLICE_LITERAL("low")};
-    ck_assert_int_eq(config_check_new_topic(&meta.control, &priority, 1, topic_defaults_find(&meta.control)).error,
+    ck_assert_int_eq(config_check_new_topic(&meta.control, SLICE_LITERAL("logs"), &priority, 1, topic_defaults_find(&meta.control)).error,
                      KAFKA_UNSUPPORTED_VERSION);
     ck_assert_uint_eq(meta_commit(&meta), 0);
     expect(image_replicas(p), IDS(0, 1));

@@ -21,6 +21,7 @@ START_TEST(protobuf_values_go_both_ways)
          "{`r`:[1,2],`g`:{`x`:0}}"},
         {WELL_KNOWN("Timestamp"), "00 0a0b 08 ffffffffffffffffff01", "{`v`:`1969-12-31T23:59:59Z`}"},
         {WELL_KNOWN("Timestamp"), "00 0a0b 10 ffffffffffffffffff01", "{`v`:{`nanos`:-1}}"},
+        {PROTO2("optional int32 a_b = 1; optional int32 aB = 2;"), "00 0801 1002", "{`a_b`:1,`aB`:2}"},
         {WELL_KNOWN("Duration"), "00 0a08 0801 10 80cab5ee01", "{`v`:`1.500s`}"},
         {WELL_KNOWN("FieldMask"), "00 0a08 0a03 615f62 0a01 63", "{`v`:`aB,c`}"},
         {WELL_KNOWN("Int32Value"), "00 0a00", "{`v`:0}"},
