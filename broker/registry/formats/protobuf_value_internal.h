@@ -48,10 +48,11 @@ struct pb_plan {
     enum pb_form form;
     struct pb_field *fields; /* by number */
     uint32_t field_count;
-    struct items by_name;   /* of struct pb_field_name; for an enum its constants */
-    struct items constants; /* by number */
-    struct items required;  /* of struct pb_field */
-    struct pb_choice *choices;
+    struct items by_name;      /* of struct pb_field_name; for an enum its constants */
+    struct items constants;    /* by number */
+    struct items required;     /* of struct pb_field */
+    struct pb_choice *choices; /* one for each oneof */
+    bool has_oneofs;
 };
 
 /* These return NULL if the work has failed. */

@@ -153,6 +153,7 @@ static void pb_plan_message(struct work *work, struct pb_plan *plan)
     const struct pb_node *message = plan->node;
     plan->fields = work_alloc(work, message->fields.count * sizeof *plan->fields);
     plan->choices = work_alloc(work, message->oneofs.count * sizeof *plan->choices);
+    plan->has_oneofs = message->oneofs.count > 0;
     ITEMS_FOR_EACH (work, message->fields, const struct pb_node, field) plan->fields[plan->field_count++] = pb_plan_field(work, field);
     pb_index_fields(work, plan);
     plan->form = pb_form_of(plan);

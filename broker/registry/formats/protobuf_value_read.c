@@ -150,7 +150,7 @@ static bool pb_split_message(struct value_codec *codec, const struct pb_plan *pl
     }
     values->count = codec->pb_value_count - values->first;
     struct pb_value *all = codec->pb_values + values->first;
-    if (codec->prints) pb_mark_replaced(plan, all, values->count);
+    if (plan->has_oneofs) pb_mark_replaced(plan, all, values->count);
     for (size_t i = 1; i < values->count; i++) {
         if (all[i - 1].field <= all[i].field) continue;
         work_spend(&codec->work, 16 * values->count);
@@ -316,13 +316,26 @@ static bool pb_print_fields(struct value_codec *codec, struct pb_run rest, bool 
     return true;
 }
 
+/* What another member of its oneof has replaced must be readable, but may lack required fields. */
+static bool pb_check_field(struct value_codec *codec, struct pb_field *field, struct pb_run run)
+{
+    struct pb_run replaced = {run.first, 0};
+    while (replaced.count < run.count && codec->pb_values[run.first + replaced.count].is_replaced) replaced.count++;
+    codec->pb_replaced_depth++;
+    bool fits = replaced.count == 0 || pb_read_field(codec, field, replaced);
+    codec->pb_replaced_depth--;
+    run = (struct pb_run){run.first + replaced.count, run.count - replaced.count};
+    return fits && (run.count == 0 || pb_read_field(codec, field, run));
+}
+
 static bool pb_check_values(struct value_codec *codec, const struct pb_plan *plan, struct pb_run values)
 {
     for (struct pb_run rest = values; rest.count > 0;) {
         struct pb_field *field = codec->pb_values[rest.first].field;
         value_at_name(codec, field->name);
-        if (!pb_read_field(codec, field, pb_take_run(codec, &rest, field))) return false;
+        if (!pb_check_field(codec, field, pb_take_run(codec, &rest, field))) return false;
     }
+    if (codec->pb_replaced_depth > 0) return true;
     ITEMS_FOR_EACH (&codec->work, plan->required, const struct pb_field, field) {
         while (values.count > 0 && codec->pb_values[values.first].field < field)
             values = (struct pb_run){values.first + 1, values.count - 1};
@@ -366,7 +379,7 @@ static bool pb_print_field_mask(struct value_codec *codec, struct pb_run paths)
     struct text joined = {.work = &codec->work};
     for (size_t i = 0; i < paths.count; i++) {
         struct slice path = pb_bytes_of(&codec->pb_values[paths.first + i]), camel = pb_camel_case(&codec->work, path);
-        if (path.n == 0 || memchr(path.p, ',', path.n) || !slice_equal(pb_snake_case(&codec->work, camel), path)) return false;
+        if (memchr(path.p, ',', path.n) || !slice_equal(pb_snake_case(&codec->work, camel), path)) return false;
         text_put(&joined, i > 0 ? "," : "");
         text_add(&joined, camel);
     }

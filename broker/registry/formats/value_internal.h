@@ -28,6 +28,7 @@ struct value_codec {
     bool is_undecided;          /* JSON Schema: the work has failed on a keyword that cannot be evaluated */
     struct pb_value *pb_values; /* Protobuf: a stack */
     size_t pb_value_count, pb_value_capacity;
+    unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
     struct writer out;
     bool prints;     /* false while a value is only checked */
     unsigned trials; /* above 0 while an alternative is tried, whose errors nobody reads */

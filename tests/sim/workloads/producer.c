@@ -58,8 +58,10 @@ static struct buf *build_records(struct model_producer *producer, const struct b
         int32_t header_count = draw_delay_header(client, &headers[1], delay) ? 2 : is_tombstone;
         uint8_t schema[5] = {0};
         big_endian_store(schema + 1, (uint32_t)client->workload->schema_id, 4);
-        if (workload_topic_of(client->workload, producer->partition)->checks_schemas)
+        if (workload_topic_of(client->workload, producer->partition)->checks_schemas) {
+            if (header_count == 0) headers[header_count++].value.n = sizeof value; /* record_identity() reads the first header */
             headers[header_count++] = (struct record_header){SLICE_LITERAL(VALUE_VALUE_HEADER), slice_make(schema, sizeof schema)};
+        }
         record_batch_builder_add(&builder, env_wall_ms(client->env), is_compacted ? slice_make(&key, sizeof key) : SLICE_NULL,
                                  is_tombstone ? SLICE_NULL : padded, headers, header_count);
     }

@@ -43,6 +43,7 @@ START_TEST(protobuf_fields_may_repeat_in_any_order)
         {PROTO3("int32 a = 1; repeated int32 r = 2;"), "00 0801 0800 1200", "{}"},
         {PROTO3("N n = 1;"), "00 0a02 0801 0a03 120178", "{`n`:{`n`:1,`s`:`x`}}"},
         {PROTO3("oneof o { N n = 1; int32 i = 2; }"), "00 0a02 0801 1005 0a03 120178", "{`n`:{`s`:`x`}}"},
+        {PROTO2("oneof o { M m = 1; int32 i = 2; } required E e = 3;"), "00 0a00 1005 1800", "{`i`:5,`e`:`A`}"},
         {PROTO3("map<string, N> m = 1;"), "00 0a00", "{`m`:{``:{}}}"},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) expect_decoded(SCHEMA_PROTOBUF, rows[i][0], rows[i][1], rows[i][2]);
