@@ -5,7 +5,7 @@ NO_TESTS := $(call system,ansible/hosts disks/faulty_node released/build release
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
                 $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
 
-CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins)) $(call stores,stores store_credentials) \
+CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights passwords ports))
 CHECK_RUN_ASAN += $(call system,faults/faults process/nodes)
 COMPAT_RUN += $(call system,faults/real_clients)

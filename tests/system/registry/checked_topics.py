@@ -1,0 +1,81 @@
+"""See checked_topics.sh. Shows REG-CHECK."""
+
+import subprocess
+
+from rig import check, eventually, finish, matches, same, tool
+from visitor import RegistryNode, Visitor
+
+AVRO = '{"type":"record","name":"Order","fields":[{"name":"items","type":{"type":"array","items":"shop.Item"}}]}'
+ITEM = '{"type":"record","name":"shop.Item","fields":[{"name":"paid","type":"boolean"}]}'
+PROTOBUF = 'syntax = "proto3"; message Other {} message Order { repeated string notes = 1; }'
+JSON = '{"properties":{"sku":{"pattern":"^[A-Z]+$"}}}'
+# For each topic: its schema, good data, bad data, and what the refusal says.
+TOPICS = {
+    "avro": (
+        {"schema": AVRO, "references": [{"name": "shop.Item", "subject": "item", "version": 1}]},
+        b"\x04\x01\x00\x00",
+        b"\x04\x01\x07\x00",
+        r"field items\[1\]\.paid",
+    ),
+    "protobuf": ({"schemaType": "PROTOBUF", "schema": PROTOBUF}, b"\x02\x02\x0a\x01a", b"\x02\x02\x0a\x01\xff", r"field notes\[0\]"),
+    "json": ({"schemaType": "JSON", "schema": JSON}, b'{"sku":"AB"}', b'{"sku":"ab"}', "field sku"),
+}
+
+nodes = [RegistryNode(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {"num.shards": 1 + i % 2}, node_id=i) for i in range(3)]
+BROKERS = ",".join(node.address("PLAINTEXT") for node in nodes)
+for each in nodes:
+    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
+    if each is not nodes[0]:
+        del each.settings["schema.registry.listener"]
+    each.launch()
+for each in nodes:
+    each.await_start()
+registry = Visitor(nodes[0])
+
+
+def kcat(*arguments: str, data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+    return subprocess.run(["kcat", "-b", BROKERS, "-m", "60", *arguments], input=data, capture_output=True, timeout=120, check=False)
+
+
+def produce(topic: str, values: list[bytes], *options: str) -> str:
+    """kcat's complaints."""
+    done = kcat("-P", "-t", topic, "-D", "|", "-X", "enable.idempotence=true", *options, data=b"|".join(values))
+    return done.stderr.decode() if done.returncode else ""
+
+
+def consume(topic: str) -> list[bytes]:
+    return kcat("-C", "-t", topic, "-D", "|", "-e", "-q", "-X", "fetch.wait.max.ms=10").stdout.split(b"|")[:-1]
+
+
+def register(subject: str, body: dict[str, object]) -> bytes:
+    """The prefix of the schema's records."""
+    answer = eventually(lambda: isinstance(found := registry.ask("POST", f"/subjects/{subject}/versions", body), dict) and found)
+    return b"\0" + answer["id"].to_bytes(4, "big")
+
+
+def logs() -> str:
+    return "".join(node.log() for node in nodes)
+
+
+register("item", {"schema": ITEM})
+prefixes = {}
+for leader, (topic, (body, good, bad, words)) in enumerate(TOPICS.items()):
+    replicas = f"{leader}:{(leader + 1) % 3}"
+    options = ("--create", "--topic", topic, "--replica-assignment", replicas, "--config", "schema.check=content")
+    same(f"{topic}: a topic with schema.check is created", 0, tool("topics", "--bootstrap-server", BROKERS, *options)[0])
+    prefix = prefixes[topic] = register(f"{topic}-value", body)
+    values = [prefix + good] * 5000
+    same(f"{topic}: good records pass at once", "", produce(topic, values, "-z", ["none", "lz4", "zstd"][leader]))
+    matches(f"{topic}: a bad record is refused", "Broker failed to validate record", produce(topic, [prefix + bad]))
+    matches(f"{topic}: the log names its field", f"record 0 .* topic {topic}: .*{words}", logs())
+    check(f"{topic}: the good records are there once, and no other", consume(topic) == values)
+
+matches("another topic's schema is refused", "failed to validate", produce("json", [prefixes["avro"] + TOPICS["avro"][1]]))
+matches("and the log names the subject", "is not registered under subject json-value", logs())
+same("a tombstone passes", "", produce("json", [b"key:"], "-K", ":", "-Z"))
+same("the metric counts the refused records", [1, 1, 2], [node.metric("skiff_schema_refused_records_total") for node in nodes])
+registry.ask("DELETE", "/subjects/protobuf-value")
+check("a deleted schema is soon refused", eventually(lambda: produce("protobuf", [prefixes["protobuf"] + TOPICS["protobuf"][1]])))
+for each in nodes:
+    each.stop()
+finish()
