@@ -14,6 +14,7 @@ $(foreach name,$(FUZZ),$(call program, tests/fuzz/$(name), tests/fuzz/$(name).c 
 $(call program, tests/fuzz/canary, tests/fuzz/canary.c, $(B)/common.a, $(FUZZ_LINK))
 $(addprefix $(B)/tests/fuzz/fuzz_,compaction connection log_recovery): $(SIM_ARCHIVES)
 $(addprefix $(B)/tests/fuzz/fuzz_schema_,avro json protobuf): $(B)/tests/fuzz/schema_rules.o
+$(addprefix $(B)/tests/fuzz/fuzz_value_,avro json protobuf): $(B)/tests/fuzz/value_rules.o
 fuzz-programs: $(FUZZ:%=$(B)/tests/fuzz/%) $(B)/tests/fuzz/canary
 check-fuzz: $(FUZZ:%=$(B)/tests/fuzz/%)
 	tests/run.py $^
