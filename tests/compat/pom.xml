@@ -6,11 +6,12 @@
   <version>1</version>
   <properties>
     <kafka.version>4.3.1</kafka.version>
+    <scala.version>2.13</scala.version>
   </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka_2.13</artifactId>
+      <artifactId>kafka_${scala.version}</artifactId>
       <version>${kafka.version}</version>
     </dependency>
     <dependency>
@@ -25,4 +26,26 @@
       <version>1.7.36</version>
     </dependency>
   </dependencies>
+  <profiles>
+    <!-- The oldest source of a link. Its own ZooKeeper client cannot connect on Java 14 and later. -->
+    <profile>
+      <id>kafka-2.1</id>
+      <activation>
+        <property>
+          <name>kafka.version</name>
+          <value>2.1.1</value>
+        </property>
+      </activation>
+      <properties>
+        <scala.version>2.12</scala.version>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.zookeeper</groupId>
+          <artifactId>zookeeper</artifactId>
+          <version>3.5.9</version>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

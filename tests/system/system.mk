@@ -19,9 +19,9 @@ DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replicati
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/apply cli/reports)
-CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/logins)
+CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/logins link/selection)
 DEPLOY_RUN += $(call system,link/verified link/tiered)
-COMPAT_RUN += $(call system,link/from_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
+COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter tests/system/kubernetes/%,$(SYSTEM_TESTS))
 STATIC_RUN += $(call system,static/*) $(filter tests/system/packages/%,$(SYSTEM_TESTS))

@@ -1,5 +1,4 @@
 """See from_kafka.sh."""
-import atexit
 import glob
 import os
 import re
@@ -7,30 +6,14 @@ import subprocess
 import sys
 
 from clusters import Cluster, Transaction, batch
-from rig import check, eventually, finish, matches, properties, reserve_port, same, tool
+from jvm import background, use_zookeeper
+from rig import check, eventually, finish, matches, same, tool
 from verifier import Verifier
 
 ROOT, RELEASE = sys.argv[4:6]
 KAFKA, KAFKA_TOOL = ROOT + "/tests/compat/kafka-node.sh", ROOT + "/tests/compat/kafka-tool.sh"
 SETTINGS = {"min.insync.replicas": 2, "log.cleaner.dedupe.buffer.size": 1 << 21}
 fed = []
-
-
-def background(name, *command):
-    with open(name + ".log", "ab") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=log)
-    atexit.register(process.kill)
-    return process
-
-
-def use_zookeeper():
-    port = reserve_port()
-    settings = {"dataDir": "zookeeper", "clientPort": port, "clientPortAddress": "127.0.0.1", "admin.enableServer": "false"}
-    background("zookeeper", KAFKA_TOOL, "org.apache.zookeeper.server.ZooKeeperServerMain", properties("zookeeper.cfg", settings))
-    for i, node in enumerate(old.nodes):
-        node.settings.update(dict.fromkeys(["process.roles", "node.id", "controller.quorum.voters", "controller.listener.names"]))
-        node.settings.update({"broker.id": i, "listeners": "PLAINTEXT://" + node.address("PLAINTEXT"), "zookeeper.session.timeout.ms": 9000,
-                              "zookeeper.connect": f"127.0.0.1:{port}", "zookeeper.connection.timeout.ms": 120000})
 
 
 def start_streams(cluster):
@@ -67,7 +50,7 @@ def dump(cluster, topics):
 
 old, new = Cluster("kafka", 3, SETTINGS, KAFKA), Cluster("skiff", 3, SETTINGS)
 if RELEASE.startswith("2."):
-    use_zookeeper()
+    use_zookeeper(old, KAFKA_TOOL)
 old.start()
 new.start()
 for name in ("numbers", "counted", "decided"):
