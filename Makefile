@@ -183,6 +183,7 @@ $(call folder, broker/cli/schemas,                    system cold,  broker/regis
 $(call folder, broker/cli/apply,                      system cold,  broker/cli/admin)
 $(call folder, broker/cli/bundle,                     system cold,  broker/cli/admin)
 $(call folder, broker/cli/groups,                     system cold,  broker/cli/admin)
+$(call folder, broker/cli/nouns,                      system cold,  broker/cli/schemas)
 $(call folder, broker/cli/nodes,                      system cold,  broker/cli/command)
 $(call folder, broker/cli/doctor,                     system cold,  broker/cli/command)
 $(call folder, broker/cli/faults,                     system cold,  broker/cli/command)

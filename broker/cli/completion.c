@@ -1,6 +1,6 @@
 /* `skiff completion`: completion for bash, zsh and fish. The scripts only pass on the words typed so far; the candidates come from each
  * command's own table of options, and the names of topics, groups and nodes from the cluster. */
-#include "broker/cli/admin/names.h"
+#include "broker/cli/admin/config_quotas.h"
 #include "broker/cli/command/catalog.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
@@ -56,7 +56,7 @@ static const struct {
 } LISTERS[] = {
     {"TOPIC", "topics --list"},
     {"DELETED-TOPIC", "topic deleted"},
-    {"GROUP", "consumer-groups --list"},
+    {"GROUP", "group list"},
     {"NODE", "cluster list-endpoints --include-fenced-brokers"},
     {"NEW-NODE", "cluster list-endpoints"},
     {"USER", "user list"},
@@ -136,6 +136,13 @@ static struct names setting_candidates(const struct typed_line *line, const char
     return names;
 }
 
+static struct names quota_candidates(const struct typed_line *line, const char *suffix)
+{
+    struct names names = names_split(line->arena, CLIENT_QUOTA_KEYS " " ADDRESS_QUOTA_KEYS, ' ');
+    for (size_t i = 0; i < names.count; i++) names.at[i] = TEXT_OF(line->arena, "%s%s", names.at[i], suffix);
+    return names;
+}
+
 /* `argument` is the name of a value in the help, such as "[TOPIC]...". */
 static int offer_values(const struct typed_line *line, const char *argument)
 {
@@ -143,6 +150,7 @@ static int offer_values(const struct typed_line *line, const char *argument)
     const char *name = TEXT_OF(line->arena, "%.*s", (int)strcspn(argument, "[],.="), argument);
     if (strcmp(name, "FILE") == 0 || strcmp(name, "DIR") == 0) return WANTS_FILES;
     if (strcmp(name, "SETTING") == 0) return offer_candidates(setting_candidates(line, strchr(argument, '=') ? "=" : ""), line->typed);
+    if (strcmp(name, "QUOTA") == 0) return offer_candidates(quota_candidates(line, strchr(argument, '=') ? "=" : ""), line->typed);
     for (size_t i = 0; i < ARRAY_COUNT(LISTERS); i++)
         if (strcmp(name, LISTERS[i].argument) == 0) return offer_candidates(listed_values(line, LISTERS[i].lister), line->typed);
     return strchr(name, '|') ? offer_candidates(names_split(line->arena, name, '|'), line->typed) : CLI_OK;

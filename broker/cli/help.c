@@ -19,7 +19,7 @@ static void print_section_line(enum catalog_section section, const char *title)
 
 int help_overview(void)
 {
-    (void)printf("Skiff %s, a Kafka-compatible broker. skiff server starts one.\n\n", SKIFF_VERSION);
+    (void)printf("Skiff %s, a Kafka-compatible broker. skiff server starts one.\n", SKIFF_VERSION);
     (void)printf("usage: skiff NOUN VERB [-b HOST:PORT | --profile NAME] [--json] ...\n");
     for (const struct catalog_entry *entry = catalog; entry->name; entry++)
         if (entry->section == SECTION_NOUN) (void)printf("  %-10s%s\n", entry->name, entry->summary);

@@ -10,6 +10,7 @@
 #define LIST_VERSION           5
 #define DESCRIBE_VERSION       6
 #define CONSUMER_VERSION       1 /* ConsumerGroupDescribe */
+#define SHARE_VERSION          1 /* ShareGroupDescribe */
 #define FETCH_OFFSETS_VERSION  9
 #define COMMIT_VERSION         9
 #define DELETE_VERSION         2
@@ -109,14 +110,28 @@ static int16_t describe_as_streams_group(struct client *client, struct slice nam
     if (result.error == KAFKA_UNSUPPORTED_VERSION || result.error == KAFKA_GROUP_ID_NOT_FOUND) return otherwise;
     if (result.error) return result.error;
     out->coordinator = result.node;
-    out->consumer = group_convert_streams(client, ((const struct streams_group_describe_response *)result.response)->groups);
+    out->streams = ((const struct streams_group_describe_response *)result.response)->groups;
+    out->consumer = group_convert_streams(client, out->streams);
     return KAFKA_NONE;
 }
 
 /* The answer to DescribeGroups has brought the reasons of the group's rebalances, which stay. */
+static void describe_in_classic_terms(struct arena *arena, const char *protocol_type, struct group_description *out)
+{
+    ASSERT(out->consumer != NULL);
+    struct describe_groups_response_groups *group = arena_alloc(arena, sizeof *group);
+    *group = *out->group;
+    group->group_state = out->consumer->group_state;
+    group->protocol_type = slice_str(protocol_type);
+    group->protocol_data = out->consumer->assignor_name;
+    group->members_count = out->consumer->members_count;
+    group->members = arena_calloc(arena, (size_t)group->members_count, sizeof *group->members);
+    for (int32_t i = 0; i < group->members_count; i++) group->members[i] = as_classic_member(arena, &out->consumer->members[i]);
+    out->group = group;
+}
+
 static int16_t describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
 {
-    struct arena *arena = client_arena(client);
     struct consumer_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
     struct coordinator_result result = client_ask_coordinator(client, name, API_CONSUMER_GROUP_DESCRIBE, CONSUMER_VERSION, &request);
     int16_t error = result.error;
@@ -124,18 +139,8 @@ static int16_t describe_as_consumer_group(struct client *client, struct slice na
     if (!error) out->consumer = ((const struct consumer_group_describe_response *)result.response)->groups;
     bool is_streams = error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION;
     if (is_streams) error = describe_as_streams_group(client, name, error, out);
-    if (error) return error;
-    ASSERT(out->consumer != NULL);
-    struct describe_groups_response_groups *group = arena_alloc(arena, sizeof *group);
-    *group = *out->group;
-    group->group_state = out->consumer->group_state;
-    group->protocol_type = slice_str(is_streams ? "streams" : "consumer");
-    group->protocol_data = out->consumer->assignor_name;
-    group->members_count = out->consumer->members_count;
-    group->members = arena_calloc(arena, (size_t)group->members_count, sizeof *group->members);
-    for (int32_t i = 0; i < group->members_count; i++) group->members[i] = as_classic_member(arena, &out->consumer->members[i]);
-    out->group = group;
-    return KAFKA_NONE;
+    if (!error) describe_in_classic_terms(client_arena(client), is_streams ? "streams" : "consumer", out);
+    return error;
 }
 
 /* Only the message tells such a group from a missing one. A broker that says this also serves ConsumerGroupDescribe. */
@@ -159,6 +164,19 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
     out->group = ((const struct describe_groups_response *)result.response)->groups;
     if (error && is_of_other_kind(out->group)) return describe_as_consumer_group(client, group, out);
     return error || slice_equal_str(out->group->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
+}
+
+int16_t group_describe_any(struct client *client, struct slice group, struct group_description *out)
+{
+    struct share_group_describe_request request = {.group_ids = &group, .group_ids_count = 1};
+    int16_t error = group_describe(client, group, out);
+    if (!error || !out->group || !is_of_other_kind(out->group)) return error;
+    struct coordinator_result result = client_ask_coordinator(client, group, API_SHARE_GROUP_DESCRIBE, SHARE_VERSION, &request);
+    if (result.error) return error;
+    out->coordinator = result.node;
+    out->consumer = group_convert_shares(client_arena(client), ((const struct share_group_describe_response *)result.response)->groups);
+    describe_in_classic_terms(client_arena(client), "share", out);
+    return KAFKA_NONE;
 }
 
 int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows)
@@ -216,11 +234,16 @@ int16_t group_commit(struct client *client, struct slice group, struct group_row
 
 int16_t group_delete(struct client *client, struct slice group)
 {
-    struct delete_groups_request request = {.groups_names = &group, .groups_names_count = 1};
     struct group_description before;
     int16_t error = group_describe(client, group, &before);
     if (error) return error;
-    error = client_ask_coordinator(client, group, API_DELETE_GROUPS, DELETE_VERSION, &request).error;
+    return group_delete_described(client, group);
+}
+
+int16_t group_delete_described(struct client *client, struct slice group)
+{
+    struct delete_groups_request request = {.groups_names = &group, .groups_names_count = 1};
+    int16_t error = client_ask_coordinator(client, group, API_DELETE_GROUPS, DELETE_VERSION, &request).error;
     /* A coordinator that is moving reports an error even if the deletion was committed. The next one then finds nothing to delete. */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
     return error;

@@ -22,9 +22,18 @@ struct group_description {
     const struct describe_groups_response_groups *group;
     const struct consumer_group_describe_response_groups *consumer; /* NULL: a classic group. The members are in the same order. */
     int32_t coordinator;
+    const struct streams_group_describe_response_groups *streams; /* NULL unless it is a streams group */
 };
 /* KAFKA_GROUP_ID_NOT_FOUND: there is no such group. */
 int16_t group_describe(struct client *client, struct slice group, struct group_description *out);
+/* Also finds a share group, which then has the protocol type "share". */
+int16_t group_describe_any(struct client *client, struct slice group, struct group_description *out);
+static inline bool group_is_share(const struct describe_groups_response_groups *group)
+{
+    return slice_equal_str(group->protocol_type, "share");
+}
+const struct consumer_group_describe_response_groups *group_convert_shares(struct arena *arena,
+                                                                           const struct share_group_describe_response_groups *from);
 /* The same partitions in the form of a classic member's assignment. */
 const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
                                                                     const struct consumer_group_describe_response_assignment *from);
@@ -41,8 +50,14 @@ int16_t group_fetch_offsets(struct client *client, struct slice group, struct gr
  * partition. */
 int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows);
 int16_t group_delete(struct client *client, struct slice group);
+/* For a group of any kind that is known to exist. */
+int16_t group_delete_described(struct client *client, struct slice group);
 /* For sorted rows. Each row gets the error of its partition. Returns the error of the group. */
 int16_t group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows);
+/* Like group_fetch_offsets(), group_commit() and group_delete_offsets(), for a share group. The last one deletes whole topics. */
+int16_t group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
+int16_t group_commit_shares(struct client *client, struct slice group, struct group_rows *rows);
+int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
 
 /* Adds a row for each partition of the scope. Asks the cluster only if the scope is a whole topic. */
 int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);

@@ -21,7 +21,8 @@ struct group_row *group_rows_add(struct group_rows *rows, struct slice topic, in
                               .start = ROW_UNKNOWN,
                               .end = ROW_UNKNOWN,
                               .target = ROW_UNKNOWN,
-                              .lag_ms = ROW_UNKNOWN};
+                              .lag_ms = ROW_UNKNOWN,
+                              .share_lag = ROW_UNKNOWN};
     return row;
 }
 
@@ -45,6 +46,7 @@ static void merge(struct group_row *into, const struct group_row *later)
     into->target = later->target;
     if (into->committed == ROW_UNKNOWN) into->committed = later->committed;
     if (into->committed_epoch == ROW_UNKNOWN) into->committed_epoch = later->committed_epoch;
+    if (into->share_lag == ROW_UNKNOWN) into->share_lag = later->share_lag;
     if (!into->owner) into->owner = later->owner;
 }
 

@@ -66,6 +66,10 @@ static int16_t group_error_in_response(int16_t api_key, const void *response)
     case API_DESCRIBE_GROUPS: return ERROR_OF_ONLY((const struct describe_groups_response *)response, groups);
     case API_CONSUMER_GROUP_DESCRIBE: return ERROR_OF_ONLY((const struct consumer_group_describe_response *)response, groups);
     case API_STREAMS_GROUP_DESCRIBE: return ERROR_OF_ONLY((const struct streams_group_describe_response *)response, groups);
+    case API_SHARE_GROUP_DESCRIBE: return ERROR_OF_ONLY((const struct share_group_describe_response *)response, groups);
+    case API_DESCRIBE_SHARE_GROUP_OFFSETS: return ERROR_OF_ONLY((const struct describe_share_group_offsets_response *)response, groups);
+    case API_ALTER_SHARE_GROUP_OFFSETS: return ((const struct alter_share_group_offsets_response *)response)->error_code;
+    case API_DELETE_SHARE_GROUP_OFFSETS: return ((const struct delete_share_group_offsets_response *)response)->error_code;
     case API_OFFSET_FETCH: return ERROR_OF_ONLY((const struct offset_fetch_response *)response, groups);
     case API_DELETE_GROUPS: return ERROR_OF_ONLY((const struct delete_groups_response *)response, results);
     case API_OFFSET_DELETE: return ((const struct offset_delete_response *)response)->error_code;

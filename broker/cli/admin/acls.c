@@ -1,115 +1,39 @@
 /* `skiff acls`: Kafka's kafka-acls. */
-#include "broker/cli/admin/tool.h"
+#include "broker/cli/admin/acl_change.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "common/str.h"
-#include "controller/metadata/acl.h"
-#include "proto/api.h"
-#include "proto/codec.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
-
-#define ACLS_VERSION 3
 
 struct acls_options {
     struct cli_texts names[ACL_RESOURCE_END], principals[ACL_ALLOW + 1], hosts[ACL_ALLOW + 1], operations, listed_principals;
     int8_t pattern;
 };
 
-#define OPERATION_BIT(name) (1u << ACL_##name)
-static const uint32_t OPERATIONS_OF_RESOURCE[ACL_RESOURCE_END] = {
-    [ACL_TOPIC] = OPERATION_BIT(READ) | OPERATION_BIT(WRITE) | OPERATION_BIT(CREATE) | OPERATION_BIT(DESCRIBE) | OPERATION_BIT(DELETE) |
-                  OPERATION_BIT(ALTER) | OPERATION_BIT(DESCRIBE_CONFIGS) | OPERATION_BIT(ALTER_CONFIGS),
-    [ACL_GROUP] = OPERATION_BIT(READ) | OPERATION_BIT(DESCRIBE) | OPERATION_BIT(DELETE) | OPERATION_BIT(DESCRIBE_CONFIGS) |
-                  OPERATION_BIT(ALTER_CONFIGS),
-    [ACL_CLUSTER] = OPERATION_BIT(CREATE) | OPERATION_BIT(CLUSTER_ACTION) | OPERATION_BIT(DESCRIBE_CONFIGS) | OPERATION_BIT(ALTER_CONFIGS) |
-                    OPERATION_BIT(IDEMPOTENT_WRITE) | OPERATION_BIT(ALTER) | OPERATION_BIT(DESCRIBE),
-    [ACL_TRANSACTIONAL_ID] = OPERATION_BIT(DESCRIBE) | OPERATION_BIT(WRITE) | OPERATION_BIT(TWO_PHASE_COMMIT),
-    [ACL_DELEGATION_TOKEN] = OPERATION_BIT(DESCRIBE),
-    [ACL_USER] = OPERATION_BIT(CREATE_TOKENS) | OPERATION_BIT(DESCRIBE_TOKENS),
-};
-static const char *const PATTERN_NAMES[] = {
-    [ACL_ANY] = "ANY", [ACL_MATCH] = "MATCH", [ACL_LITERAL] = "LITERAL", [ACL_PREFIXED] = "PREFIXED"};
-
-struct acl_list {
-    struct acl *at;
-    size_t count;
-};
-
 /* ---- printing ---- */
-
-/* "DescribeConfigs" becomes "DESCRIBE_CONFIGS". */
-static const char *as_java_constant(struct arena *arena, const char *name)
-{
-    char *text = arena_alloc(arena, 2 * strlen(name) + 1), *end = text;
-    for (const char *at = name; *at; at++) {
-        if (at > name && isupper((unsigned char)*at)) *end++ = '_';
-        *end++ = (char)toupper((unsigned char)*at);
-    }
-    return text;
-}
 
 static const char *acl_resource_words(struct tool *tool, const struct acl *acl)
 {
     return (const char *)arena_printf(tool->arena, "ResourcePattern(resourceType=%s, name=%.*s, patternType=%s)",
-                                      as_java_constant(tool->arena, acl_resource_name((enum acl_resource)acl->resource)),
-                                      SLICE_ARG(table_printable(tool->arena, acl->name)), PATTERN_NAMES[acl->pattern])
+                                      acl_java_constant(tool->arena, acl_resource_name((enum acl_resource)acl->resource)),
+                                      SLICE_ARG(table_printable(tool->arena, acl->name)), acl_pattern_name(acl->pattern))
         .p;
 }
 
 static void print_acl(struct tool *tool, const struct acl *acl)
 {
-    const char *operation = as_java_constant(tool->arena, acl_operation_name((enum acl_operation)acl->operation));
+    const char *operation = acl_java_constant(tool->arena, acl_operation_name((enum acl_operation)acl->operation));
     const char *permission = acl->permission == ACL_ALLOW ? "ALLOW" : "DENY";
     tool_print(tool, "\t(principal=%.*s, host=%.*s, operation=%s, permissionType=%s)\n",
                SLICE_ARG(table_printable(tool->arena, acl->principal)), SLICE_ARG(table_printable(tool->arena, acl->host)), operation,
                permission);
-    if (!tool->is_json) return;
-    json_begin_object(&tool->json, NULL);
-    json_put_text(&tool->json, "resource_type",
-                  slice_str(as_java_constant(tool->arena, acl_resource_name((enum acl_resource)acl->resource))));
-    json_put_text(&tool->json, "name", acl->name);
-    json_put_text(&tool->json, "pattern_type", slice_str(PATTERN_NAMES[acl->pattern]));
-    json_put_text(&tool->json, "principal", acl->principal);
-    json_put_text(&tool->json, "host", acl->host);
-    json_put_text(&tool->json, "operation", slice_str(operation));
-    json_put_text(&tool->json, "permission", slice_str(permission));
-    json_end(&tool->json);
+    if (tool->is_json) acl_put_json(tool, acl);
 }
 
 /* ---- what the options mean ---- */
-
-/* As bits. */
-static bool choose_acl_operations(struct tool *tool, enum acl_resource resource, uint32_t *chosen)
-{
-    const struct acls_options *options = tool->user;
-    const uint32_t write = OPERATION_BIT(WRITE) | OPERATION_BIT(DESCRIBE);
-    *chosen = 0;
-    if (tool_has(tool, "--producer") && resource == ACL_TOPIC) *chosen |= write | OPERATION_BIT(CREATE);
-    if (tool_has(tool, "--producer") && resource == ACL_TRANSACTIONAL_ID) *chosen |= write;
-    if (tool_has(tool, "--idempotent") && resource == ACL_CLUSTER) *chosen |= OPERATION_BIT(IDEMPOTENT_WRITE);
-    if (tool_has(tool, "--consumer") && resource == ACL_TOPIC) *chosen |= OPERATION_BIT(READ) | OPERATION_BIT(DESCRIBE);
-    if (tool_has(tool, "--consumer") && resource == ACL_GROUP) *chosen |= OPERATION_BIT(READ);
-    if (!cli_count(&tool->command, "--producer --consumer --operation")) *chosen = OPERATION_BIT(ALL);
-    for (size_t i = 0; i < options->operations.count; i++) {
-        struct names possible = {.arena = tool->arena};
-        const char *given = options->operations.at[i];
-        uint32_t found = 0;
-        for (enum acl_operation operation = ACL_ALL; operation < ACL_OPERATION_END; operation++) {
-            const char *name = acl_operation_name(operation);
-            if (operation != ACL_ALL && !(OPERATIONS_OF_RESOURCE[resource] >> operation & 1)) continue;
-            names_add(&possible, name);
-            if (strcasecmp(given, name) == 0 || strcasecmp(given, as_java_constant(tool->arena, name)) == 0) found = 1u << operation;
-        }
-        if (!found)
-            return TOOL_MISUSED(tool, "--operation of a %s is one of %s, not '%s'", acl_resource_name(resource),
-                                names_join(&possible, ", "), given);
-        *chosen |= found;
-    }
-    return true;
-}
 
 /* Every principal, host and operation of the options, for the resource that `acl` names. */
 static bool expand_acls(struct tool *tool, struct acl acl, struct acl_list *list)
@@ -117,9 +41,9 @@ static bool expand_acls(struct tool *tool, struct acl acl, struct acl_list *list
     const struct acls_options *options = tool->user;
     uint32_t operations = 0;
     size_t most = 0;
-    if (!choose_acl_operations(tool, (enum acl_resource)acl.resource, &operations)) return false;
+    if (!acl_choose_operations(tool, (enum acl_resource)acl.resource, &options->operations, &operations)) return false;
     for (int p = ACL_DENY; p <= ACL_ALLOW; p++) most += options->principals[p].count * (options->hosts[p].count + 1) * ACL_OPERATION_END;
-    *list = (struct acl_list){arena_calloc(tool->arena, most + 1, sizeof acl), 0};
+    *list = (struct acl_list){.at = arena_calloc(tool->arena, most + 1, sizeof acl)};
     for (acl.permission = ACL_DENY; acl.permission <= ACL_ALLOW; acl.permission++) {
         const struct cli_texts *principals = &options->principals[acl.permission], *hosts = &options->hosts[acl.permission];
         size_t host_count = hosts->count ? hosts->count : 1;
@@ -146,25 +70,20 @@ static bool is_listed_principal(const struct acls_options *options, struct slice
 
 static bool list_acls_of(struct tool *tool, struct acl filter)
 {
-    struct describe_acls_request request = {.resource_type_filter = filter.resource,
-                                            .resource_name_filter = filter.name,
-                                            .pattern_type_filter = filter.pattern,
-                                            .operation = ACL_ANY,
-                                            .permission_type = ACL_ANY};
-    const struct describe_acls_response *answer = tool_ask(tool, API_DESCRIBE_ACLS, ACLS_VERSION, &request);
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
-    for (int32_t r = 0; r < answer->resources_count; r++) {
-        const struct describe_acls_response_resources *of = &answer->resources[r];
-        size_t shown = 0;
-        for (int32_t i = 0; i < of->acls_count; i++) {
-            struct acl acl = {of->resource_type, of->pattern_type,      of->acls[i].operation, of->acls[i].permission_type,
-                              of->resource_name, of->acls[i].principal, of->acls[i].host};
-            if (acl_check(&acl) || !is_listed_principal(tool->user, acl.principal)) continue;
-            if (!shown++) tool_print(tool, "Current ACLs for resource `%s`:\n", acl_resource_words(tool, &acl));
-            print_acl(tool, &acl);
-        }
-        if (shown) tool_print(tool, "\n");
+    struct acl_list list = {0};
+    const struct acl *last = NULL;
+    filter.operation = filter.permission = ACL_ANY;
+    if (!acl_send_describe(tool, &filter, &list)) return false;
+    for (size_t i = 0; i < list.count; i++) {
+        const struct acl *acl = &list.at[i];
+        if (!is_listed_principal(tool->user, acl->principal)) continue;
+        if (!last || last->resource != acl->resource || last->pattern != acl->pattern || !slice_equal(last->name, acl->name))
+            tool_print(tool, last ? "\nCurrent ACLs for resource `%s`:\n" : "Current ACLs for resource `%s`:\n",
+                       acl_resource_words(tool, acl));
+        print_acl(tool, acl);
+        last = acl;
     }
+    if (last) tool_print(tool, "\n");
     return true;
 }
 
@@ -172,19 +91,8 @@ static bool add_acls_of(struct tool *tool, struct acl resource)
 {
     struct acl_list list;
     if (!expand_acls(tool, resource, &list)) return false;
-    struct create_acls_request request = {.creations = CODEC_NEW(tool->arena, create_acls_request_creations, list.count)};
-    for (const struct acl *acl = list.at; acl < list.at + list.count; acl++)
-        request.creations[request.creations_count++] = (struct create_acls_request_creations){.resource_type = acl->resource,
-                                                                                              .resource_name = acl->name,
-                                                                                              .resource_pattern_type = acl->pattern,
-                                                                                              .principal = acl->principal,
-                                                                                              .host = acl->host,
-                                                                                              .operation = acl->operation,
-                                                                                              .permission_type = acl->permission};
-    const struct create_acls_response *answer = tool_change(tool, API_CREATE_ACLS, ACLS_VERSION, &request);
-    for (int32_t i = 0; answer && i < answer->results_count; i++)
-        if (!tool_check(tool, answer->results[i].error_code, answer->results[i].error_message)) return false;
-    if (!answer || !list.count) return answer != NULL;
+    if (!acl_send_create(tool, &list)) return false;
+    if (!list.count) return true;
     tool_print(tool, "Adding ACLs for resource `%s`: \n ", acl_resource_words(tool, &resource));
     for (size_t i = 0; i < list.count; i++) print_acl(tool, &list.at[i]);
     tool_print(tool, "\n");
@@ -206,23 +114,10 @@ static bool remove_acls_of(struct tool *tool, struct acl resource)
     struct acl_list list;
     if (!expand_acls(tool, resource, &list) || !is_acl_removal_confirmed(tool, &resource, list.count)) return false;
     if (!cli_count(&tool->command, "--allow-principal --deny-principal")) list.at[list.count++] = resource;
-    struct delete_acls_request request = {.filters = CODEC_NEW(tool->arena, delete_acls_request_filters, list.count)};
-    for (const struct acl *acl = list.at; acl < list.at + list.count; acl++)
-        request.filters[request.filters_count++] = (struct delete_acls_request_filters){.resource_type_filter = acl->resource,
-                                                                                        .resource_name_filter = acl->name,
-                                                                                        .pattern_type_filter = acl->pattern,
-                                                                                        .principal_filter = acl->principal,
-                                                                                        .host_filter = acl->host,
-                                                                                        .operation = acl->operation,
-                                                                                        .permission_type = acl->permission};
-    const struct delete_acls_response *answer = tool_change(tool, API_DELETE_ACLS, ACLS_VERSION, &request);
     int32_t removed = 0;
-    for (int32_t i = 0; answer && i < answer->filter_results_count; i++) {
-        if (!tool_check(tool, answer->filter_results[i].error_code, answer->filter_results[i].error_message)) return false;
-        removed += answer->filter_results[i].matching_acls_count;
-    }
-    if (answer && !removed) cli_note(&tool->command, "no ACL of `%s` has matched: --list shows them", acl_resource_words(tool, &resource));
-    return answer != NULL;
+    if (!acl_send_delete(tool, &list, &removed)) return false;
+    if (!removed) cli_note(&tool->command, "no ACL of `%s` has matched: --list shows them", acl_resource_words(tool, &resource));
+    return true;
 }
 
 /* ---- the command ---- */
@@ -253,7 +148,7 @@ static bool check_acls_options(struct tool *tool, struct acls_options *options)
     const char *pattern = tool_value(tool, "--resource-pattern-type");
     if (!tool_needs_one_of(tool, "--add --remove --list")) return false;
     for (int i = ACL_ANY; i <= ACL_PREFIXED; i++)
-        if (strcasecmp(pattern ? pattern : "literal", PATTERN_NAMES[i]) == 0) options->pattern = (int8_t)i;
+        if (strcasecmp(pattern ? pattern : "literal", acl_pattern_name((int8_t)i)) == 0) options->pattern = (int8_t)i;
     if (!options->pattern || (tool_has(tool, "--add") && options->pattern < ACL_LITERAL))
         return TOOL_MISUSED(tool, "--resource-pattern-type takes literal or prefixed; --list and --remove also take any and match");
     if (tool_has(tool, "--add") && !cli_count(&tool->command, "--allow-principal --deny-principal"))
@@ -264,7 +159,7 @@ static bool check_acls_options(struct tool *tool, struct acls_options *options)
     /* So that a wrong operation for the last resource does not leave the first one changed. */
     uint32_t operations = 0;
     for (enum acl_resource resource = ACL_TOPIC; resource < ACL_RESOURCE_END; resource++)
-        if (options->names[resource].count && !choose_acl_operations(tool, resource, &operations)) return false;
+        if (options->names[resource].count && !acl_choose_operations(tool, resource, &options->operations, &operations)) return false;
     return true;
 }
 

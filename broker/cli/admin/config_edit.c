@@ -1,5 +1,6 @@
 #include "broker/cli/admin/config_edit.h"
 
+#include "broker/cli/command/units.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "proto/codec.h"
@@ -34,6 +35,12 @@ bool config_edit_parse(struct config_edit *edit, const char *assignment)
     return key.n > 0;
 }
 
+const char *config_edit_value(const struct tool *tool, const struct config_edit *edit, size_t index)
+{
+    const char *value = edit->values.at[index];
+    return tool->command.kafka_name ? value : units_setting_value(tool->arena, edit->keys.at[index], value);
+}
+
 void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit)
 {
     struct setting_table table = config_resource_table((int8_t)owner);
@@ -62,7 +69,7 @@ bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *n
         resource.configs[resource.configs_count++] =
             (struct incremental_alter_configs_request_configs){.name = slice_str(edit->keys.at[i]),
                                                                .config_operation = edit->values.at[i] ? OPERATION_SET : OPERATION_DELETE,
-                                                               .value = slice_str(edit->values.at[i])};
+                                                               .value = slice_str(config_edit_value(tool, edit, i))};
     const struct incremental_alter_configs_response *answer =
         node < 0 ? tool_ask(tool, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request)
                  : tool_ask_node(tool, node, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request);
@@ -80,7 +87,7 @@ static int compare_described_configs(const void *a, const void *b)
     return slice_compare(x->name, y->name);
 }
 
-const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name)
+const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_owner owner, const char *name)
 {
     struct describe_configs_request_resources resource = {
         .resource_type = (int8_t)owner, .resource_name = slice_str(name), .configuration_keys_count = -1};
@@ -91,5 +98,11 @@ const struct describe_configs_response_results *config_edit_read(struct tool *to
     if (!answer || !tool_check_single(tool, answer->results_count)) return NULL;
     struct describe_configs_response_results *result = answer->results;
     if (result->configs_count) qsort(result->configs, (size_t)result->configs_count, sizeof *result->configs, compare_described_configs);
-    return tool_check(tool, result->error_code, result->error_message) ? result : NULL;
+    return result;
+}
+
+const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name)
+{
+    const struct describe_configs_response_results *result = config_edit_try_read(tool, owner, name);
+    return result && tool_check(tool, result->error_code, result->error_message) ? result : NULL;
 }

@@ -9,8 +9,6 @@
 #include <stdlib.h>
 
 #define QUOTAS_VERSION     1
-#define CLIENT_QUOTA_KEYS  "producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate"
-#define ADDRESS_QUOTA_KEYS "connection_creation_rate"
 
 enum quota_match { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
 
@@ -26,10 +24,11 @@ static const char *java_double_text(struct arena *arena, double value)
     return TEXT_OF(arena, "%.*s%sE%d", size, text, decimals ? "" : ".0", exponent);
 }
 
-static const struct describe_client_quotas_response *ask_subject_quotas(struct tool *tool, const struct quota_subject *subject)
+const struct describe_client_quotas_response *config_quotas_read(struct tool *tool, const struct quota_subject *subject)
 {
     struct describe_client_quotas_request_components parts[QUOTA_PARTS_MAX] = {0};
-    struct describe_client_quotas_request request = {.components = parts, .components_count = subject->count, .strict = true};
+    struct describe_client_quotas_request request = {
+        .components = parts, .components_count = subject->count, .strict = !subject->is_partial};
     for (int32_t i = 0; i < subject->count; i++) {
         const char *name = subject->names[i];
         parts[i].entity_type = slice_str(subject->types[i]);
@@ -64,7 +63,7 @@ static void print_quota_entry(struct arena *arena, const struct describe_client_
     terminal_printf(stdout, "Quota configs for %s are %s\n", names_join(&holders, ", "), names_join(&values, ", "));
 }
 
-static void put_quota_entry(struct tool *tool, const struct describe_client_quotas_response_entries *entry)
+void config_quotas_put_json(struct tool *tool, const struct describe_client_quotas_response_entries *entry)
 {
     struct json *json = &tool->json;
     json_begin_object(json, NULL);
@@ -79,10 +78,10 @@ static void put_quota_entry(struct tool *tool, const struct describe_client_quot
 
 bool config_quotas_describe(struct tool *tool, const struct quota_subject *subject)
 {
-    const struct describe_client_quotas_response *answer = ask_subject_quotas(tool, subject);
+    const struct describe_client_quotas_response *answer = config_quotas_read(tool, subject);
     for (int32_t i = 0; answer && i < answer->entries_count; i++) {
         if (tool->is_json)
-            put_quota_entry(tool, &answer->entries[i]);
+            config_quotas_put_json(tool, &answer->entries[i]);
         else
             print_quota_entry(tool->arena, &answer->entries[i]);
     }
@@ -99,7 +98,7 @@ static bool check_quota_key(struct tool *tool, const struct quota_subject *subje
 
 static bool check_quota_is_set(struct tool *tool, const struct quota_subject *subject, const char *key)
 {
-    const struct describe_client_quotas_response *now = ask_subject_quotas(tool, subject);
+    const struct describe_client_quotas_response *now = config_quotas_read(tool, subject);
     if (!now) return false;
     for (int32_t i = 0; now->entries_count > 0 && i < now->entries->values_count; i++)
         if (slice_equal_str(now->entries->values[i].key, key)) return true;
@@ -117,7 +116,7 @@ bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject,
     }
     entry.ops = CODEC_NEW(tool->arena, alter_client_quotas_request_ops, edit->keys.count);
     for (size_t i = 0; i < edit->keys.count; i++) {
-        const char *key = edit->keys.at[i], *text = edit->values.at[i];
+        const char *key = edit->keys.at[i], *text = config_edit_value(tool, edit, i);
         char *end = NULL;
         double value = text ? strtod(text, &end) : 0;
         if (!check_quota_key(tool, subject, key) || (!text && !check_quota_is_set(tool, subject, key))) return false;

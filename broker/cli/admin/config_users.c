@@ -85,13 +85,19 @@ static void print_user_passwords(struct tool *tool, const struct describe_user_s
                names_join(&all, ", "));
 }
 
+const struct describe_user_scram_credentials_response *config_users_read(struct tool *tool, const char *name)
+{
+    struct describe_user_scram_credentials_request_users user = {.name = slice_str(name)};
+    struct describe_user_scram_credentials_request request = {.users = &user, .users_count = name != NULL};
+    const struct describe_user_scram_credentials_response *answer = tool_ask(tool, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request);
+    return answer && tool_check(tool, answer->error_code, answer->error_message) ? answer : NULL;
+}
+
 bool config_users_describe(struct tool *tool, const struct quota_subject *subject)
 {
-    struct describe_user_scram_credentials_request_users user = {.name = slice_str(subject->names[0])};
-    struct describe_user_scram_credentials_request request = {.users = &user, .users_count = subject->names[0] != NULL};
     if (!is_user_subject(subject)) return true;
-    const struct describe_user_scram_credentials_response *answer = tool_ask(tool, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request);
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
+    const struct describe_user_scram_credentials_response *answer = config_users_read(tool, subject->names[0]);
+    if (!answer) return false;
     for (int32_t i = 0; i < answer->results_count; i++)
         if (!answer->results[i].error_code) print_user_passwords(tool, &answer->results[i]);
     return true;

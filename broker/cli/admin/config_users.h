@@ -7,6 +7,8 @@
 /* Whether the subject is a named user, and the edit has nothing but passwords. */
 bool config_users_can_alter(const struct quota_subject *subject, const struct config_edit *edit);
 NODISCARD bool config_users_alter(struct tool *tool, const char *name, const struct config_edit *edit);
+/* The credentials of one user, or with NULL of all. A user without any is a result with an error. */
+const struct describe_user_scram_credentials_response *config_users_read(struct tool *tool, const char *name);
 /* Does nothing unless the subject is one user, or all of them. */
 NODISCARD bool config_users_describe(struct tool *tool, const struct quota_subject *subject);
 

@@ -1,5 +1,6 @@
 /* `skiff delete-records`: Kafka's kafka-delete-records. */
 #include "broker/cli/admin/partition_file.h"
+#include "broker/cli/admin/topic_change.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/client/group_questions.h"
@@ -20,7 +21,7 @@ static int16_t ask_leader_to_delete(struct tool *tool, struct group_row *row)
     return answer->topics->partitions->error_code;
 }
 
-static void delete_records_of_rows(struct tool *tool, struct group_rows *rows)
+void topic_delete_records(struct tool *tool, struct group_rows *rows)
 {
     struct progress *progress = progress_begin("deleting records, partitions done");
     int64_t began_us = client_now_us(tool->client);
@@ -59,7 +60,7 @@ static bool run_delete_records_tool(struct tool *tool)
         group_rows_add(&rows, entries.at[i].topic, entries.at[i].partition)->target = entries.at[i].offset;
     if (group_find_leaders(tool->client, &rows)) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
     tool_print(tool, "Executing records delete operation\n");
-    delete_records_of_rows(tool, &rows);
+    topic_delete_records(tool, &rows);
     tool_print(tool, "Records delete operation completed:\n");
     for (size_t i = 0; i < rows.count; i++) {
         print_deletion_result(tool, &rows.at[i]);

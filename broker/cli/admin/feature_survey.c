@@ -1,6 +1,7 @@
 /* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
 #include "broker/cli/admin/feature_survey.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/cluster_view.h"
@@ -214,6 +215,10 @@ static int upgrade_features(const struct cli_command *command, const struct feat
         if (too_old.n == 0) too_old = list_nodes_in_the_way(survey, row);
     }
     bool has_work = request.feature_updates_count > 0;
+    if (has_work && !is_dry_run && command->arguments &&
+        !confirm(command, client, "raise %d feature level(s); afterwards no node can go back to an older release",
+                 request.feature_updates_count))
+        return CLI_FAILED;
     if (has_work && !send_feature_update(survey, &request, too_old))
         return cli_failed(command, too_old.n ? "%s\nUpgrade these nodes first: %.*s" : "%s%.*s", client_reason(client), SLICE_ARG(too_old));
     if (has_work && !is_dry_run) await_new_levels(survey);

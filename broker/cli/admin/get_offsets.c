@@ -2,10 +2,12 @@
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
+#include "broker/cli/command/units.h"
 #include "broker/client/group_questions.h"
 #include "common/str.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 /* They stand for -1, -2 and so on. */
 #define TIME_NAMES "latest|earliest|max-timestamp|earliest-local|latest-tiered|earliest-pending-upload"
@@ -25,6 +27,7 @@ static bool parse_offset_time(struct tool *tool, int64_t *timestamp)
         if (!text || strcmp(text, names.at[i]) == 0) return true;
     }
     if (str_parse_i64(slice_str(text), timestamp) && *timestamp >= -(int64_t)names.count) return true;
+    if (!tool->command.kafka_name && units_parse_time(slice_str(text), (int64_t)time(NULL) * 1000, timestamp)) return true;
     return TOOL_MISUSED(tool, "--time takes milliseconds since 1970 or one of " TIME_NAMES ", not '%s'", text);
 }
 

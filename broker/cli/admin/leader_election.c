@@ -1,5 +1,6 @@
 /* `skiff leader-election`: Kafka's kafka-leader-election. */
 #include "broker/cli/admin/partition_file.h"
+#include "broker/cli/admin/topic_change.h"
 #include "broker/cli/command/cli.h"
 #include "proto/codec.h"
 
@@ -7,13 +8,8 @@
 
 #define ELECT_LEADERS_VERSION 2
 
-static bool choose_election_partitions(struct tool *tool, struct elect_leaders_request *request)
+static void put_election_partitions(struct tool *tool, struct partition_entries entries, struct elect_leaders_request *request)
 {
-    const int64_t *partition = tool->user;
-    const char *path = tool_value(tool, "--path-to-json-file");
-    struct partition_entry single = partition_entry_make(tool->arena, slice_str(tool_value(tool, "--topic")), (int32_t)*partition);
-    struct partition_entries entries = {&single, 1};
-    if (path && !partition_file_read(tool, path, FILE_OF_PARTITIONS, &entries)) return false;
     int32_t *indexes = arena_calloc(tool->arena, entries.count, sizeof *indexes);
     request->topic_partitions = CODEC_NEW(tool->arena, elect_leaders_request_topic_partitions, entries.count);
     request->topic_partitions_count = 0;
@@ -24,7 +20,6 @@ static bool choose_election_partitions(struct tool *tool, struct elect_leaders_r
                 (struct elect_leaders_request_topic_partitions){.topic = entries.at[i].topic, .partitions = &indexes[i]};
         request->topic_partitions[request->topic_partitions_count - 1].partitions_count++;
     }
-    return true;
 }
 
 static bool print_election_results(struct tool *tool, const struct elect_leaders_response *answer, const char *type)
@@ -53,18 +48,28 @@ static bool print_election_results(struct tool *tool, const struct elect_leaders
     return is_whole;
 }
 
+bool topic_elect_leaders(struct tool *tool, const struct partition_entries *entries, bool is_unclean)
+{
+    struct elect_leaders_request request = {.election_type = (int8_t)is_unclean, .topic_partitions_count = -1};
+    if (entries) put_election_partitions(tool, *entries, &request);
+    const struct elect_leaders_response *answer = tool_change(tool, API_ELECT_LEADERS, ELECT_LEADERS_VERSION, &request);
+    return answer && tool_check(tool, answer->error_code, SLICE_NULL) &&
+           print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
+}
+
 static bool run_leader_election_tool(struct tool *tool)
 {
+    const int64_t *partition = tool->user;
     const char *type = tool_value(tool, "--election-type");
     if (!type || (strcasecmp(type, "preferred") != 0 && strcasecmp(type, "unclean") != 0))
         return TOOL_MISUSED(tool, "--election-type must be preferred or unclean");
     if (!tool_needs_one_of(tool, "--topic --all-topic-partitions --path-to-json-file")) return false;
     if (tool_has(tool, "--admin.config")) tool_print(tool, TOOL_OLD_CONFIG_OPTION("--admin.config"));
-    struct elect_leaders_request request = {.election_type = (int8_t)(strcasecmp(type, "unclean") == 0), .topic_partitions_count = -1};
-    if (!tool_has(tool, "--all-topic-partitions") && !choose_election_partitions(tool, &request)) return false;
-    const struct elect_leaders_response *answer = tool_change(tool, API_ELECT_LEADERS, ELECT_LEADERS_VERSION, &request);
-    return answer && tool_check(tool, answer->error_code, SLICE_NULL) &&
-           print_election_results(tool, answer, request.election_type ? "UNCLEAN" : "PREFERRED");
+    const char *path = tool_value(tool, "--path-to-json-file");
+    struct partition_entry single = partition_entry_make(tool->arena, slice_str(tool_value(tool, "--topic")), (int32_t)*partition);
+    struct partition_entries entries = {&single, 1};
+    if (path && !partition_file_read(tool, path, FILE_OF_PARTITIONS, &entries)) return false;
+    return topic_elect_leaders(tool, tool_has(tool, "--all-topic-partitions") ? NULL : &entries, strcasecmp(type, "unclean") == 0);
 }
 
 int command_leader_election(int argc, char **argv)

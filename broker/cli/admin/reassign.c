@@ -13,7 +13,7 @@ struct move_rates {
 
 static void put_move_state(struct tool *tool, const struct partition_entry *entry, const char *state)
 {
-    if (!tool->is_json) return;
+    if (!tool->is_json || tool->is_quiet) return;
     tool_begin_partition(tool, entry->topic, entry->partition);
     json_put_text(&tool->json, "result", slice_str(state));
     json_end(&tool->json);
@@ -34,7 +34,7 @@ static bool check_move_results(struct tool *tool, const struct alter_partition_r
     return is_whole;
 }
 
-static bool send_moves(struct tool *tool, const struct partition_entries *entries, bool is_cancel)
+bool reassign_send_moves(struct tool *tool, const struct partition_entries *entries, bool is_cancel)
 {
     struct alter_partition_reassignments_request request = {.allow_replication_factor_change =
                                                                 !tool_has(tool, "--disallow-replication-factor-change")};
@@ -78,19 +78,19 @@ static bool execute_move_plan(struct reassign_run *run)
                    "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n");
     if (rates->brokers >= 0 && !reassign_set_throttle(run, rates->brokers)) return false;
     if (rates->dirs >= 0 && !reassign_set_dir_throttle(run, rates->dirs)) return false;
-    return send_moves(tool, &run->plan, false) && reassign_start_dirs(run);
+    return reassign_send_moves(tool, &run->plan, false) && reassign_start_dirs(run);
 }
 
-static bool cancel_move_plan(const struct reassign_run *run)
+bool reassign_cancel_moves(const struct reassign_run *run)
 {
     struct partition_entries active = {.at = arena_calloc(run->tool->arena, run->plan.count, sizeof *active.at)};
     for (size_t i = 0; i < run->plan.count; i++)
         if (topic_lookup_move(run->moves, run->plan.at[i].topic, run->plan.at[i].partition)) active.at[active.count++] = run->plan.at[i];
     if (active.count == 0)
         tool_print(run->tool, "None of the specified partition reassignments are active.\n");
-    else if (!send_moves(run->tool, &active, true))
+    else if (!reassign_send_moves(run->tool, &active, true))
         return false;
-    return reassign_cancel_dirs(run) && reassign_clear_throttle(run);
+    return reassign_cancel_dirs(run);
 }
 
 /* ---- --verify, --list ---- */
@@ -167,13 +167,13 @@ static bool run_reassign_tool(struct tool *tool)
     if (tool_has(tool, "--list")) return list_moves(tool, run.moves);
     bool has_dirs = reassign_dir_brokers(&run).count > 0 && !tool_has(tool, "--bootstrap-controller");
     if (tool_has(tool, "--cancel") && !has_dirs && tool_has(tool, "--preserve-throttles"))
-        return cancel_move_plan(&run); /* controllers can do that */
+        return reassign_cancel_moves(&run); /* controllers can do that */
     run.metadata = topic_lookup_all(tool);
     if (!run.metadata) return false;
     if (tool_has(tool, "--generate")) return reassign_generate(&run);
     if (tool_has(tool, "--execute")) return execute_move_plan(&run);
     if (tool_has(tool, "--verify")) return verify_move_plan(&run);
-    return (!has_dirs || reassign_load_current(&run)) && cancel_move_plan(&run);
+    return (!has_dirs || reassign_load_current(&run)) && reassign_cancel_moves(&run) && reassign_clear_throttle(&run);
 }
 
 int command_reassign_partitions(int argc, char **argv)

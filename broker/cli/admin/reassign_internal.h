@@ -18,6 +18,10 @@ struct reassign_run {
 
 static inline const char *plural_ending(size_t count) { return count == 1 ? "" : "s"; }
 
+/* reassign.c */
+NODISCARD bool reassign_send_moves(struct tool *tool, const struct partition_entries *entries, bool is_cancel);
+NODISCARD bool reassign_cancel_moves(const struct reassign_run *run);
+
 /* reassign_plan.c */
 /* Fills `current`, `stored`, `futures` and `log_dirs`. A partition that does not exist has no replicas. */
 NODISCARD bool reassign_load_current(struct reassign_run *run);
@@ -33,6 +37,8 @@ int32_t reassign_broker_index(const struct reassign_run *run, int32_t id);
 /* In the form that --reassignment-json-file reads. `key` is its name inside another object. */
 void reassign_put_plan(struct tool *tool, const char *key, const struct partition_entries *plan);
 NODISCARD bool reassign_generate(struct reassign_run *run);
+/* Gives each entry of the plan that many replicas. It keeps those that it has as far as it can, and adds them on these brokers. */
+NODISCARD bool reassign_plan_factor(struct reassign_run *run, struct ids brokers, int32_t factor);
 
 /* reassign_dirs.c */
 enum plan_state { PLAN_COMPLETED, PLAN_DIFFERENT, PLAN_MOVING };

@@ -73,8 +73,9 @@ static bool check_planned_replica(const struct reassign_run *run, const struct p
     const char *dir = entry->log_dirs.count ? entry->log_dirs.at[replica] : REASSIGN_ANY_DIR;
     if (index < 0) return TOOL_FAIL(run->tool, "Unknown broker id %d", broker);
     if (strcmp(dir, REASSIGN_ANY_DIR) == 0 || names_contain(&run->log_dirs[index], dir)) return true;
-    return TOOL_FAIL(run->tool, "%s cannot be put into %s: broker %d has only %s. Write one of those, or \"any\", in \"log_dirs\"",
-                     entry->label, dir, broker, names_join(&run->log_dirs[index], ", "));
+    return TOOL_FAIL(run->tool, "%s cannot be put into %s: broker %d has only %s%s", entry->label, dir, broker,
+                     names_join(&run->log_dirs[index], ", "),
+                     tool_has(run->tool, "--dir") ? "" : ". Write one of those, or \"any\", in \"log_dirs\"");
 }
 
 bool reassign_check_plan(const struct reassign_run *run)
@@ -151,24 +152,69 @@ static bool is_better_target(const struct plan_target *a, const struct plan_targ
     return a->is_holder && !b->is_holder;
 }
 
-/* Returns false, and says nothing, if there are too few targets. */
+static void propose_target(struct plan_targets targets, struct plan_target *chosen, struct ids *proposed)
+{
+    chosen->replicas++;
+    chosen->leaders += proposed->count == 0;
+    proposed->at[proposed->count++] = chosen->id;
+    for (int32_t i = 0; i < targets.count; i++) targets.at[i].in_rack += slice_equal(targets.at[i].rack, chosen->rack);
+}
+
+/* Fills `proposed` up to `count`. Returns false, and says nothing, if there are too few targets. */
+static bool propose_further_replicas(struct plan_targets targets, int32_t count, struct ids *proposed)
+{
+    while (proposed->count < count) {
+        struct plan_target *best = NULL;
+        for (struct plan_target *target = targets.at; target < targets.at + targets.count; target++)
+            if (!ids_contain(*proposed, target->id) && (!best || is_better_target(target, best, proposed->count == 0))) best = target;
+        if (!best) return false;
+        propose_target(targets, best, proposed);
+    }
+    return true;
+}
+
 static bool propose_replicas(struct arena *arena, struct plan_targets targets, struct ids now, struct ids *proposed)
 {
-    struct plan_target *end = targets.at + targets.count;
     proposed->at = arena_calloc(arena, (size_t)now.count, sizeof *proposed->at);
-    for (struct plan_target *target = targets.at; target < end; target++) {
+    for (struct plan_target *target = targets.at; target < targets.at + targets.count; target++) {
         target->in_rack = 0;
         target->is_holder = ids_contain(now, target->id);
     }
-    while (proposed->count < now.count) {
-        struct plan_target *best = NULL;
-        for (struct plan_target *target = targets.at; target < end; target++)
-            if (!ids_contain(*proposed, target->id) && (!best || is_better_target(target, best, proposed->count == 0))) best = target;
-        if (!best) return false;
-        best->replicas++;
-        best->leaders += proposed->count == 0;
-        proposed->at[proposed->count++] = best->id;
-        for (struct plan_target *target = targets.at; target < end; target++) target->in_rack += slice_equal(target->rack, best->rack);
+    return propose_further_replicas(targets, now.count, proposed);
+}
+
+/* Replicas that are in sync are kept first, so that a lower factor never drops the only complete copies. */
+static void keep_current_replicas(struct plan_targets targets, const struct metadata_response_partitions *now, int32_t factor,
+                                  struct ids *proposed)
+{
+    for (int pass = 0; pass < 2; pass++)
+        for (int32_t r = 0; r < now->replica_nodes_count && proposed->count < factor; r++) {
+            int32_t id = now->replica_nodes[r], t = 0;
+            bool is_first_choice = factor >= now->replica_nodes_count || ids_contain(IDS_OF(now->isr_nodes), id);
+            if (is_first_choice != (pass == 0)) continue;
+            while (t < targets.count && targets.at[t].id != id) t++;
+            if (t < targets.count)
+                propose_target(targets, &targets.at[t], proposed);
+            else
+                proposed->at[proposed->count++] = id;
+        }
+}
+
+bool reassign_plan_factor(struct reassign_run *run, struct ids brokers, int32_t factor)
+{
+    struct arena *arena = run->tool->arena;
+    struct plan_targets targets = {arena_calloc(arena, (size_t)brokers.count, sizeof *targets.at), 0};
+    for (int32_t i = 0; i < brokers.count; i++) {
+        int32_t index = reassign_broker_index(run, brokers.at[i]);
+        if (index >= 0) targets.at[targets.count++] = (struct plan_target){.id = brokers.at[i], .rack = run->metadata->brokers[index].rack};
+    }
+    for (struct partition_entry *entry = run->plan.at; entry < run->plan.at + run->plan.count; entry++) {
+        entry->replicas = (struct ids){arena_calloc(arena, (size_t)factor, sizeof(int32_t)), 0};
+        for (int32_t i = 0; i < targets.count; i++) targets.at[i].in_rack = 0;
+        keep_current_replicas(targets, topic_lookup_partition(run->metadata, entry->topic, entry->partition), factor, &entry->replicas);
+        if (!propose_further_replicas(targets, factor, &entry->replicas))
+            return TOOL_FAIL(run->tool, "%s cannot have %d replicas: only %d broker(s) run and take new ones", entry->label, factor,
+                             targets.count);
     }
     return true;
 }

@@ -127,10 +127,14 @@ int command_store(int argc, char **argv)
     const struct cli_option options[] = {
         BOOTSTRAP_OPTIONS(&bootstrap),
         {"--timeout-ms", "MS", "how long to wait for the brokers (30000)", .number = &bootstrap.timeout_ms},
-        {"--yes", NULL, "do not ask", .flag = &is_confirmed},
+        {"--yes", NULL, "do not ask", .flag = &is_confirmed, .letter = 'y'},
     };
-    struct cli_command command = {
-        .name = "store", .usage = USAGE, .verbs = "take-over", .options = options, .option_count = ARRAY_COUNT(options)};
+    struct cli_command command = {.name = "store",
+                                  .usage = USAGE,
+                                  .verbs = "take-over",
+                                  .example = "take-over -b localhost:9092",
+                                  .options = options,
+                                  .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (command.word_count != 1 || strcmp(command.words[0], "take-over") != 0) return cli_misused(&command, "say what to do: take-over");

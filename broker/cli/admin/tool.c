@@ -20,7 +20,7 @@ void tool_print(const struct tool *tool, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    if (!tool->is_json) terminal_vprintf(stdout, format, arguments);
+    if (!tool->is_json && !tool->is_quiet) terminal_vprintf(stdout, format, arguments);
     va_end(arguments);
 }
 

@@ -17,6 +17,7 @@ struct tool {
     void *user;               /* where the tool's options keep their values */
     struct bootstrap bootstrap;
     bool is_json;
+    bool is_quiet; /* tool_print() prints nothing: a verb uses the steps of one of Kafka's tools, and reports in its own words */
     struct json json;
     struct arena *arena;
     struct client *client; /* NULL until the first question, so that bad input is refused without a cluster */

@@ -63,6 +63,31 @@ void topic_lookup_suggest(struct tool *tool, const struct metadata_response *met
     if (nearest && strcmp(nearest, name) != 0) cli_note(&tool->command, "did you mean %s?", nearest);
 }
 
+const struct metadata_response_topics *topic_lookup_named(struct tool *tool, const struct metadata_response *metadata, const char *name)
+{
+    const struct metadata_response_topics *topic = topic_lookup(metadata, slice_str(name));
+    if (topic) return topic;
+    tool_report_failure(tool, "there is no topic %s, or you may not see it", name);
+    topic_lookup_suggest(tool, metadata, name);
+    return NULL;
+}
+
+bool topic_lookup_chosen_partitions(struct tool *tool, const struct metadata_response_topics *topic, struct ids *chosen)
+{
+    const char *text = tool_value(tool, "--partition");
+    if (!text) {
+        *chosen = (struct ids){arena_calloc(tool->arena, (size_t)topic->partitions_count, sizeof(int32_t)), topic->partitions_count};
+        for (int32_t p = 0; p < chosen->count; p++) chosen->at[p] = p;
+        return true;
+    }
+    if (!ids_parse(tool->arena, text, ',', chosen) || chosen->count == 0 || ids_repeat(*chosen))
+        return TOOL_MISUSED(tool, "--partition takes different numbers such as 0,1,2, not '%s'", text);
+    ids_sort(*chosen);
+    return chosen->at[chosen->count - 1] < topic->partitions_count ||
+           TOOL_FAIL(tool, "%.*s has no partition %d: its last is %d", SLICE_ARG(topic->name), chosen->at[chosen->count - 1],
+                     topic->partitions_count - 1);
+}
+
 const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker)
 {
     struct describe_log_dirs_request request = {.topics_count = -1};

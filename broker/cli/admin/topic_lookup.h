@@ -10,6 +10,10 @@ struct metadata_response *topic_lookup_all(struct tool *tool);
 const struct metadata_response_topics *topic_lookup(const struct metadata_response *metadata, struct slice name);
 const struct metadata_response_partitions *topic_lookup_partition(const struct metadata_response *metadata, struct slice name,
                                                                   int32_t index);
+/* Like topic_lookup(), but a missing topic is reported. */
+const struct metadata_response_topics *topic_lookup_named(struct tool *tool, const struct metadata_response *metadata, const char *name);
+/* The sorted partitions of the tool's `--partition N,...`, or all of them. */
+NODISCARD bool topic_lookup_chosen_partitions(struct tool *tool, const struct metadata_response_topics *topic, struct ids *chosen);
 /* Prints "did you mean", if a topic has a similar name. */
 void topic_lookup_suggest(struct tool *tool, const struct metadata_response *metadata, const char *name);
 

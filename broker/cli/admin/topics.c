@@ -1,151 +1,66 @@
 /* `skiff topics`: Kafka's kafka-topics. */
-#include "broker/cli/admin/config_edit.h"
+#include "broker/cli/admin/topic_change.h"
 #include "broker/cli/admin/topic_describe.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
-#include "common/charset.h"
-#include "common/checked.h"
-#include "common/str.h"
-#include "proto/codec.h"
 
-#define CREATE_TOPICS_VERSION     7
-#define CREATE_PARTITIONS_VERSION 3
-#define DELETE_TOPICS_VERSION     5
-#define PAGE_SIZE_DEFAULT         2000
-#define NAME_CHARACTERS           "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-#define PARTITIONS_OPTIONS        "--partitions --partition"
+#define PAGE_SIZE_DEFAULT  2000
+#define PARTITIONS_OPTIONS "--partitions --partition"
 
 struct topics_options {
     const char *topic;
-    int64_t partitions, factor, page_size;
+    int64_t page_size;
     struct cli_texts configs, deleted_configs;
-    /* Made from the above. */
-    struct config_edit edit;
-    struct ids *assignment; /* by partition */
-    int32_t assignment_count;
+    struct topic_shape shape;
 };
-
-static bool parse_replica_assignment(struct tool *tool, struct topics_options *options)
-{
-    struct names lists = names_split(tool->arena, tool_value(tool, "--replica-assignment"), ',');
-    options->assignment = arena_calloc(tool->arena, lists.count, sizeof *options->assignment);
-    options->assignment_count = (int32_t)lists.count;
-    for (size_t i = 0; i < lists.count; i++) {
-        struct ids *replicas = &options->assignment[i];
-        if (!ids_parse(tool->arena, lists.at[i], ':', replicas))
-            return TOOL_FAIL(tool, "'%s' is not a list of broker ids such as 0:1:2", lists.at[i]);
-        if (ids_repeat(*replicas)) return TOOL_FAIL(tool, "Partition replica lists may not contain duplicate entries: %s", lists.at[i]);
-        if (replicas->count != options->assignment[0].count)
-            return TOOL_FAIL(tool, "Partition %zu has different replication factor: %s", i, lists.at[i]);
-    }
-    return true;
-}
 
 static bool parse_topic_configs(struct tool *tool, struct topics_options *options)
 {
-    options->edit = config_edit_begin(tool);
-    for (size_t i = 0; i < options->deleted_configs.count; i++) config_edit_put(&options->edit, options->deleted_configs.at[i], NULL);
+    options->shape.edit = config_edit_begin(tool);
+    for (size_t i = 0; i < options->deleted_configs.count; i++) config_edit_put(&options->shape.edit, options->deleted_configs.at[i], NULL);
     for (size_t i = 0; i < options->configs.count; i++)
-        if (!config_edit_parse(&options->edit, options->configs.at[i]))
+        if (!config_edit_parse(&options->shape.edit, options->configs.at[i]))
             return TOOL_FAIL(tool, "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".");
     return true;
 }
 
 /* ---- --create ---- */
 
-static void advise_on_creation(struct tool *tool, const struct topics_options *options, int16_t error)
-{
-    struct slice illegal = slice_str(options->topic + strspn(options->topic, NAME_CHARACTERS));
-    int32_t brokers = tool_node_ids(tool).count;
-    if (error == KAFKA_INVALID_CONFIG) config_edit_suggest(tool, OWNER_TOPIC, &options->edit);
-    if (error == KAFKA_INVALID_REPLICATION_FACTOR && options->factor > brokers)
-        cli_note(&tool->command, "each replica needs a broker of its own: use --replication-factor %d, or start %lld more", brokers,
-                 (long long)options->factor - brokers);
-    if (error != KAFKA_INVALID_TOPIC_EXCEPTION || illegal.n == 0) return;
-    illegal.n = max_size(charset_utf8_size(illegal.p, illegal.n), 1);
-    cli_note(&tool->command, "'%.*s' (character %zu) cannot be in a topic's name: use a-z, A-Z, 0-9, '.', '_' and '-'", SLICE_ARG(illegal),
-             strspn(options->topic, NAME_CHARACTERS) + 1);
-}
-
-static struct create_topics_request_topics make_new_topic(struct arena *arena, const struct topics_options *options)
-{
-    struct create_topics_request_topics topic = {
-        .name = slice_str(options->topic), .num_partitions = (int32_t)options->partitions, .replication_factor = (int16_t)options->factor};
-    topic.assignments = CODEC_NEW(arena, create_topics_request_assignments, (size_t)options->assignment_count);
-    for (int32_t p = 0; p < options->assignment_count; p++)
-        topic.assignments[topic.assignments_count++] = (struct create_topics_request_assignments){
-            .partition_index = p, .broker_ids = options->assignment[p].at, .broker_ids_count = options->assignment[p].count};
-    topic.configs = CODEC_NEW(arena, create_topics_request_configs, options->edit.keys.count);
-    for (size_t i = 0; i < options->edit.keys.count; i++)
-        topic.configs[topic.configs_count++] = (struct create_topics_request_configs){.name = slice_str(options->edit.keys.at[i]),
-                                                                                      .value = slice_str(options->edit.values.at[i])};
-    return topic;
-}
-
 static bool create_named_topic(struct tool *tool, const struct topics_options *options)
 {
     bool has_partitions = cli_count(&tool->command, PARTITIONS_OPTIONS) > 0, has_factor = tool_has(tool, "--replication-factor");
-    if (options->assignment_count && (has_partitions || has_factor))
+    if (options->shape.assignment_count && (has_partitions || has_factor))
         return TOOL_MISUSED(tool, "--replica-assignment takes the place of --partitions and --replication-factor");
     if (strpbrk(options->topic, "._"))
         tool_print(tool, "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To "
                          "avoid issues it is best to use either, but not both.\n");
-    if (has_factor && (options->factor < 1 || options->factor > INT16_MAX))
+    if (has_factor && (options->shape.factor < 1 || options->shape.factor > INT16_MAX))
         return TOOL_FAIL(tool, "The replication factor must be between 1 and %d inclusive", INT16_MAX);
-    if (has_partitions && options->partitions < 1) return TOOL_FAIL(tool, "The partitions must be greater than 0");
-    struct create_topics_request_topics topic = make_new_topic(tool->arena, options);
-    struct create_topics_request request = {.topics = &topic, .topics_count = 1};
-    const struct create_topics_response *answer = tool_change(tool, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->topics_count)) return false;
-    int16_t error = answer->topics->error_code;
-    bool may_exist = error == KAFKA_TOPIC_ALREADY_EXISTS && tool_has(tool, "--if-not-exists");
-    if (!may_exist && !tool_check(tool, error, answer->topics->error_message)) {
-        advise_on_creation(tool, options, error);
-        return false;
-    }
-    if (!error) tool_print(tool, "Created topic %s.\n", options->topic);
-    tool_put_result(tool, "topic", options->topic, error ? "exists" : "created");
+    if (has_partitions && options->shape.partitions < 1) return TOOL_FAIL(tool, "The partitions must be greater than 0");
+    bool is_new = false;
+    if (!topic_send_create(tool, options->topic, &options->shape, &is_new)) return false;
+    if (is_new) tool_print(tool, "Created topic %s.\n", options->topic);
+    tool_put_result(tool, "topic", options->topic, is_new ? "created" : "exists");
     return true;
 }
 
 /* ---- --alter, --delete, --list ---- */
 
-static bool grow_chosen_topic(struct tool *tool, const struct topics_options *options, const struct metadata_response_topics *topic)
-{
-    struct create_partitions_request_topics grown = {
-        .name = topic->name, .count = (int32_t)options->partitions, .assignments_count = options->assignment_count ? 0 : -1};
-    struct create_partitions_request request = {.topics = &grown, .topics_count = 1};
-    grown.assignments = CODEC_NEW(tool->arena, create_partitions_request_assignments, (size_t)options->assignment_count);
-    for (int32_t p = topic->partitions_count; p < options->assignment_count; p++)
-        grown.assignments[grown.assignments_count++] = (struct create_partitions_request_assignments){
-            .broker_ids = options->assignment[p].at, .broker_ids_count = options->assignment[p].count};
-    const struct create_partitions_response *answer = tool_change(tool, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->results_count)) return false;
-    if (tool_check(tool, answer->results->error_code, answer->results->error_message)) return true;
-    if (grown.count < topic->partitions_count)
-        cli_note(&tool->command, "partitions can only be added: give more than %d, or create a new topic and copy the records",
-                 topic->partitions_count);
-    return false;
-}
-
 static bool alter_chosen_topic(struct tool *tool, const struct topics_options *options, const struct metadata_response_topics *topic)
 {
     const char *name = TEXT_OF_SLICE(tool->arena, topic->name);
-    if (options->edit.keys.count) {
-        if (!config_edit_apply(tool, OWNER_TOPIC, name, &options->edit)) return false;
+    if (options->shape.edit.keys.count) {
+        if (!config_edit_apply(tool, OWNER_TOPIC, name, &options->shape.edit)) return false;
         tool_print(tool, "Updated config for topic %s.\n", name);
     }
-    if (cli_count(&tool->command, PARTITIONS_OPTIONS) && !grow_chosen_topic(tool, options, topic)) return false;
+    if (cli_count(&tool->command, PARTITIONS_OPTIONS) && !topic_send_grow(tool, topic, &options->shape)) return false;
     tool_put_result(tool, "topic", name, "altered");
     return true;
 }
 
 static bool delete_chosen_topic(struct tool *tool, struct slice name)
 {
-    struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1};
-    const struct delete_topics_response *answer = tool_change(tool, API_DELETE_TOPICS, DELETE_TOPICS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->responses_count)) return false;
-    if (!tool_check(tool, answer->responses->error_code, answer->responses->error_message)) return false;
+    if (!topic_send_delete(tool, name)) return false;
     if (!tool->command.kafka_name) tool_print(tool, "Deleted topic %.*s.\n", SLICE_ARG(name));
     tool_put_result(tool, "topic", TEXT_OF_SLICE(tool->arena, name), "deleted");
     return true;
@@ -175,7 +90,7 @@ static bool match_names_first(struct tool *tool, const struct metadata_response 
         while (t < metadata->topics_count && !slice_equal_str(metadata->topics[t].name, items.at[i])) t++;
         if (t < metadata->topics_count)
             is_named[t] = true;
-        else if (!is_change || items.at[i][strspn(items.at[i], NAME_CHARACTERS)])
+        else if (!is_change || items.at[i][strspn(items.at[i], TOPIC_NAME_CHARACTERS)])
             names_add(&patterns, items.at[i]);
         else if (items.count > 1 && !tool_has(tool, "--if-exists"))
             cli_note(&tool->command, "there is no topic %s", items.at[i]);
@@ -240,9 +155,9 @@ static bool run_topics_tool(struct tool *tool)
 {
     struct topics_options *options = tool->user;
     if (!tool_needs_one_of(tool, "--list --describe --create --alter --delete")) return false;
-    if (!parse_replica_assignment(tool, options) || !parse_topic_configs(tool, options)) return false;
+    if (!topic_parse_assignment(tool, &options->shape) || !parse_topic_configs(tool, options)) return false;
     if (tool_has(tool, "--create")) return create_named_topic(tool, options);
-    if (options->edit.keys.count)
+    if (options->shape.edit.keys.count)
         cli_note(&tool->command, "changing settings here is outdated: use kafka-configs --alter --topic %s --add-config or --delete-config",
                  options->topic);
     else if (tool_has(tool, "--alter") && cli_count(&tool->command, PARTITIONS_OPTIONS) == 0)
@@ -252,7 +167,7 @@ static bool run_topics_tool(struct tool *tool)
 
 int command_topics(int argc, char **argv)
 {
-    struct topics_options to = {.partitions = -1, .factor = -1, .page_size = PAGE_SIZE_DEFAULT};
+    struct topics_options to = {.shape = {.partitions = -1, .factor = -1}, .page_size = PAGE_SIZE_DEFAULT};
     struct tool tool = {.user = &to, .error_prefix = "Error while executing topic command : "};
     const struct cli_option options[] = {
         {"--list", .help = "print the names of topics"},
@@ -262,10 +177,11 @@ int command_topics(int argc, char **argv)
         {"--delete", NULL, "delete topics with their records", .only_with = "--topic"},
         {"--topic", "TOPIC", "a name; except with --create also a regular expression", .text = &to.topic},
         {"--topic-id", "ID", "describe the topic with this id", .only_with = "--describe"},
-        {"--partitions", "N", "how many partitions (num.partitions)", .integer = &to.partitions, .min = INT32_MIN, .max = INT32_MAX,
+        {"--partitions", "N", "how many partitions (num.partitions)", .integer = &to.shape.partitions, .min = INT32_MIN, .max = INT32_MAX,
          .only_with = "--create --alter"},
-        {"--partition", "N", "short for --partitions, as in old tutorials", .number = &to.partitions, .only_with = "--create --alter"},
-        {"--replication-factor", "N", "copies of each partition (default.replication.factor)", .integer = &to.factor,
+        {"--partition", "N", "short for --partitions, as in old tutorials", .number = &to.shape.partitions,
+         .only_with = "--create --alter"},
+        {"--replication-factor", "N", "copies of each partition (default.replication.factor)", .integer = &to.shape.factor,
          .only_with = "--create"},
         {"--replica-assignment", "ID:ID,...", "the brokers of each partition, the preferred leader first", .only_with = "--create --alter"},
         {"--config", "KEY=VALUE", "a setting of the topic; may be repeated", .texts = &to.configs, .only_with = "--create --alter"},

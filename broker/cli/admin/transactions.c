@@ -1,6 +1,8 @@
 /* `skiff transactions`: Kafka's kafka-transactions. This file has the command, and the verbs that ask only coordinators. */
+#include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/transactions_internal.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -9,7 +11,6 @@
 #define LIST_TRANSACTIONS_VERSION 2
 #define INIT_PRODUCER_ID_VERSION  4
 #define SILENT_WAIT_US            2000000
-#define HANGING_MINUTES           15 /* the default of transaction.max.timeout.ms */
 
 /* ---- questions ---- */
 
@@ -120,9 +121,14 @@ static bool run_transactions_terminate(struct txn_tool *t)
     int32_t broker = ask_for_id_coordinator(t);
     /* With a mistyped id Kafka's tool creates that id, and succeeds. */
     if (broker < 0 || (!t->tool.command.kafka_name && !txn_tool_describe(t, broker, request.transactional_id))) return false;
+    if (txn_tool_is_verb(t) && !t->is_confirmed &&
+        !confirm(&t->tool.command, t->tool.client, "fence the producer with the id %s, and abort its open transaction", t->id))
+        return false;
+    t->is_confirmed = true;
     const struct init_producer_id_response *answer =
         tool_ask_node(&t->tool, broker, API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION, &request);
     if (!answer || !txn_tool_check(t, t->id, answer->error_code, SLICE_NULL)) return false;
+    if (txn_tool_is_verb(t)) tool_print(&t->tool, "Fenced the producer of %s; it has no open transaction now.\n", t->id);
     tool_put_result(&t->tool, "transactional_id", t->id, "terminated");
     return true;
 }
@@ -167,6 +173,29 @@ static void print_txn_table(const struct txn_tool *t, const struct txn_column *c
         struct slice cell = table_printable(t->tool.arena, slice_str(i < count ? columns[i].title : t->cells.at[i - count]));
         (void)printf("%-*.*s\t%s", (int)widths[i % count], SLICE_ARG(cell), (i + 1) % count ? "" : "\n");
     }
+}
+
+/* The table of `skiff txn`, which writes times and durations for people. */
+static void print_txn_listing(struct txn_tool *t, const struct txn_column *columns, size_t count)
+{
+    struct names keys = {.arena = t->tool.arena};
+    struct listing listing;
+    for (size_t i = 0; i < count; i++)
+        NAMES_ADD(&keys, "%.*s", (int)(strlen(columns[i].key) - (str_ends_with(columns[i].key, "_ms") ? strlen("_ms") : 0)),
+                  columns[i].key);
+    listing_begin(&listing, &t->tool, names_join(&keys, ","));
+    for (size_t i = 0; i < t->cells.count; i++) {
+        const struct txn_column *column = &columns[i % count];
+        int64_t number = -1;
+        if (column->kind == CELL_NUMBER && !str_parse_i64(slice_str(t->cells.at[i]), &number)) number = -1;
+        if (column->kind != CELL_NUMBER)
+            listing_text(&listing, slice_str(t->cells.at[i]));
+        else if (str_ends_with(column->key, "time_ms") || str_ends_with(column->key, "timestamp"))
+            listing_time(&listing, number);
+        else
+            (str_ends_with(column->key, "_ms") ? listing_duration : listing_number)(&listing, number);
+    }
+    listing_end(&listing, "There is none.");
 }
 
 /* ---- the command ---- */
@@ -223,7 +252,7 @@ static const struct txn_verb {
 static bool run_txn_verb(struct txn_tool *t, const struct txn_verb *verb)
 {
     size_t count = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(verb->needs); i++)
+    for (size_t i = 0; i < ARRAY_COUNT(verb->needs) && !txn_tool_is_verb(t); i++)
         if (verb->needs[i] && !tool_needs_one_of(&t->tool, verb->needs[i])) return false;
     if (!tool_connect(&t->tool)) return false;
     t->began_us = client_now_us(t->tool.client);
@@ -237,8 +266,16 @@ static bool run_txn_verb(struct txn_tool *t, const struct txn_verb *verb)
     }
     while (verb->columns[count].title) count++;
     if (count > 0 && t->tool.is_json) print_txn_json(t, verb->columns, count);
-    if (count > 0 && !t->tool.is_json) print_txn_table(t, verb->columns, count);
+    if (count > 0 && !t->tool.is_json && txn_tool_is_verb(t)) print_txn_listing(t, verb->columns, count);
+    if (count > 0 && !t->tool.is_json && !txn_tool_is_verb(t)) print_txn_table(t, verb->columns, count);
     return true;
+}
+
+bool txn_tool_run(struct txn_tool *t, const char *kafka_verb)
+{
+    const struct txn_verb *verb = TXN_VERBS;
+    while (strcmp(verb->name, kafka_verb) != 0) verb++;
+    return run_txn_verb(t, verb);
 }
 
 static bool run_transactions_tool(struct tool *tool)
@@ -255,14 +292,7 @@ static bool run_transactions_tool(struct tool *tool)
 
 int command_transactions(int argc, char **argv)
 {
-    struct txn_tool t = {.partition = -1,
-                         .broker = -1,
-                         .duration_ms = -1,
-                         .timeout_minutes = HANGING_MINUTES,
-                         .start_offset = -1,
-                         .producer_id = -1,
-                         .producer_epoch = -1,
-                         .coordinator_epoch = -1};
+    struct txn_tool t = TXN_TOOL_DEFAULTS;
     const struct cli_option options[] = {
         {"--transactional-id", "ID", "whose transaction", .text = &t.id, .only_with = "describe forceTerminateTransaction"},
         {"--transactionalId", "ID", "Kafka's other spelling of --transactional-id", .text = &t.id,

@@ -2,6 +2,7 @@
  * that partition in the producer's transaction. */
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/admin/transactions_internal.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "common/checked.h"
 
@@ -160,7 +161,8 @@ static bool list_hanging_of_partition(struct txn_tool *t, struct asked_replica a
         const struct describe_producers_response_active_producers *producer = &all->active_producers[i];
         int64_t silent_ms = env_wall_ms(client_env(t->tool.client)) - max_i64(producer->last_timestamp, 0);
         struct hang_verdict verdict;
-        if (producer->current_txn_start_offset < 0 || silent_ms <= t->timeout_minutes * MINUTE_MS) continue;
+        if (producer->current_txn_start_offset < 0 || silent_ms <= (t->silent_ms >= 0 ? t->silent_ms : t->timeout_minutes * MINUTE_MS))
+            continue;
         if (!judge_open_transaction(t, at, producer, &verdict)) return false;
         if (!verdict.hangs) continue;
         NAMES_ADD(&t->cells, "%.*s", SLICE_ARG(at.topic));
@@ -203,13 +205,12 @@ static bool identify_aborted_producer(struct txn_tool *t, struct asked_replica a
     if (producer && !t->tool.command.kafka_name && !judge_open_transaction(t, at, producer, &verdict)) return false;
     struct slice owner = table_printable(t->tool.arena, verdict.owner);
     if (owner.n > 0)
-        return TOOL_FAIL(&t->tool,
-                         "that transaction does not hang, and may still commit elsewhere. To abort all of it: forceTerminateTransaction "
-                         "--transactional-id %.*s",
-                         SLICE_ARG(owner));
+        return TOOL_FAIL(&t->tool, "that transaction does not hang, and may still commit elsewhere. To abort all of it: %s %.*s",
+                         txn_tool_is_verb(t) ? "skiff txn terminate" : "forceTerminateTransaction --transactional-id", SLICE_ARG(owner));
     if (!producer || !verdict.hangs)
-        return TOOL_FAIL(&t->tool, "no open transaction begins at offset %lld of %s-%d: describe-producers shows those that are open",
-                         (long long)t->start_offset, t->topic, at.partition);
+        return TOOL_FAIL(&t->tool, "no open transaction begins at offset %lld of %s-%d: %s shows those that are open",
+                         (long long)t->start_offset, t->topic, at.partition,
+                         txn_tool_is_verb(t) ? "skiff txn producers" : "describe-producers");
     t->producer_id = producer->producer_id;
     t->producer_epoch = producer->producer_epoch;
     t->coordinator_epoch = producer->coordinator_epoch;
@@ -221,6 +222,12 @@ bool txn_tool_abort(struct txn_tool *t)
     struct tool *tool = &t->tool;
     struct asked_replica at;
     if (!find_named_replica(t, &at) || (t->start_offset >= 0 && !identify_aborted_producer(t, at))) return false;
+    if (txn_tool_is_verb(t) && !t->is_confirmed &&
+        !confirm(&tool->command, tool->client,
+                 "abort the transaction of producer %lld in %s-%d; read_committed consumers never get its records",
+                 (long long)t->producer_id, t->topic, at.partition))
+        return false;
+    t->is_confirmed = true;
     struct write_txn_markers_request_topics topic = {.name = at.topic, .partition_indexes = &at.partition, .partition_indexes_count = 1};
     struct write_txn_markers_request_markers marker = {.producer_id = t->producer_id,
                                                        .producer_epoch = (int16_t)t->producer_epoch,
@@ -234,6 +241,8 @@ bool txn_tool_abort(struct txn_tool *t)
         !tool_check_single(tool, answer->markers->topics->partitions_count))
         return false;
     if (!check_replica_answer(t, &at, answer->markers->topics->partitions->error_code, SLICE_NULL)) return false;
+    if (txn_tool_is_verb(t))
+        tool_print(tool, "Aborted the transaction at offset %lld of %s-%d.\n", (long long)t->start_offset, t->topic, at.partition);
     tool_put_result(tool, "topic", t->topic, "aborted");
     return true;
 }

@@ -8,7 +8,7 @@
 #include "common/str.h"
 
 #define DEFAULT_TIMEOUT_S 60
-#define SHARED_OPTIONS    6 /* the first of the list; the others are only for a restore */
+#define SHARED_OPTIONS    7 /* the first of the list; the others are only for a restore */
 
 static const char BACKUP_USAGE[] =
     "usage: skiff backup DIR\n\n"
@@ -69,7 +69,9 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
     const struct cli_option options[] = {
         CLI_OPTION_BOOTSTRAP(&line->options.bootstrap),
         CLI_OPTION_CLIENT_CONFIG(&client_config),
-        {"--topic", "NAME", "only this topic, or those that a pattern such as 'orders-*' matches; may be repeated", .texts = &line->topics},
+        CLI_OPTION_JSON(&line->options.is_json),
+        {"--topic", "TOPIC", "only this topic, or those that a pattern such as 'orders-*' matches; may be repeated",
+         .texts = &line->topics},
         {"--no-offsets", NULL, "leave out what groups have committed", .flag = &line->options.is_without_offsets},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &line->timeout_s},
         {"--verify", NULL, "only check and list the topics; needs no cluster", .flag = &line->only_verifies},
@@ -84,6 +86,8 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
     };
     struct cli_command command = {.name = argv[0],
                                   .usage = is_restore ? RESTORE_USAGE : BACKUP_USAGE,
+                                  .example =
+                                      is_restore ? "monday --verify\nmonday --topic orders -b new1:9092" : "monday --topic 'orders-*'",
                                   .options = options,
                                   .option_count = is_restore ? ARRAY_COUNT(options) : SHARED_OPTIONS};
     int status = CLI_OK;

@@ -1,6 +1,7 @@
 /* Backup and restore of topics, as a client of a working cluster. docs/operate/backup.md says what they promise.
  *
- * Each function prints its progress to stdout and notes to stderr. It returns false after it has printed why it failed. Main thread. */
+ * Each function prints its results to stdout, and progress and notes to stderr. It returns false after it has printed why it failed. Main
+ * thread. */
 #ifndef SKIFF_BROKER_CLI_BACKUP_BACKUP_H
 #define SKIFF_BROKER_CLI_BACKUP_BACKUP_H
 
@@ -17,7 +18,7 @@ struct backup_options {
     int64_t timeout_ms;        /* how long one step is repeated */
     const char *const *topics; /* names or shell patterns; none: all topics */
     size_t topic_count;
-    bool is_without_offsets;
+    bool is_without_offsets, is_json;
     /* For a restore. */
     int16_t replication_factor; /* 0: as it was */
     bool may_expire;            /* records that are older than retention.ms are no reason to refuse */

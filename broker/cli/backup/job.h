@@ -24,6 +24,8 @@ struct job {
     struct router router;
     const char *cluster_id;
     int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
+    struct progress *progress;           /* of the topic that is being copied or checked, or NULL */
+    int64_t offsets_done, offsets_total; /* of its finished partitions, and of all */
     char reason[1024];
 };
 
@@ -33,6 +35,9 @@ void job_deinit(struct job *job);
 bool job_fail(struct job *job, const char *format, ...) PRINTF_LIKE(2, 3);
 /* A copy without characters that could control a terminal: in job_scratch(), or in the job's arena before job_connect(). */
 const char *job_printable(struct job *job, struct slice text);
+
+/* Prints the last line of a job that has succeeded. */
+void job_print_done(const struct job *job, const char *message);
 
 /* ---- steps ---- */
 

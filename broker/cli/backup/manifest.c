@@ -1,5 +1,7 @@
 #include "broker/cli/backup/manifest.h"
 
+#include "broker/cli/command/progress.h"
+#include "broker/client/terminal.h"
 #include "common/checked.h"
 #include "common/limits.h"
 
@@ -128,14 +130,56 @@ void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp)
     if (max_timestamp > 0 && (saved->oldest_ms == 0 || max_timestamp < saved->oldest_ms)) saved->oldest_ms = max_timestamp;
 }
 
-void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic)
+void manifest_print_topic(const struct job *job, const char *verb, const Skiff__BackupTopic *topic)
 {
     long long records = 0, bytes = 0;
     for (size_t p = 0; p < topic->n_partitions; p++) {
         records += topic->partitions[p]->end_offset - topic->partitions[p]->start_offset - topic->partitions[p]->removed;
         bytes += topic->partitions[p]->bytes;
     }
+    if (job->options->is_json) {
+        struct json json = {.print = terminal_print_json};
+        json_begin_object(&json, NULL);
+        json_put_text(&json, "event", slice_str(verb));
+        json_put_text(&json, "topic", slice_str(topic->name));
+        json_put_number(&json, "partitions", (int64_t)topic->n_partitions);
+        json_put_number(&json, "records", records);
+        json_put_number(&json, "bytes", bytes);
+        json_put_number(&json, "groups", (int64_t)topic->n_groups);
+        json_end(&json);
+        return;
+    }
     (void)printf("%s %s: partitions %zu, records %lld, bytes %lld, groups %zu\n", verb, topic->name, topic->n_partitions, records, bytes,
                  topic->n_groups);
     (void)fflush(stdout);
+}
+
+/* ---- progress ---- */
+
+void manifest_begin_progress(struct job *job, const char *doing, const Skiff__Backup *backup, size_t index)
+{
+    const Skiff__BackupTopic *topic = backup->topics[index];
+    job->offsets_done = job->offsets_total = 0;
+    for (size_t p = 0; p < topic->n_partitions; p++)
+        job->offsets_total = saturating_add_i64(job->offsets_total, topic->partitions[p]->end_offset - topic->partitions[p]->start_offset);
+    job->progress = progress_begin("%s %.40s (%zu/%zu)", doing, topic->name, index + 1, backup->n_topics);
+    progress_show_time_left(job->progress);
+    progress_update(job->progress, 0, job->offsets_total);
+}
+
+void manifest_show_progress(struct job *job, const Skiff__BackupPartition *partition, int64_t offset)
+{
+    int64_t done = saturating_add_i64(job->offsets_done, max_i64(offset - partition->start_offset, 0));
+    progress_update(job->progress, min_i64(done, job->offsets_total), job->offsets_total);
+}
+
+void manifest_count_partition(struct job *job, const Skiff__BackupPartition *partition)
+{
+    job->offsets_done = saturating_add_i64(job->offsets_done, partition->end_offset - partition->start_offset);
+}
+
+void manifest_end_progress(struct job *job)
+{
+    progress_end(job->progress);
+    job->progress = NULL;
 }

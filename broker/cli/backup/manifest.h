@@ -32,6 +32,13 @@ void manifest_add_group(struct job *job, Skiff__BackupTopic *topic, Skiff__Backu
 /* Keeps oldest_ms up to date with the newest timestamp of a batch. */
 void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp);
 /* Prints one line with the numbers of the topic, after `verb`. */
-void manifest_print_topic(const char *verb, const Skiff__BackupTopic *topic);
+void manifest_print_topic(const struct job *job, const char *verb, const Skiff__BackupTopic *topic);
+
+/* Shows on stderr how far the work on topic number `index` is: "saving". Its partitions are gone through in their order. */
+void manifest_begin_progress(struct job *job, const char *doing, const Skiff__Backup *backup, size_t index);
+/* `offset` is the next one to do. */
+void manifest_show_progress(struct job *job, const Skiff__BackupPartition *partition, int64_t offset);
+void manifest_count_partition(struct job *job, const Skiff__BackupPartition *partition);
+void manifest_end_progress(struct job *job);
 
 #endif

@@ -26,14 +26,36 @@ static const char *const filling_settings[][2] = {
 
 /* ---- the backup ---------------------------------------------------------------------------------------------------- */
 
+static bool count_checked_batch(struct job *job, void *partition, const struct record_batch *batch)
+{
+    manifest_show_progress(job, partition, batch->base_offset);
+    return true;
+}
+
 static bool verify_files(struct job *job, const Skiff__Backup *backup)
 {
-    for (size_t t = 0; t < backup->n_topics; t++) {
-        for (size_t p = 0; p < backup->topics[t]->n_partitions; p++)
-            if (!source_read(job, backup->topics[t], (int32_t)p, NULL, NULL)) return false;
-        manifest_print_topic("checked", backup->topics[t]);
+    bool ok = true;
+    for (size_t t = 0; ok && t < backup->n_topics; t++) {
+        const Skiff__BackupTopic *topic = backup->topics[t];
+        manifest_begin_progress(job, "checking", backup, t);
+        for (size_t p = 0; ok && p < topic->n_partitions; p++) {
+            ok = source_read(job, topic, (int32_t)p, count_checked_batch, topic->partitions[p]);
+            manifest_count_partition(job, topic->partitions[p]);
+        }
+        manifest_end_progress(job);
+        if (ok) manifest_print_topic(job, "checked", topic);
     }
-    return true;
+    return ok;
+}
+
+static void put_backup_origin(const Skiff__Backup *backup)
+{
+    struct json json = {.print = terminal_print_json};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "event", SLICE_LITERAL("opened"));
+    json_put_text(&json, "cluster_id", slice_str(backup->cluster_id));
+    json_put_known(&json, "time_ms", backup->began_ms > 0 ? backup->began_ms : -1);
+    json_end(&json);
 }
 
 static const Skiff__Backup *open_backup(struct job *job)
@@ -44,7 +66,9 @@ static const Skiff__Backup *open_backup(struct job *job)
     struct tm parts;
     char when[64] = "an unknown time";
     if (gmtime_r(&began, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
-    if (!job->store)
+    if (job->options->is_json)
+        put_backup_origin(backup);
+    else if (!job->store)
         terminal_printf(stdout, "A backup of cluster %s, begun at %s by skiff %s.\n", backup->cluster_id, when, backup->made_by);
     else if (backup->began_ms > 0)
         terminal_printf(stdout, "The store of cluster %s. Its newest segment of these topics is from %s.\n", backup->cluster_id, when);
@@ -330,20 +354,21 @@ static bool restore_topics(struct job *job, const Skiff__Backup *backup, const s
         if (!job_run(job, step_create_topic, &topic))
             return job_fail(job, "topic %s: %s\n%zu of %zu topics are restored.", name, job->reason, t, backup->n_topics);
         struct topic_route route = topic_route_make(&job->arena, name, topic.id, (int32_t)topic.saved->n_partitions);
+        manifest_begin_progress(job, "restoring", backup, t);
         bool is_filled = restore_records(job, topic.saved, &route);
+        manifest_end_progress(job);
         if (is_filled) has_all_offsets &= committed_restore(job, topic.saved);
         if (!is_filled || !job_run(job, step_settle_topic, &topic))
             return job_fail(job,
                             "topic %s: %s\n%zu of %zu topics are restored. This one is incomplete: delete it, then restore it and the rest "
                             "with --topic.",
                             name, job->reason, t, backup->n_topics);
-        manifest_print_topic("restored", topic.saved);
+        manifest_print_topic(job, "restored", topic.saved);
     }
     if (job->store && !bucket_check_unchanged(job, backup))
         return job_fail(job, "%s\nAll topics are restored, but without what the store has got since the restore began.", job->reason);
     return has_all_offsets ||
-           job_fail(job,
-                    "all records are restored, but not the offsets above: set them with skiff consumer-groups --reset-offsets --from-file");
+           job_fail(job, "all records are restored, but not the offsets above: set them with skiff group reset GROUP --from-file");
 }
 
 static bool end_restore(struct job *job, bool ok, const char *success)
@@ -352,7 +377,7 @@ static bool end_restore(struct job *job, bool ok, const char *success)
         ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
                       job->incomplete_count);
     if (ok)
-        terminal_printf(stdout, "%s\n", success);
+        job_print_done(job, success);
     else
         (void)fprintf(stderr, "skiff restore: %s\n", job->reason);
     store_reader_close(job->store);

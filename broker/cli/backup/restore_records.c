@@ -24,6 +24,7 @@
 #define REQUEST_SPAN (INT32_MAX - GAP_SPAN)
 
 struct upload {
+    const Skiff__BackupPartition *saved;
     struct topic_route *route;
     int64_t producer_id;
     int16_t producer_epoch;
@@ -133,6 +134,8 @@ static bool take_dense_batch(struct job *job, void *context, const struct record
 
 static bool take_saved_batch(struct job *job, void *context, const struct record_batch *batch)
 {
+    const struct upload *u = context;
+    manifest_show_progress(job, u->saved, u->next_offset);
     if (record_batch_is_thinned(batch) || (batch->attributes & RECORD_BATCH_DELETE_HORIZON))
         return repack_split(job, batch, batch->base_offset, take_dense_batch, context);
     return take_dense_batch(job, context, batch);
@@ -141,12 +144,14 @@ static bool take_saved_batch(struct job *job, void *context, const struct record
 static bool upload_partition(struct job *job, struct upload *u, const Skiff__BackupTopic *topic)
 {
     const Skiff__BackupPartition *saved = topic->partitions[u->partition];
+    u->saved = saved;
     u->next_offset = 0;
     u->count_max = saved->removed > 0 ? REQUEST_BATCHES_MAX : 1;
     bool ok = upload_up_to(job, u, saved->start_offset) && source_read(job, topic, u->partition, take_saved_batch, u) &&
               upload_up_to(job, u, saved->end_offset) && send_upload(job, u);
     buf_unref(repack_take(&u->merged));
     clear_upload(u);
+    manifest_count_partition(job, saved);
     ASSERT(!ok || u->next_offset == saved->end_offset);
     return ok;
 }

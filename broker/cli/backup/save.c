@@ -9,9 +9,10 @@
  *
  * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c). */
 #include "broker/cli/backup/backup_internal.h"
-#include "broker/client/terminal.h"
 #include "common/assert.h"
 #include "common/version.h"
+
+#include <stdio.h>
 
 #define SOURCE_TOPIC 1 /* DescribeConfigs: the topic itself has the setting */
 
@@ -104,8 +105,11 @@ static bool save_topics(struct job *job, Skiff__Backup *backup)
     for (size_t t = 0; t < backup->n_topics; t++)
         if (!save_ranges(job, backup->topics[t], &routes[t])) return false;
     for (size_t t = 0; t < backup->n_topics; t++) {
-        if (!save_records(job, backup->topics[t], &routes[t])) return false;
-        manifest_print_topic("saved", backup->topics[t]);
+        manifest_begin_progress(job, "saving", backup, t);
+        bool is_saved = save_records(job, backup->topics[t], &routes[t]);
+        manifest_end_progress(job);
+        if (!is_saved) return false;
+        manifest_print_topic(job, "saved", backup->topics[t]);
     }
     return true;
 }
@@ -128,7 +132,7 @@ bool backup_save(const struct backup_options *options)
     bool ok = make_backup(&job);
     if (ok) (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
     if (ok)
-        terminal_printf(stdout, "The backup in %s is complete.\n", options->directory);
+        job_print_done(&job, ARENA_TEXT(&job.arena, "The backup in %s is complete.", options->directory));
     else
         (void)fprintf(stderr, "skiff backup: %s\n", job.reason);
     job_deinit(&job);

@@ -230,7 +230,10 @@ static bool download_partition(struct job *job, struct download *d)
     Skiff__BackupPartition *saved = d->topic->partitions[d->partition];
     for (int copies = 0; copies < COPIES_MAX; copies++) {
         bool ok = begin_download(job, d);
-        while (ok && d->next_offset < saved->end_offset) ok = job_run(job, step_download, d);
+        while (ok && d->next_offset < saved->end_offset) {
+            ok = job_run(job, step_download, d);
+            manifest_show_progress(job, saved, d->next_offset);
+        }
         saved->removed = saved->end_offset - saved->start_offset - d->out.records;
         if (!ok || !d->is_doubtful) return ok;
         d->doubted = *saved;
@@ -246,6 +249,7 @@ bool save_records(struct job *job, const Skiff__BackupTopic *topic, struct topic
         struct download d = {.topic = topic, .route = route, .partition = p};
         bool ok = download_partition(job, &d) && archive_file_sync(job, &d.out);
         archive_file_deinit(&d.out);
+        manifest_count_partition(job, topic->partitions[p]);
         if (!ok) return job_fail(job, "%s-%d: %s", topic->name, p, job->reason);
     }
     return true;

@@ -34,8 +34,12 @@ int command_set_aside(int argc, char **argv)
         {"--topic", "TOPIC", "restore into the same partition of this topic instead", .text = &topic, .only_with = "restore"},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &timeout_s},
     };
-    struct cli_command command = {
-        .name = argv[0], .usage = SET_ASIDE_USAGE, .options = known, .option_count = ARRAY_COUNT(known), .verbs = "print restore"};
+    struct cli_command command = {.name = argv[0],
+                                  .usage = SET_ASIDE_USAGE,
+                                  .options = known,
+                                  .option_count = ARRAY_COUNT(known),
+                                  .verbs = "print restore",
+                                  .example = "print /var/lib/skiff/orders-0.5f1c-stray"};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     bool prints = cli_has(&command, "print");

@@ -39,7 +39,7 @@ static bool has_listed_word(const char *words, const char *wanted)
     return false;
 }
 
-/* Several verbs may share a table of options. */
+/* Several verbs may share a table of options. One that is for other verbs does not exist for this one. */
 static bool is_option_of_verb(const struct cli_command *command, const struct cli_option *option)
 {
     const char *verb = verb_in_name(command);
@@ -132,7 +132,7 @@ static void list_command_options(const struct cli_command *command)
 static const char *given_value(const struct cli_command *command, struct slice name)
 {
     for (size_t i = 0; i < command->option_count; i++)
-        if (slice_equal_str(name, command->options[i].name)) return command->values[i];
+        if (slice_equal_str(name, command->options[i].name) && is_option_of_verb(command, &command->options[i])) return command->values[i];
     const char *verb = verb_in_name(command);
     if (!verb && command->word_count) verb = command->words[0];
     return verb && slice_equal_str(name, verb) ? "" : NULL;
@@ -226,12 +226,13 @@ static const struct cli_option *match_option(const struct cli_command *command, 
         const struct cli_option *option = &command->options[i];
         if (command->dialect == CLI_SERVER && strcmp(argument, option->name) != 0) continue;
         struct slice full = bare_option_name(option->name);
+        if (!is_option_of_verb(command, option)) continue;
         if (slice_equal(name, full) || (name.n == 1 && name.p[0] == (uint8_t)option->letter)) return option;
         bool is_prefix = name.n && name.n < full.n && memcmp(name.p, full.p, name.n) == 0;
         /* Kafka's tools have no --profile, so it must not make their abbreviations ambiguous. */
         if (has_kafka_dialect(command) && is_prefix && !slice_equal_str(full, "profile")) rival = longer, longer = option;
         unsigned distance = is_prefix && name.n > SLIP_MAX ? 1 : str_distance(name, full);
-        if (distance < least && is_option_of_verb(command, option)) least = distance, nearest = option;
+        if (distance < least) least = distance, nearest = option;
     }
     if (longer && !rival) return longer;
     if (longer)

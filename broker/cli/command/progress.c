@@ -1,5 +1,6 @@
 #include "broker/cli/command/progress.h"
 
+#include "common/charset.h"
 #include "common/mem.h"
 
 #include <pthread.h>
@@ -16,8 +17,9 @@
 #define ERASE_LINE    "\r\033[K"
 
 struct progress {
-    char text[160];
+    char text[160]; /* under the mutex */
     _Atomic int64_t done, total;
+    _Atomic bool shows_time_left;
     pthread_t thread;
     bool has_thread;
     pthread_mutex_t mutex;
@@ -27,13 +29,18 @@ struct progress {
 
 static void draw_progress_line(struct progress *progress, int seconds, bool is_terminal)
 {
-    char count[64] = "";
+    char count[64] = "", left[64] = "";
     long long done = atomic_load(&progress->done), total = atomic_load(&progress->total);
     if (total > 0)
         (void)snprintf(count, sizeof count, ": %lld of %lld", done, total);
     else if (done > 0)
         (void)snprintf(count, sizeof count, ": %lld", done);
-    (void)fprintf(stderr, is_terminal ? ERASE_LINE "%s%s (%d s)" : "%s%s (%d s)\n", progress->text, count, seconds);
+    if (done > 0 && total > done && atomic_load(&progress->shows_time_left)) {
+        double left_s = (double)seconds * (double)(total - done) / (double)done;
+        (void)snprintf(left, sizeof left, left_s < 120 ? ", about %.0f s left" : ", about %.0f min left",
+                       left_s < 120 ? left_s : left_s / 60);
+    }
+    (void)fprintf(stderr, is_terminal ? ERASE_LINE "%s%s (%d s%s)" : "%s%s (%d s%s)\n", progress->text, count, seconds, left);
 }
 
 static void *run_progress_thread(void *user)
@@ -69,11 +76,28 @@ struct progress *progress_begin(const char *format, ...)
     return progress;
 }
 
+void progress_say(struct progress *progress, const char *format, ...)
+{
+    va_list arguments;
+    if (!progress) return;
+    va_start(arguments, format);
+    (void)pthread_mutex_lock(&progress->mutex);
+    (void)vsnprintf(progress->text, sizeof progress->text, format, arguments);
+    charset_make_printable((uint8_t *)progress->text, strlen(progress->text));
+    (void)pthread_mutex_unlock(&progress->mutex);
+    va_end(arguments);
+}
+
 void progress_update(struct progress *progress, int64_t done, int64_t total)
 {
     if (!progress) return;
     atomic_store_explicit(&progress->done, done, memory_order_relaxed);
     atomic_store_explicit(&progress->total, total, memory_order_relaxed);
+}
+
+void progress_show_time_left(struct progress *progress)
+{
+    if (progress) atomic_store(&progress->shows_time_left, true);
 }
 
 void progress_end(struct progress *progress)

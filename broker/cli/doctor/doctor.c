@@ -150,6 +150,12 @@ int command_doctor(int argc, char **argv)
     return run_examination(command, argc, argv, false);
 }
 
+int verb_cluster_health(int argc, char **argv)
+{
+    struct cli_command command = {.name = "cluster health", .arguments = "", .usage = "skiff doctor explains the findings.\n" STATUS_HELP};
+    return run_examination(command, argc, argv, true);
+}
+
 int command_health(int argc, char **argv)
 {
     struct cli_command command = {

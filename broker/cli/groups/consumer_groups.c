@@ -14,7 +14,6 @@
 #include "proto/errors.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -23,24 +22,12 @@
 
 /* ---- for all actions ----------------------------------------------------------------------------------------------- */
 
-int group_command_complain(const char *format, ...)
-{
-    va_list arguments;
-    (void)fflush(stdout);
-    (void)fputs("skiff consumer-groups: ", stderr);
-    va_start(arguments, format);
-    terminal_vprintf(stderr, format, arguments);
-    va_end(arguments);
-    (void)fputc('\n', stderr);
-    return 1;
-}
-
-int group_command_complain_of(struct client *client, struct slice name, int16_t error)
+int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, int16_t error)
 {
     bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
     const char *reason = is_unanswered ? client_reason(client) : "";
-    return group_command_complain("%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
-                                  *reason ? "; " : "", reason);
+    return cli_failed(&options->command, "%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
+                      *reason ? "; " : "", reason);
 }
 
 /* --all-groups and --list leave out groups of Connect and the like. --describe shows such a group if it is named. Kafka's tool also leaves
@@ -52,7 +39,7 @@ static bool is_consumers(const struct group_listing *listing, enum group_style s
 }
 
 /* The groups of consumers, by name. False: some are missing, and stderr says why. */
-static bool list_consumers(struct client *client, enum group_style style, struct group_listing **listings, size_t *count)
+static bool list_consumers(struct client *client, const struct group_options *options, struct group_listing **listings, size_t *count)
 {
     size_t all = 0;
     struct progress *progress = progress_begin("asking each broker for its groups");
@@ -60,8 +47,8 @@ static bool list_consumers(struct client *client, enum group_style style, struct
     progress_end(progress);
     *count = 0;
     for (size_t i = 0; i < all; i++)
-        if (is_consumers(&(*listings)[i], style)) (*listings)[(*count)++] = (*listings)[i];
-    return is_whole || !group_command_complain("not every broker said which groups it coordinates: %s", client_reason(client));
+        if (is_consumers(&(*listings)[i], options->style)) (*listings)[(*count)++] = (*listings)[i];
+    return is_whole || !cli_failed(&options->command, "not every broker said which groups it coordinates: %s", client_reason(client));
 }
 
 bool group_command_groups(struct client *client, const struct group_options *options, struct slice **groups, size_t *count)
@@ -70,7 +57,7 @@ bool group_command_groups(struct client *client, const struct group_options *opt
     *groups = options->groups;
     *count = options->group_count;
     if (!options->has[GROUP_OPTION_ALL_GROUPS]) return true;
-    bool is_whole = list_consumers(client, options->style, &listings, count);
+    bool is_whole = list_consumers(client, options, &listings, count);
     *groups = arena_calloc(client_arena(client), *count, sizeof **groups);
     for (size_t i = 0; i < *count; i++) (*groups)[i] = listings[i].group;
     return is_whole;
@@ -104,7 +91,7 @@ int group_command_list(struct client *client, const struct group_options *option
     struct table table;
     size_t count = 0, columns = 1;
     bool has_type = options->has[GROUP_OPTION_TYPE], has_state = options->has[GROUP_OPTION_STATE];
-    int status = !list_consumers(client, options->style, &listings, &count);
+    int status = !list_consumers(client, options, &listings, &count);
     if (has_type) titles[columns++] = "TYPE";
     if (has_state) titles[columns++] = "STATE";
     bool is_bare = columns == 1 && options->style != GROUP_STYLE_JSON;
@@ -173,9 +160,10 @@ int group_command_delete(struct client *client, const struct group_options *opti
     for (size_t i = 0; i < count; i++) {
         int16_t error = delete_group_with_progress(client, groups[i]);
         if (error == KAFKA_NON_EMPTY_GROUP)
-            status = group_command_complain("group %.*s has members: it can be deleted only while it has none", SLICE_ARG(groups[i]));
+            status =
+                cli_failed(&options->command, "group %.*s has members: it can be deleted only while it has none", SLICE_ARG(groups[i]));
         else if (error)
-            status = group_command_complain_of(client, groups[i], error);
+            status = group_command_complain_of(options, client, groups[i], error);
         else if (options->style == GROUP_STYLE_JSON)
             put_group_result("group", groups[i], "deleted");
         else
@@ -224,10 +212,11 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
     int16_t error = group_delete_offsets(client, options->groups[0], &rows);
     progress_end(progress);
     if (error == KAFKA_NON_EMPTY_GROUP)
-        return group_command_complain("group %.*s has members, and not as consumers of topics: its offsets can be deleted only while it "
-                                      "has none",
-                                      SLICE_ARG(options->groups[0]));
-    if (error) return group_command_complain_of(client, options->groups[0], error);
+        return cli_failed(&options->command,
+                          "group %.*s has members, and not as consumers of topics: its offsets can be deleted only while it "
+                          "has none",
+                          SLICE_ARG(options->groups[0]));
+    if (error) return group_command_complain_of(options, client, options->groups[0], error);
     status |= put_rows(&table, &rows);
     bool is_kafkas = options->style == GROUP_STYLE_KAFKA;
     if (is_kafkas && status) (void)printf("\nError: Encountered some partition-level error, see the follow-up details.\n");

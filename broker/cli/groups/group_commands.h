@@ -13,11 +13,17 @@ int group_command_reset(struct client *client, const struct group_options *optio
 int group_command_delete(struct client *client, const struct group_options *options);
 int group_command_delete_offsets(struct client *client, const struct group_options *options);
 
+/* The two halves of a reset of the options' one group. The rows have their old offsets, too. False: stderr says why. */
+struct group_reset_plan {
+    struct group_rows rows;
+    bool is_share;
+};
+NODISCARD bool group_reset_make_plan(struct client *client, const struct group_options *options, struct group_reset_plan *plan);
+NODISCARD bool group_reset_commit_plan(struct client *client, const struct group_options *options, const struct group_reset_plan *plan);
+
 /* The groups that the options name, or with --all-groups all groups of consumers. False: some are missing, and stderr says why. */
 bool group_command_groups(struct client *client, const struct group_options *options, struct slice **groups, size_t *count);
-/* Writes to stderr, behind the name of the command. Returns 1. */
-int group_command_complain(const char *format, ...) PRINTF_LIKE(1, 2);
 /* Writes "NAME: what is wrong (ERROR_NAME)", and client_reason(). Returns 1. */
-int group_command_complain_of(struct client *client, struct slice name, int16_t error);
+int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, int16_t error);
 
 #endif

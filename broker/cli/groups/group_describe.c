@@ -55,10 +55,10 @@ static void measure_group(struct client *client, struct group_rows *rows, bool i
 
 /* ---- putting it together ------------------------------------------------------------------------------------------- */
 
-static int describe_offsets(struct client *client, struct group_report *report, bool is_verbose)
+static int describe_offsets(struct client *client, const struct group_options *options, struct group_report *report, bool is_verbose)
 {
     int16_t error = group_fetch_offsets(client, report->group->group_id, &report->rows);
-    if (error) return group_command_complain_of(client, report->group->group_id, error);
+    if (error) return group_command_complain_of(options, client, report->group->group_id, error);
     add_owned(report);
     group_rows_sort(&report->rows);
     struct progress *progress = progress_begin("measuring the lag of %zu partitions", report->rows.count);
@@ -81,7 +81,7 @@ static int describe_group(struct client *client, const struct group_options *opt
         (void)printf("\nError: Consumer group '%.*s' does not exist.\n", SLICE_ARG(table_printable(arena, group)));
         return 0;
     }
-    if (error) return group_command_complain_of(client, group, error);
+    if (error) return group_command_complain_of(options, client, group, error);
     report.group = described.group;
     report.consumer = described.consumer;
     report.coordinator = client_find_node(client, described.coordinator);
@@ -91,7 +91,7 @@ static int describe_group(struct client *client, const struct group_options *opt
     else if (options->has[GROUP_OPTION_MEMBERS])
         group_report_print_members(&report, is_verbose);
     else
-        return describe_offsets(client, &report, is_verbose);
+        return describe_offsets(client, options, &report, is_verbose);
     return 0;
 }
 

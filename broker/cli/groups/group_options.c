@@ -1,10 +1,12 @@
 #include "broker/cli/groups/group_options.h"
 
+#include "broker/cli/command/units.h"
 #include "broker/client/group_text.h"
 #include "common/array.h"
 #include "common/str.h"
 
 #include <strings.h>
+#include <time.h>
 
 #define TIMEOUT_MS     10000
 #define TIMEOUT_MS_MAX 3600000
@@ -16,6 +18,7 @@ struct parsing {
     struct cli_texts groups, topics;
     struct arena *arena;
     struct group_options *options;
+    bool takes_units; /* 1h and 2026-12-27, which Kafka's tool refuses */
 };
 
 /* ---- what goes together -------------------------------------------------------------------------------------------- */
@@ -64,13 +67,17 @@ static bool are_names(const char *text, const char *const *names, size_t count)
     return true;
 }
 
-static const char *check_list(const struct group_options *options)
+bool group_options_are_states(const char *text)
 {
     static const char *const states[] = {"PreparingRebalance", "CompletingRebalance", "Stable",  "Dead", "Empty",
                                          "Assigning",          "Reconciling",         "NotReady"};
+    return are_names(text, states, ARRAY_COUNT(states));
+}
+
+static const char *check_list(const struct group_options *options)
+{
     static const char *const types[] = {"classic", "consumer", "streams"};
-    if (!are_names(options->value[GROUP_OPTION_STATE], states, ARRAY_COUNT(states)))
-        return "--state takes any of PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady";
+    if (!group_options_are_states(options->value[GROUP_OPTION_STATE])) return "--state takes any of " GROUP_STATE_NAMES;
     if (!are_names(options->value[GROUP_OPTION_TYPE], types, ARRAY_COUNT(types)))
         return "--type takes any of classic, consumer and streams";
     return NULL;
@@ -104,9 +111,10 @@ static const char *check_reset(struct parsing *p)
     if (options->reset == GROUP_OPTION_TO_OFFSET || options->reset == GROUP_OPTION_SHIFT_BY)
         is_fine = str_parse_i64(value, &options->number);
     else if (options->reset == GROUP_OPTION_TO_DATETIME)
-        is_fine = group_text_parse_time(value, &options->number);
+        is_fine = group_text_parse_time(value, &options->number) ||
+                  (p->takes_units && units_parse_time(value, (int64_t)time(NULL) * 1000, &options->number));
     else if (options->reset == GROUP_OPTION_BY_DURATION)
-        is_fine = group_text_parse_duration(value, &options->number);
+        is_fine = group_text_parse_duration(value, &options->number) || (p->takes_units && units_parse_duration(value, &options->number));
     if (!is_fine)
         return EXPLAIN(p->arena, "%s cannot be \"%s\"; it takes %s", p->rows[options->reset].name, text, p->rows[options->reset].help);
     return check_topics(options);
@@ -163,7 +171,7 @@ bool group_options_parse(int argc, char **argv, struct arena *arena, struct grou
         .dialect = CLI_KAFKA,
         .options = rows,
         .option_count = ARRAY_COUNT(rows)};
-    struct parsing p = {.rows = rows, .arena = arena, .options = options};
+    struct parsing p = {.rows = rows, .arena = arena, .options = options, .takes_units = !cli_kafka_name(argv[0])};
     p.groups.at = arena_calloc(arena, (size_t)argc, sizeof *p.groups.at);
     p.topics.at = arena_calloc(arena, (size_t)argc, sizeof *p.topics.at);
     rows[GROUP_OPTION_GROUP].texts = &p.groups;

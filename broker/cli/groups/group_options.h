@@ -29,7 +29,12 @@ struct group_options {
     struct group_scope *topics;
     size_t topic_count;
     int64_t number; /* of the reset: an offset, a number of records, a time or a duration in ms */
+    bool takes_share_groups, is_new_share_group; /* for `skiff group reset` */
 };
+
+#define GROUP_STATE_NAMES "PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady"
+/* Whether each item of "a,b" is one of them, in any letter case. Takes NULL. */
+bool group_options_are_states(const char *text);
 
 /* Returns like cli_parse(). The options live in the arena. */
 NODISCARD bool group_options_parse(int argc, char **argv, struct arena *arena, struct group_options *options, int *status);

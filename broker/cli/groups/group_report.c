@@ -75,8 +75,7 @@ static void print_offsets(const struct group_report *report, bool is_verbose)
 
 /* ---- members ------------------------------------------------------------------------------------------------------- */
 
-/* "orders:0,1;returns:3" */
-static struct slice assignment_of(struct arena *arena, const struct consumer_protocol_assignment *assignment)
+struct slice group_report_assignment(struct arena *arena, const struct consumer_protocol_assignment *assignment)
 {
     struct slice text = SLICE_NULL;
     for (int32_t t = 0; assignment && t < assignment->assigned_partitions_count; t++) {
@@ -139,9 +138,9 @@ static void print_members(const struct group_report *report, bool is_verbose)
         table_put(&table, arena_printf(report->arena, "%lld", (long long)partition_count(report->members[i].assignment)));
         if (!is_verbose) continue;
         table_put(&table, consumer ? epoch_text(report, consumer->members[i].member_epoch) : UNKNOWN);
-        table_put(&table, assignment_of(report->arena, report->members[i].assignment));
+        table_put(&table, group_report_assignment(report->arena, report->members[i].assignment));
         table_put(&table, consumer ? epoch_text(report, consumer->assignment_epoch) : UNKNOWN);
-        table_put(&table, assignment_of(report->arena, report->members[i].target));
+        table_put(&table, group_report_assignment(report->arena, report->members[i].target));
         if (consumer && is_migrating) table_put(&table, slice_str(consumer->members[i].member_type ? "true" : "false"));
     }
     group_table_print(&table, GROUP_TABLE_MEMBERS, report->style);

@@ -22,6 +22,8 @@ struct group_report {
     size_t member_count;
 };
 
+/* "orders:0,1;returns:3", or "-". Takes NULL. */
+struct slice group_report_assignment(struct arena *arena, const struct consumer_protocol_assignment *assignment);
 /* Kafka's table of offsets. Verbose: also the lag in seconds, the state, the members and the last rebalances. */
 void group_report_print_offsets(const struct group_report *report, bool is_verbose);
 /* Kafka's table of members. Verbose: also what each member is assigned. */

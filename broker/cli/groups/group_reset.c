@@ -26,6 +26,7 @@ struct reset {
     bool has_group; /* the lines name a group */
     struct slice group;
     struct group_rows rows;
+    bool is_share;
     bool is_excused; /* the group has members, which is no failure for Kafka's tool */
 };
 
@@ -42,15 +43,15 @@ static struct slice decoded(struct arena *arena, struct slice bytes)
     return copy;
 }
 
-static bool read_reset_file(struct arena *arena, const char *path, struct slice *text)
+static bool read_reset_file(const struct reset *reset, struct arena *arena, const char *path, struct slice *text)
 {
     struct writer bytes = {0};
     FILE *file = fopen(path, "rb");
-    if (!file) return !group_command_complain("%s cannot be read: %s", path, strerror(errno));
+    if (!file) return !cli_failed(&reset->options->command, "%s cannot be read: %s", path, strerror(errno));
     bool is_whole = text_file_drain(file, FILE_BYTES_MAX, &bytes) == 0 && writer_size(&bytes) <= FILE_BYTES_MAX;
     *text = decoded(arena, writer_slice(&bytes));
     writer_deinit(&bytes);
-    return is_whole || !group_command_complain("%s cannot be read, or is too large", path);
+    return is_whole || !cli_failed(&reset->options->command, "%s cannot be read, or is too large", path);
 }
 
 /* A line ends with LF, CR LF or CR. */
@@ -73,7 +74,7 @@ static bool read_plan(struct reset *reset)
     size_t lines = 1, number = 0;
     bool lacks_group = reset->options->group_count == 1;
     struct group_plan_line line;
-    if (!read_reset_file(arena, path, &text)) return false;
+    if (!read_reset_file(reset, arena, path, &text)) return false;
     for (size_t i = 0; i < text.n; i++) lines += text.p[i] == '\n' || text.p[i] == '\r';
     rest = text;
     do first = str_trim(next_reset_line(&rest));
@@ -85,7 +86,8 @@ static bool read_plan(struct reset *reset)
         struct slice at = next_reset_line(&rest);
         if (str_trim(at).n == 0) continue;
         if (!group_text_parse_line(at, reset->has_group, arena, &reset->lines[reset->line_count++]))
-            return !group_command_complain("%s:%zu: not %sTOPIC,PARTITION,OFFSET", path, number + 1, reset->has_group ? "GROUP," : "");
+            return !cli_failed(&reset->options->command, "%s:%zu: not %sTOPIC,PARTITION,OFFSET", path, number + 1,
+                               reset->has_group ? "GROUP," : "");
     }
     return true;
 }
@@ -95,16 +97,18 @@ static bool take_plan(struct reset *reset)
     for (size_t i = 0; i < reset->line_count; i++)
         if (!reset->has_group || slice_equal(reset->lines[i].group, reset->group))
             group_rows_add(&reset->rows, reset->lines[i].topic, reset->lines[i].partition)->target = reset->lines[i].offset;
-    return reset->rows.count > 0 || !group_command_complain("the file has no offsets for group %.*s", SLICE_ARG(reset->group));
+    return reset->rows.count > 0 ||
+           !cli_failed(&reset->options->command, "the file has no offsets for group %.*s", SLICE_ARG(reset->group));
 }
 
 /* ---- which partitions ---------------------------------------------------------------------------------------------- */
 
 static bool take_committed(struct reset *reset, struct group_rows *rows)
 {
-    int16_t error = group_fetch_offsets(reset->client, reset->group, rows);
+    int16_t error = (reset->is_share ? group_fetch_share_offsets : group_fetch_offsets)(reset->client, reset->group, rows);
+    if (error == KAFKA_GROUP_ID_NOT_FOUND && reset->is_share) error = KAFKA_NONE;
     group_rows_sort(rows);
-    return !error || !group_command_complain_of(reset->client, reset->group, error);
+    return !error || !group_command_complain_of(reset->options, reset->client, reset->group, error);
 }
 
 static bool take_topics(struct reset *reset)
@@ -112,7 +116,7 @@ static bool take_topics(struct reset *reset)
     for (size_t i = 0; i < reset->options->topic_count; i++) {
         const struct group_scope *scope = &reset->options->topics[i];
         int16_t error = group_add_scope(reset->client, scope, &reset->rows);
-        if (error) return !group_command_complain_of(reset->client, scope->topic, error);
+        if (error) return !group_command_complain_of(reset->options, reset->client, scope->topic, error);
     }
     return true;
 }
@@ -125,12 +129,12 @@ static bool take_partitions(struct reset *reset)
     if (!is_fine) return false;
     group_rows_sort(&reset->rows);
     int16_t error = group_find_leaders(reset->client, &reset->rows);
-    if (error) return !group_command_complain_of(reset->client, reset->group, error);
+    if (error) return !group_command_complain_of(reset->options, reset->client, reset->group, error);
     for (size_t i = 0; i < reset->rows.count; i++) {
         const struct group_row *row = &reset->rows.at[i];
         if (row->leader >= 0) continue;
-        is_fine = !group_command_complain("group %.*s: partition %.*s-%d %s", SLICE_ARG(reset->group), SLICE_ARG(row->topic),
-                                          row->partition, row->leader == LEADER_NONE ? "has no leader" : "does not exist");
+        is_fine = !cli_failed(&reset->options->command, "group %.*s: partition %.*s-%d %s", SLICE_ARG(reset->group), SLICE_ARG(row->topic),
+                              row->partition, row->leader == LEADER_NONE ? "has no leader" : "does not exist");
     }
     return is_fine;
 }
@@ -142,7 +146,7 @@ static bool ask_offsets(struct reset *reset, int64_t timestamp)
     struct progress *progress = progress_begin("asking the leaders of %zu partitions", reset->rows.count);
     int16_t error = group_ask_offsets(reset->client, &reset->rows, timestamp);
     progress_end(progress);
-    return !error || !group_command_complain_of(reset->client, reset->group, error);
+    return !error || !group_command_complain_of(reset->options, reset->client, reset->group, error);
 }
 
 static bool aim_at(struct reset *reset, int64_t timestamp)
@@ -189,8 +193,8 @@ static bool shift(struct reset *reset)
         struct group_row *row = &reset->rows.at[i];
         row->target = saturating_add_i64(row->committed, reset->options->number);
         if (row->committed == ROW_UNKNOWN)
-            is_fine = !group_command_complain("group %.*s: partition %.*s-%d has no offset that could be shifted", SLICE_ARG(reset->group),
-                                              SLICE_ARG(row->topic), row->partition);
+            is_fine = !cli_failed(&reset->options->command, "group %.*s: partition %.*s-%d has no offset that could be shifted",
+                                  SLICE_ARG(reset->group), SLICE_ARG(row->topic), row->partition);
     }
     return is_fine;
 }
@@ -206,8 +210,8 @@ static bool clamp(struct reset *reset)
         int64_t wanted = row->target;
         row->target = max_i64(min_i64(wanted, row->found), row->start);
         if (row->target != wanted)
-            (void)group_command_complain("%.*s-%d has no offset %lld: using %lld instead", SLICE_ARG(row->topic), row->partition,
-                                         (long long)wanted, (long long)row->target);
+            (void)cli_failed(&reset->options->command, "%.*s-%d has no offset %lld: using %lld instead", SLICE_ARG(row->topic),
+                             row->partition, (long long)wanted, (long long)row->target);
     }
     return true;
 }
@@ -237,37 +241,55 @@ static bool is_inactive(struct reset *reset)
 {
     struct group_description described;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_describe(reset->client, reset->group, &described);
+    int16_t error = (reset->options->takes_share_groups ? group_describe_any : group_describe)(reset->client, reset->group, &described);
     const struct describe_groups_response_groups *group = described.group;
     progress_end(progress);
+    reset->is_share = error ? reset->options->is_new_share_group : group_is_share(group);
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return true;
-    if (error) return !group_command_complain_of(reset->client, reset->group, error);
+    if (!error && reset->options->is_new_share_group && !reset->is_share)
+        return !cli_failed(&reset->options->command, "group %.*s exists, and is no share group", SLICE_ARG(reset->group));
+    if (error) return !group_command_complain_of(reset->options, reset->client, reset->group, error);
     if (slice_equal_str(group->group_state, "Empty")) return true;
     reset->is_excused = reset->options->style == GROUP_STYLE_KAFKA;
     if (reset->is_excused)
         terminal_printf(stdout, "\nError: Assignments can only be reset if the group '%.*s' is inactive, but the current state is %.*s.\n",
                         SLICE_ARG(table_printable(reset->rows.arena, reset->group)), SLICE_ARG(group->group_state));
-    return !group_command_complain("group %.*s is %.*s (members: %d): its offsets can be reset only while it has none",
-                                   SLICE_ARG(reset->group), SLICE_ARG(group->group_state), group->members_count);
+    return !cli_failed(&reset->options->command, "group %.*s is %.*s (members: %d): its offsets can be reset only while it has none",
+                       SLICE_ARG(reset->group), SLICE_ARG(group->group_state), group->members_count);
 }
 
 static bool commit_reset(struct reset *reset)
 {
     if (reset->rows.count == 0) return true;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_commit(reset->client, reset->group, &reset->rows);
+    int16_t error = (reset->is_share ? group_commit_shares : group_commit)(reset->client, reset->group, &reset->rows);
     progress_end(progress);
     if (!error) return true;
-    if (error == KAFKA_UNKNOWN_MEMBER_ID)
-        return !group_command_complain("group %.*s has members again: its offsets can be reset only while it has none",
-                                       SLICE_ARG(reset->group));
+    if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_NON_EMPTY_GROUP)
+        return !cli_failed(&reset->options->command, "group %.*s has members again: its offsets can be reset only while it has none",
+                           SLICE_ARG(reset->group));
     for (size_t i = 0; i < reset->rows.count; i++) {
         const struct group_row *row = &reset->rows.at[i];
         if (row->error)
-            (void)group_command_complain("group %.*s: partition %.*s-%d: %s", SLICE_ARG(reset->group), SLICE_ARG(row->topic),
-                                         row->partition, kafka_error_message(row->error));
+            (void)cli_failed(&reset->options->command, "group %.*s: partition %.*s-%d: %s", SLICE_ARG(reset->group), SLICE_ARG(row->topic),
+                             row->partition, kafka_error_message(row->error));
     }
-    return !group_command_complain_of(reset->client, reset->group, error);
+    return !group_command_complain_of(reset->options, reset->client, reset->group, error);
+}
+
+bool group_reset_make_plan(struct client *client, const struct group_options *options, struct group_reset_plan *plan)
+{
+    struct reset reset = {.client = client, .options = options, .group = options->groups[0], .rows = {.arena = client_arena(client)}};
+    bool is_planned = (options->reset != GROUP_OPTION_FROM_FILE || read_plan(&reset)) && is_inactive(&reset) && take_partitions(&reset) &&
+                      aim(&reset) && take_current(&reset);
+    *plan = (struct group_reset_plan){reset.rows, reset.is_share};
+    return is_planned;
+}
+
+bool group_reset_commit_plan(struct client *client, const struct group_options *options, const struct group_reset_plan *plan)
+{
+    return commit_reset(
+        &(struct reset){.client = client, .options = options, .group = options->groups[0], .rows = plan->rows, .is_share = plan->is_share});
 }
 
 /* A file must have the group's very name, to be read again. */

@@ -255,8 +255,11 @@ int migration_run(const struct direction *direction, int argc, char **argv)
         {"--dry-run", NULL, "only report", .flag = &is_dry},
         {"--save", "FILE", "only write what this controller knows to FILE", .text = &saved, .not_with = "--dry-run"},
     };
-    struct cli_command command = {
-        .name = direction->name, .usage = direction->usage, .options = options, .option_count = ARRAY_COUNT(options)};
+    struct cli_command command = {.name = direction->name,
+                                  .usage = direction->usage,
+                                  .example = "--config server.properties --dry-run",
+                                  .options = options,
+                                  .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!file) return cli_misused(&command, "name the config of this node with --config FILE");

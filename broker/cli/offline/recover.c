@@ -232,7 +232,11 @@ int command_recover(int argc, char **argv)
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
         CLI_OPTION_CLIENT_CONFIG(&client_config),
     };
-    struct cli_command command = {.name = "recover", .usage = USAGE, .options = options, .option_count = ARRAY_COUNT(options)};
+    struct cli_command command = {.name = "recover",
+                                  .usage = USAGE,
+                                  .example = "--config server.properties --lost 1,2 --dry-run",
+                                  .options = options,
+                                  .option_count = ARRAY_COUNT(options)};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!client_config_use(&command, client_config)) return CLI_FAILED;

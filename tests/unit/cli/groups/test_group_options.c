@@ -37,6 +37,8 @@ START_TEST(each_way_to_reset)
         {"--shift-by -5", GROUP_OPTION_SHIFT_BY, -5},
         {"--to-datetime 1970-01-01T00:00:01.000", GROUP_OPTION_TO_DATETIME, 1000},
         {"--by-duration PT2S", GROUP_OPTION_BY_DURATION, 2000},
+        {"--by-duration 2s", GROUP_OPTION_BY_DURATION, 2000},
+        {"--to-datetime 1970-01-02", GROUP_OPTION_TO_DATETIME, 86400000},
         {"--from-file plan.csv", GROUP_OPTION_FROM_FILE, 0},
     };
     struct group_options options;
@@ -112,7 +114,7 @@ START_TEST(what_makes_no_sense_is_refused)
         "--reset-offsets --group g --topic t --to-offset 1 --to-offset 2",
         "--reset-offsets --group g --topic t --to-offset x",
         "--reset-offsets --group g --topic t --to-datetime yesterday",
-        "--reset-offsets --group g --topic t --by-duration 1h",
+        "--reset-offsets --group g --topic t --by-duration 1x",
         "--reset-offsets --group g --topic t --to-latest --execute --dry-run",
         "--list --timeout 0",
         "--list --timeout soon",

@@ -1,0 +1,98 @@
+/* A share group in the terms of a consumer group (group_questions.h): its start offsets are the committed ones. */
+#include "broker/client/group_questions.h"
+#include "proto/api.h"
+#include "proto/codec.h"
+#include "proto/errors.h"
+
+#define SHARE_OFFSETS_VERSION 1 /* has the lag */
+
+const struct consumer_group_describe_response_groups *group_convert_shares(struct arena *arena,
+                                                                           const struct share_group_describe_response_groups *from)
+{
+    struct consumer_group_describe_response_groups *to = arena_alloc(arena, sizeof *to);
+    *to = (struct consumer_group_describe_response_groups){.group_state = from->group_state,
+                                                           .group_epoch = from->group_epoch,
+                                                           .assignment_epoch = from->assignment_epoch,
+                                                           .assignor_name = from->assignor_name,
+                                                           .members = arena_calloc(arena, (size_t)from->members_count, sizeof *to->members),
+                                                           .members_count = from->members_count};
+    for (int32_t i = 0; i < from->members_count; i++) {
+        const struct share_group_describe_response_members *member = &from->members[i];
+        int32_t count = member->assignment.topic_partitions_count;
+        struct consumer_group_describe_response_topic_partitions *topics = arena_calloc(arena, (size_t)count, sizeof *topics);
+        for (int32_t t = 0; t < count; t++) {
+            const struct share_group_describe_response_topic_partitions *of = &member->assignment.topic_partitions[t];
+            topics[t] = (struct consumer_group_describe_response_topic_partitions){.topic_id = of->topic_id,
+                                                                                   .topic_name = of->topic_name,
+                                                                                   .partitions = of->partitions,
+                                                                                   .partitions_count = of->partitions_count};
+        }
+        to->members[i] = (struct consumer_group_describe_response_members){.member_id = member->member_id,
+                                                                           .member_epoch = member->member_epoch,
+                                                                           .client_id = member->client_id,
+                                                                           .client_host = member->client_host,
+                                                                           .assignment = {topics, count},
+                                                                           .target_assignment = {topics, count}};
+    }
+    return to;
+}
+
+int16_t group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
+{
+    struct describe_share_group_offsets_request_groups asked = {.group_id = group, .topics_count = -1};
+    struct describe_share_group_offsets_request request = {.groups = &asked, .groups_count = 1};
+    struct coordinator_result result =
+        client_ask_coordinator(client, group, API_DESCRIBE_SHARE_GROUP_OFFSETS, SHARE_OFFSETS_VERSION, &request);
+    if (result.error) return result.error;
+    const struct describe_share_group_offsets_response_groups *of =
+        ((const struct describe_share_group_offsets_response *)result.response)->groups;
+    for (int32_t t = 0; t < of->topics_count; t++)
+        for (int32_t p = 0; p < of->topics[t].partitions_count; p++) {
+            const struct describe_share_group_offsets_response_partitions *partition = &of->topics[t].partitions[p];
+            struct group_row *row = group_rows_add(rows, of->topics[t].topic_name, partition->partition_index);
+            if (partition->error_code || partition->start_offset < 0) continue;
+            row->committed = partition->start_offset;
+            row->share_lag = partition->lag < 0 ? ROW_UNKNOWN : partition->lag;
+        }
+    return KAFKA_NONE;
+}
+
+int16_t group_commit_shares(struct client *client, struct slice group, struct group_rows *rows)
+{
+    struct arena *arena = client_arena(client);
+    struct alter_share_group_offsets_request request = {.group_id = group};
+    request.topics = CODEC_NEW(arena, alter_share_group_offsets_request_topics, group_rows_topic_count(rows));
+    for (size_t i = 0, end = 0; i < rows->count; i = end) {
+        struct alter_share_group_offsets_request_topics *topic = &request.topics[request.topics_count++];
+        end = group_rows_topic_end(rows, i);
+        topic->topic_name = rows->at[i].topic;
+        topic->partitions = CODEC_NEW(arena, alter_share_group_offsets_request_partitions, end - i);
+        for (size_t k = i; k < end; k++)
+            topic->partitions[topic->partitions_count++] =
+                (struct alter_share_group_offsets_request_partitions){rows->at[k].partition, rows->at[k].target};
+    }
+    struct coordinator_result result = client_ask_coordinator(client, group, API_ALTER_SHARE_GROUP_OFFSETS, 0, &request);
+    const struct alter_share_group_offsets_response *altered = result.response;
+    for (int32_t t = 0; altered && t < altered->responses_count; t++)
+        for (int32_t p = 0; p < altered->responses[t].partitions_count; p++) {
+            const struct alter_share_group_offsets_response_partitions *of = &altered->responses[t].partitions[p];
+            struct group_row *row = group_rows_find(rows, altered->responses[t].topic_name, of->partition_index);
+            if (row) row->error = of->error_code;
+            if (!result.error) result.error = of->error_code;
+        }
+    return result.error;
+}
+
+int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
+{
+    struct delete_share_group_offsets_request request = {.group_id = group};
+    request.topics = CODEC_NEW(client_arena(client), delete_share_group_offsets_request_topics, group_rows_topic_count(rows));
+    for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i))
+        request.topics[request.topics_count++].topic_name = rows->at[i].topic;
+    struct coordinator_result result = client_ask_coordinator(client, group, API_DELETE_SHARE_GROUP_OFFSETS, 0, &request);
+    const struct delete_share_group_offsets_response *deleted = result.response;
+    for (int32_t t = 0; deleted && t < deleted->responses_count; t++)
+        for (size_t i = 0; i < rows->count; i++)
+            if (slice_equal(rows->at[i].topic, deleted->responses[t].topic_name)) rows->at[i].error = deleted->responses[t].error_code;
+    return result.error;
+}
