@@ -5,6 +5,7 @@ $(call bench_program, floor, floor floor_tls open_loop raw ring, , -lssl -lcrypt
 $(call bench_program, floor-small, floor_small raw ring)
 $(call bench_program, acl-check, acl_check, $(call archives,controller/metadata))
 $(call bench_program, record-checks, record_checks raw process, $(call archives,proto/records))
+$(call bench_program, value-cost, value_cost, $(call archives,broker/registry/formats))
 CHECK_NEEDS += $(B)/load
 
 bench-record-checks: all $(B)/record-checks

@@ -76,7 +76,7 @@ static bool pb_take_value(struct value_codec *codec, struct reader *in, uint32_t
     return reader_ok(in) || value_refuse(codec, "the data ends within a number, or the number is too long");
 }
 
-static struct pb_field *pb_field_numbered(const struct pb_plan *plan, uint32_t number)
+static struct pb_field *pb_planned_field(const struct pb_plan *plan, uint32_t number)
 {
     if (number <= plan->field_count && plan->fields[number - 1].number == number) return &plan->fields[number - 1];
     for (uint32_t low = 0, high = plan->field_count; low < high;) {
@@ -109,7 +109,7 @@ static bool pb_push_fields(struct value_codec *codec, const struct pb_plan *plan
         uint32_t tag;
         value_at_container(codec);
         if (!pb_take_tag(codec, &in, &tag)) return false;
-        struct pb_field *field = pb_field_numbered(plan, tag >> 3);
+        struct pb_field *field = pb_planned_field(plan, tag >> 3);
         struct pb_value value = {.field = field};
         if (field) value_at_name(codec, field->name);
         if (field && (tag & 7) != pb_scalars[field->type].wire && !((tag & 7) == WIRE_BYTES && pb_may_be_packed(field)))
@@ -274,7 +274,7 @@ static bool pb_read_element(struct value_codec *codec, struct pb_field *field, s
     return pb_read_single(codec, field, (struct pb_run){at, 1}, false);
 }
 
-static bool pb_read_field(struct value_codec *codec, struct pb_field *field, struct pb_run run)
+static bool pb_read_run(struct value_codec *codec, struct pb_field *field, struct pb_run run)
 {
     if (!field->is_repeated) return pb_read_single(codec, field, run, false);
     if (!value_enter(codec)) return false;
@@ -310,7 +310,7 @@ static bool pb_print_fields(struct value_codec *codec, struct pb_run rest, bool 
         if (run.count == 0) continue;
         value_at_name(codec, field->name);
         if (!is_bare) value_put_name(codec, field->json_name);
-        if (!pb_read_field(codec, field, run)) return false;
+        if (!pb_read_run(codec, field, run)) return false;
         if (is_bare) break;
     }
     return true;
@@ -322,10 +322,10 @@ static bool pb_check_field(struct value_codec *codec, struct pb_field *field, st
     struct pb_run replaced = {run.first, 0};
     while (replaced.count < run.count && codec->pb_values[run.first + replaced.count].is_replaced) replaced.count++;
     codec->pb_replaced_depth++;
-    bool fits = replaced.count == 0 || pb_read_field(codec, field, replaced);
+    bool fits = replaced.count == 0 || pb_read_run(codec, field, replaced);
     codec->pb_replaced_depth--;
     run = (struct pb_run){run.first + replaced.count, run.count - replaced.count};
-    return fits && (run.count == 0 || pb_read_field(codec, field, run));
+    return fits && (run.count == 0 || pb_read_run(codec, field, run));
 }
 
 static bool pb_check_values(struct value_codec *codec, const struct pb_plan *plan, struct pb_run values)
@@ -405,7 +405,7 @@ static bool pb_print_well_known(struct value_codec *codec, const struct pb_plan 
     case PB_FORM_DURATION: return pb_print_duration(codec, time);
     case PB_FORM_TIMESTAMP: return pb_print_timestamp(codec, time);
     case PB_FORM_FIELD_MASK: return pb_print_field_mask(codec, values);
-    case PB_FORM_ONLY_FIELD: return pb_read_field(codec, plan->fields, values);
+    case PB_FORM_ONLY_FIELD: return pb_read_run(codec, plan->fields, values);
     case PB_FORM_VALUE:
         if (values.count == 0) value_put_word(codec, "null");
         return pb_print_fields(codec, values, true);

@@ -37,10 +37,14 @@ struct value_codec {
     struct value_level path[VALUE_DEPTH_MAX + 1]; /* path[0] is not used */
 };
 
+/* Sets the limit of the current call, but not above the caller's budget. */
+void value_allow_steps(struct value_codec *codec, uint64_t steps);
 /* Counts the steps that plans have taken against the caller's budget. They do not count against the record's own limit, or its verdict
  * would depend on the records before it. False if the work has failed. */
 NODISCARD bool value_pay_for_plans(struct value_codec *codec);
 
+/* Names and values in an error come from a record, and may have been cut within a character. */
+void value_make_legible(char *text);
 /* Sets the error, with the current path. Returns false. */
 bool value_refuse(struct value_codec *codec, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Refuses with "expected `wanted`, but found" and the JSON value. */

@@ -1,0 +1,169 @@
+/* What the walk over a value needs in every format: its steps, errors with their path, and the output. */
+#include "broker/registry/formats/value_internal.h"
+
+#include "common/charset.h"
+#include "common/checked.h"
+#include "common/json.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#define NAME_SHOWN_MAX        60
+#define OUTPUT_BYTES_PER_STEP 16u
+
+void value_allow_steps(struct value_codec *codec, uint64_t steps) { codec->work.steps_max = steps < codec->budget ? steps : codec->budget; }
+
+bool value_pay_for_plans(struct value_codec *codec)
+{
+    uint64_t steps = codec->lasting.steps - codec->plan_steps;
+    codec->plan_steps += steps;
+    value_allow_steps(codec, codec->work.steps_max + steps);
+    if (codec->lasting.failed) work_fail(&codec->work, "%s", codec->lasting.error);
+    work_spend(&codec->work, steps);
+    return !codec->work.failed;
+}
+
+/* ---- errors ---- */
+
+void value_make_legible(char *text)
+{
+    charset_mend_utf8((uint8_t *)text, strlen(text));
+    charset_make_printable((uint8_t *)text, strlen(text));
+}
+
+/* Of a long path the end is kept. */
+static void format_value_path(const struct value_codec *codec, char *path, size_t capacity)
+{
+    static const char cut[] = "...";
+    size_t start = capacity - 1;
+    path[start] = 0;
+    for (unsigned depth = codec->depth; depth > 0; depth--) {
+        const struct value_level *level = &codec->path[depth];
+        char part[NAME_SHOWN_MAX + 8] = "";
+        if (level->name.p) (void)snprintf(part, sizeof part, ".%.*s", (int)min_size(level->name.n, NAME_SHOWN_MAX), level->name.p);
+        if (!level->name.p && level->index >= 0) (void)snprintf(part, sizeof part, "[%" PRId64 "]", level->index);
+        bool fits = strlen(part) + strlen(cut) <= start;
+        size_t size = strlen(fits ? part : cut);
+        start -= size;
+        memcpy(path + start, fits ? part : cut, size);
+        if (!fits) break;
+    }
+    start += path[start] == '.';
+    memmove(path, path + start, capacity - start);
+}
+
+bool value_refuse(struct value_codec *codec, const char *format, ...)
+{
+    struct value_error *error = codec->error;
+    if (codec->trials > 0 || codec->work.failed) return false;
+    format_value_path(codec, error->path, sizeof error->path);
+    int at = error->path[0] ? snprintf(error->message, sizeof error->message, "field %s: ", error->path) : 0;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(error->message + at, sizeof error->message - (size_t)at, format, arguments);
+    va_end(arguments);
+    value_make_legible(error->path);
+    value_make_legible(error->message);
+    return false;
+}
+
+bool value_expected(struct value_codec *codec, const char *wanted, const struct tree *found)
+{
+    if (found->kind > TREE_STRING)
+        return value_refuse(codec, "expected %s, but found an %s", wanted, found->kind == TREE_ARRAY ? "array" : "object");
+    const char *quote = found->kind == TREE_STRING ? "\"" : "";
+    return value_refuse(codec, "expected %s, but found %s%.*s%s%s", wanted, quote, (int)min_size(found->text.n, NAME_SHOWN_MAX),
+                        found->text.p, found->text.n > NAME_SHOWN_MAX ? "..." : "", quote);
+}
+
+bool value_enter(struct value_codec *codec)
+{
+    if (codec->depth == VALUE_DEPTH_MAX) work_fail(&codec->work, "The record is nested more than %u levels deep", VALUE_DEPTH_MAX);
+    if (!work_goes_on(&codec->work)) return false;
+    codec->depth++;
+    value_at_container(codec);
+    return true;
+}
+
+/* ---- output ---- */
+
+/* Pays for `size` bytes of output. False if they are not to be written. */
+static bool reserve_value_output(struct value_codec *codec, size_t size)
+{
+    if (!codec->prints) return false;
+    work_spend(&codec->work, size / OUTPUT_BYTES_PER_STEP);
+    if (writer_size(&codec->out) + size > VALUE_OUTPUT_MAX)
+        work_fail(&codec->work, "The record is too large: the result has more than %u MiB", VALUE_OUTPUT_MAX >> 20);
+    return !codec->work.failed;
+}
+
+void value_put(struct value_codec *codec, struct slice bytes)
+{
+    if (reserve_value_output(codec, bytes.n)) writer_bytes(&codec->out, bytes);
+}
+
+void value_put_format(struct value_codec *codec, const char *format, ...)
+{
+    if (!codec->prints) return;
+    char text[64];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    value_put(codec, slice_str(text));
+}
+
+void value_put_string(struct value_codec *codec, struct slice text)
+{
+    const size_t escape_size = sizeof "\\u0000" - 1;
+    if (!codec->prints) return;
+    size_t size = text.n + 2;
+    for (size_t i = 0; i < text.n; i++) size += text.p[i] < ' ' || text.p[i] == 0x7f ? escape_size - 1 : 0;
+    if (reserve_value_output(codec, size)) json_put_text(&(struct json){.buffer = &codec->out}, NULL, text.p ? text : SLICE_LITERAL(""));
+}
+
+void value_put_base64(struct value_codec *codec, struct slice bytes)
+{
+    if (reserve_value_output(codec, bytes.n / 3 * 4 + 6))
+        json_put_base64(&(struct json){.buffer = &codec->out}, NULL, bytes.p ? bytes : SLICE_LITERAL(""));
+}
+
+void value_put_comma(struct value_codec *codec)
+{
+    if (!codec->prints) return;
+    struct slice printed = writer_slice(&codec->out);
+    if (printed.n > 0 && printed.p[printed.n - 1] != '[' && printed.p[printed.n - 1] != '{') value_put_word(codec, ",");
+}
+
+void value_put_name(struct value_codec *codec, struct slice name)
+{
+    if (!codec->prints) return;
+    value_put_comma(codec);
+    value_put_string(codec, name);
+    value_put_word(codec, ":");
+}
+
+void value_put_varint(struct value_codec *codec, uint64_t number)
+{
+    if (reserve_value_output(codec, uvarint_size(number))) writer_uvarint(&codec->out, number);
+}
+
+void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t size)
+{
+    uint8_t bytes[sizeof bits];
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)(bits >> 8 * i);
+    value_put(codec, slice_make(bytes, size));
+}
+
+void value_truncate(struct value_codec *codec, size_t size)
+{
+    if (codec->out.buf) codec->out.buf->size = size;
+}
+
+uint64_t value_little_endian(struct slice bytes)
+{
+    uint64_t bits = 0;
+    for (size_t i = bytes.n; i > 0; i--) bits = bits << 8 | bytes.p[i - 1];
+    return bits;
+}
