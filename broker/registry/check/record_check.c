@@ -11,7 +11,7 @@
 #define LOOP_STEPS   100000u /* some hundred microseconds */
 #define RECORD_STEPS 8u      /* to find a record's schema */
 /* On another thread. A batch that expands much gets fewer steps for each byte, so that a small request cannot take minutes. */
-#define BATCH_STEPS_BASE      (10u * VALUE_STEPS_BASE)
+#define BATCH_STEPS_BASE      (UINT64_C(10) * VALUE_STEPS_BASE)
 #define STEPS_PER_OPENED_BYTE 16u
 #define MISSING_KEYS_MAX      64u /* of one lookup; a batch with more needs several */
 #define FAULT_TEXT_MAX        700

@@ -100,8 +100,9 @@ static void js_plan_keyword(struct value_codec *codec, struct js_plan *plan, con
 /* A name that is no type allows anything, as in json_schema_parse.c. */
 static unsigned js_types_of(struct work *work, const struct tree *type)
 {
-    int kind = type ? word_index(js_kind_names, type->text) : -1;
-    if (!tree_is(type, TREE_ARRAY)) return kind >= 0 && kind <= JS_INTEGER ? KIND(kind) : ~0u;
+    if (!type) return ~0u;
+    int kind = word_index(js_kind_names, type->text);
+    if (type->kind != TREE_ARRAY) return kind >= 0 && kind <= JS_INTEGER ? KIND(kind) : ~0u;
     unsigned types = 0;
     ITEMS_FOR_EACH (work, type->items, const struct tree, name) types |= js_types_of(work, name);
     return types;
@@ -189,7 +190,8 @@ static bool js_compile_pattern(struct value_codec *codec, struct js_rule *rule)
 static bool js_needs_unicode_classes(struct slice pattern, struct slice text)
 {
     bool has_class = false, is_ascii = true;
-    for (size_t i = 0; i + 1 < pattern.n; i++) has_class |= pattern.p[i] == '\\' && (pattern.p[++i] | 0x20) == 'p';
+    for (size_t i = 0; i + 1 < pattern.n; i += pattern.p[i] == '\\' ? 2 : 1)
+        has_class |= pattern.p[i] == '\\' && (pattern.p[i + 1] | 0x20) == 'p';
     for (size_t i = 0; has_class && i < text.n; i++) is_ascii &= text.p[i] < 0x80;
     return !is_ascii;
 }

@@ -54,7 +54,7 @@ bool pb_print_duration(struct value_codec *codec, struct pb_time time)
     return true;
 }
 
-static bool pb_take_sign(struct reader *in, char sign) { return in->left > 0 && *in->p == sign && reader_u8(in); }
+static bool pb_take_sign(struct reader *in, char sign) { return in->left > 0 && *in->p == (uint8_t)sign && reader_u8(in); }
 static bool pb_is_at_digit(const struct reader *in) { return in->left > 0 && *in->p >= '0' && *in->p <= '9'; }
 
 /* A number of `digits` digits from `least` to `most`, and then `separator` unless that is 0. */

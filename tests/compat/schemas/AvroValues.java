@@ -38,7 +38,9 @@ public class AvroValues {
         try {
             Schema schema = new Schema.Parser().parse(text(words[2]));
             return line("fits", HexFormat.of().formatHex(decode(schema, HexFormat.of().parseHex(text(words[3])))));
-        } catch (Exception | StackOverflowError | OutOfMemoryError refusal) { return line("refused", refusal.toString()); }
+        } catch (Exception | StackOverflowError | OutOfMemoryError refusal) {
+            return line("refused", refusal.toString());
+        }
     }
 
     public static void main(String[] arguments) {

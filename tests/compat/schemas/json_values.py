@@ -1,7 +1,7 @@
 """JSON values beside Python's jsonschema, under four drafts. See values.sh.
 
-Both must give the same verdict, and what we decode and encode must be the same value. Divisors are exact in binary, since jsonschema divides
-doubles."""
+Both must give the same verdict, and what we decode and encode must be the same value. Divisors are integers, since jsonschema
+divides doubles."""
 
 import json
 import sys
@@ -91,7 +91,9 @@ def main(count: int) -> int:
             else:
                 cases.append(((json.dumps(node), {}), text, validator.is_valid(instance)))
     report, questions = Report("fit", "refused"), [(source, text) for source, text, _ in cases]
-    for (source, text, fits), *answers in zip(cases, *(ours(call, "JSON", questions) for call in ("check", "decode", "encode")), strict=True):
+    for (source, text, fits), *answers in zip(
+        cases, *(ours(call, "JSON", questions) for call in ("check", "decode", "encode")), strict=True
+    ):
         is_same = all(answer[0] == fits for answer in answers)
         is_same = is_same and (not fits or all(json.loads(printed) == json.loads(text) for _, printed in answers[1:]))
         report.note("fit" if fits else "refused", is_same, source, text, *answers)

@@ -153,7 +153,7 @@ static void report_schema_checks(struct cluster *cluster, struct seed_run *run)
     if (!checks_any_topic(cluster)) return;
     seed_count(run, "schemas for checked topics", (uint64_t)checks->registered_id, 1);
     seed_count(run, "bad records refused", checks->refusals, 1);
-    seed_count(run, "batches postponed for their schema", checks->postponements, 50);
+    seed_count(run, "batches postponed for their schema", checks->postponements, 150);
 }
 
 const struct sim_feature with_schema_check = {
