@@ -51,6 +51,18 @@ void acl_put_json(struct tool *tool, const struct acl *acl)
     json_end(&tool->json);
 }
 
+int acl_operation_parse(enum acl_resource resource, const char *text, struct names *possible)
+{
+    int found = 0;
+    for (enum acl_operation operation = ACL_ALL; operation < ACL_OPERATION_END; operation++) {
+        const char *name = acl_operation_name(operation);
+        if (operation != ACL_ALL && !(OPERATIONS_OF_RESOURCE[resource] >> operation & 1)) continue;
+        names_add(possible, name);
+        if (strcasecmp(text, name) == 0 || strcasecmp(text, acl_java_constant(possible->arena, name)) == 0) found = (int)operation;
+    }
+    return found;
+}
+
 bool acl_choose_operations(struct tool *tool, enum acl_resource resource, const struct cli_texts *names, uint32_t *chosen)
 {
     const uint32_t write = OPERATION_BIT(WRITE) | OPERATION_BIT(DESCRIBE);
@@ -64,17 +76,11 @@ bool acl_choose_operations(struct tool *tool, enum acl_resource resource, const 
     for (size_t i = 0; i < names->count; i++) {
         struct names possible = {.arena = tool->arena};
         const char *given = names->at[i];
-        uint32_t found = 0;
-        for (enum acl_operation operation = ACL_ALL; operation < ACL_OPERATION_END; operation++) {
-            const char *name = acl_operation_name(operation);
-            if (operation != ACL_ALL && !(OPERATIONS_OF_RESOURCE[resource] >> operation & 1)) continue;
-            names_add(&possible, name);
-            if (strcasecmp(given, name) == 0 || strcasecmp(given, acl_java_constant(tool->arena, name)) == 0) found = 1u << operation;
-        }
+        int found = acl_operation_parse(resource, given, &possible);
         if (!found)
             return TOOL_MISUSED(tool, "--operation of a %s is one of %s, not '%s'", acl_resource_name(resource),
                                 names_join(&possible, ", "), given);
-        *chosen |= found;
+        *chosen |= 1u << found;
     }
     return true;
 }

@@ -1,4 +1,4 @@
-/* The requests about ACLs, for `skiff acls`, `skiff acl` and `skiff user`. */
+/* The requests about ACLs, for `skiff acls`, `skiff acl`, `skiff user` and `skiff apply`. */
 #ifndef SKIFF_BROKER_CLI_ADMIN_ACL_CHANGE_H
 #define SKIFF_BROKER_CLI_ADMIN_ACL_CHANGE_H
 
@@ -18,6 +18,9 @@ const char *acl_pattern_name(int8_t pattern);
 /* One object, in Kafka's words. */
 void acl_put_json(struct tool *tool, const struct acl *acl);
 
+/* Takes "DescribeConfigs" or "DESCRIBE_CONFIGS", in any case. Returns 0 if the resource has no such operation. Adds those that it has to
+ * `possible`. */
+int acl_operation_parse(enum acl_resource resource, const char *text, struct names *possible);
 /* The operations on this resource that the tool's --producer, --consumer and --idempotent, and these names stand for, as bits. Without any
  * of them it is All. */
 NODISCARD bool acl_choose_operations(struct tool *tool, enum acl_resource resource, const struct cli_texts *names, uint32_t *chosen);

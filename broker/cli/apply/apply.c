@@ -133,7 +133,7 @@ static bool run_apply(struct tool *tool)
         (void)fflush(stdout);
         if (!confirm(&tool->command, tool->client, "delete %s", summarize_removals(&plan))) return false;
     }
-    if (!plan_apply(tool, &plan)) return TOOL_FAIL(tool, "the changes that were printed are made; the next run goes on with the others");
+    if (!plan_apply(tool, &plan)) return TOOL_FAIL(tool, "not all changes are made; skiff plan lists the others");
     print_plan_sum(tool, &plan, true);
     return true;
 }

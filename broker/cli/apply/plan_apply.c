@@ -1,5 +1,5 @@
 /* Sends the changes of a plan, many to a request. */
-#include "broker/cli/admin/acl_forms.h"
+#include "broker/cli/admin/acl_change.h"
 #include "broker/cli/admin/config_users.h"
 #include "broker/cli/apply/plan.h"
 #include "controller/metadata/config_resource.h"
@@ -11,7 +11,6 @@
 #define DELETE_TOPICS_VERSION     5
 #define CREATE_PARTITIONS_VERSION 2
 #define ALTER_CONFIGS_VERSION     1
-#define ACLS_VERSION              3
 #define QUOTAS_VERSION            1
 #define CONFIG_SET                0
 #define CONFIG_DELETE             1
@@ -176,24 +175,14 @@ static void alter_planned_users(struct plan_batch *batch)
 
 /* ---- ACLs ---- */
 
-static void create_planned_acls(struct plan_batch *batch)
+static void send_planned_acls(struct plan_batch *batch)
 {
-    struct create_acls_request request = {0};
-    NEW_FOR_BATCH(batch, request.creations);
-    for (int32_t i = 0; i < batch->count; i++) request.creations[i] = acl_as_creation(&batch->changes[i].entry->acl);
-    const struct create_acls_response *response = send_plan_batch(batch, API_CREATE_ACLS, ACLS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->results_count && i < batch->count; i++)
-        settle_plan_change(batch, &batch->changes[i], response->results[i].error_code, response->results[i].error_message);
-}
-
-static void delete_planned_acls(struct plan_batch *batch)
-{
-    struct delete_acls_request request = {0};
-    NEW_FOR_BATCH(batch, request.filters);
-    for (int32_t i = 0; i < batch->count; i++) request.filters[i] = acl_as_filter(&batch->changes[i].entry->acl);
-    const struct delete_acls_response *response = send_plan_batch(batch, API_DELETE_ACLS, ACLS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->filter_results_count && i < batch->count; i++)
-        settle_plan_change(batch, &batch->changes[i], response->filter_results[i].error_code, response->filter_results[i].error_message);
+    struct acl_list list = {0};
+    int32_t removed_count = 0;
+    for (int32_t i = 0; i < batch->count; i++) acl_list_add(batch->tool, &list, batch->changes[i].entry->acl);
+    bool is_deletion = batch->changes->action == PLAN_DELETE;
+    batch->has_failed = is_deletion ? !acl_send_delete(batch->tool, &list, &removed_count) : !acl_send_create(batch->tool, &list);
+    for (int32_t i = 0; i < batch->count && !batch->has_failed; i++) settle_plan_change(batch, &batch->changes[i], KAFKA_NONE, SLICE_NULL);
 }
 
 /* ---- the plan ---- */
@@ -202,16 +191,13 @@ static const struct plan_sender {
     void (*send)(struct plan_batch *batch);
     bool can_validate;
 } PLAN_SENDERS[PLAN_ACTIONS][STATE_KINDS] = {
-    [PLAN_CREATE] = {{create_planned_topics, true},
-                     {alter_planned_quotas, true},
-                     {alter_planned_users, false},
-                     {create_planned_acls, false}},
+    [PLAN_CREATE] = {{create_planned_topics, true}, {alter_planned_quotas, true}, {alter_planned_users, false}, {send_planned_acls, false}},
     [PLAN_ALTER] = {{alter_planned_topics, true}, {alter_planned_quotas, true}, {alter_planned_users, false}},
     [PLAN_GROW] = {{grow_planned_topics, true}},
     [PLAN_DELETE] = {{delete_planned_topics, false},
                      {alter_planned_quotas, true},
                      {alter_planned_users, false},
-                     {delete_planned_acls, false}},
+                     {send_planned_acls, false}},
 };
 
 static int32_t count_changes_of_batch(const struct plan_change *changes, size_t left)

@@ -1,4 +1,5 @@
 /* Reads the topics, users, ACLs and quotas of a cluster. */
+#include "broker/cli/admin/acl_change.h"
 #include "broker/cli/apply/state.h"
 #include "common/checked.h"
 #include "controller/metadata/config_resource.h"
@@ -7,7 +8,6 @@
 
 #define METADATA_VERSION         9
 #define DESCRIBE_CONFIGS_VERSION 4
-#define ACLS_VERSION             3
 #define QUOTAS_VERSION           1
 #define TOPICS_PER_REQUEST       100 /* a node with little memory describes only about 1,500 at once */
 
@@ -177,22 +177,12 @@ static bool fetch_state_users(struct tool *tool, const struct cluster_state *wan
 
 static bool fetch_state_acls(struct tool *tool, const struct cluster_state *wanted, struct cluster_state *state)
 {
-    struct describe_acls_request request = {
-        .resource_type_filter = ACL_ANY, .pattern_type_filter = ACL_ANY, .operation = ACL_ANY, .permission_type = ACL_ANY};
-    const struct describe_acls_response *response = tool_ask(tool, API_DESCRIBE_ACLS, ACLS_VERSION, &request);
-    if (response && response->error_code == KAFKA_SECURITY_DISABLED && (!wanted || !wanted->sections[STATE_ACL].count)) {
-        state->sections[STATE_ACL].is_present = false;
-        return true;
-    }
-    if (!response || !check_fetched(tool, "the ACLs", response->error_code, response->error_message)) return false;
-    for (int32_t r = 0; r < response->resources_count; r++) {
-        const struct describe_acls_response_resources *of = &response->resources[r];
-        for (int32_t i = 0; i < of->acls_count; i++) {
-            struct acl acl = {of->resource_type, of->pattern_type,      of->acls[i].operation, of->acls[i].permission_type,
-                              of->resource_name, of->acls[i].principal, of->acls[i].host};
-            if (!acl_check(&acl)) state_add(state, (struct state_entry){.kind = STATE_ACL, .acl = acl});
-        }
-    }
+    struct acl_list list = {.may_lack_authorizer = !wanted || !wanted->sections[STATE_ACL].count};
+    if (!acl_send_describe(tool, &(struct acl){.resource = ACL_ANY, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY},
+                           &list))
+        return TOOL_FAIL(tool, "the ACLs cannot be read");
+    for (size_t i = 0; i < list.count; i++) state_add(state, (struct state_entry){.kind = STATE_ACL, .acl = list.at[i]});
+    state->sections[STATE_ACL].is_present = !list.lacks_authorizer;
     return true;
 }
 

@@ -1,5 +1,5 @@
 /* Reads the file of `skiff apply`. docs/use/apply.md has its format. */
-#include "broker/cli/admin/acl_forms.h"
+#include "broker/cli/admin/acl_change.h"
 #include "broker/cli/apply/state.h"
 #include "broker/cli/apply/yaml_file.h"
 #include "broker/cli/command/units.h"
