@@ -40,6 +40,8 @@ enum private_api {
 #define PRIVATE_DOCTOR_VERSION "doctor"
 /* With this one it is told the connections of the broker. */
 #define PRIVATE_CONNECTIONS_VERSION "connections"
+/* With this one it gets the last hour of what the request names (proto/history.h). */
+#define PRIVATE_HISTORY_VERSION "history"
 
 static inline bool private_api_is_raft(int32_t key) { return key >= PRIVATE_API_PROBE && key <= PRIVATE_API_RAFT_LAST; }
 

@@ -1,6 +1,7 @@
 /* ApiVersions: the first request of every client (docs/reference/protocol.md; KIP-511, KIP-584). */
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/history.h"
 #include "common/config/listeners.h"
 #include "common/version.h"
 #include "controller/metadata/config_describe.h"
@@ -113,8 +114,9 @@ static void add_connection_list(struct call *call, struct api_versions_response 
                                                                 &response->skiff_connections);
 }
 
-static void add_skiff_fields(struct call *call, struct slice software_version, struct api_versions_response *response)
+static void add_skiff_fields(struct call *call, const struct api_versions_request *request, struct api_versions_response *response)
 {
+    struct slice software_version = request->client_software_version;
     const struct listener_config *registry = call->dispatch->registry;
     response->skiff_version = slice_str(SKIFF_VERSION);
     if (registry) {
@@ -122,6 +124,8 @@ static void add_skiff_fields(struct call *call, struct slice software_version, s
         response->skiff_registry_protocol = (int8_t)registry->protocol;
     }
     if (slice_equal_str(software_version, PRIVATE_CONNECTIONS_VERSION)) add_connection_list(call, response);
+    if (slice_equal_str(software_version, PRIVATE_HISTORY_VERSION) && call->dispatch->history)
+        history_describe(call->dispatch->history, request, &call->access, &call->arena, response);
     if (slice_equal_str(software_version, PRIVATE_DOCTOR_VERSION) && access_would_allow_cluster(&call->access, ACL_DESCRIBE))
         add_doctor_facts(call, response);
 }
@@ -155,8 +159,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     response.api_keys_count = (int32_t)handler_count;
     if (call->api_version >= 3) add_versions_features(call, &response);
     bool is_known = request_origin(call->request).proof != PROOF_PENDING;
-    if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
-        add_skiff_fields(call, request->client_software_version, &response);
+    if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME)) add_skiff_fields(call, request, &response);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

@@ -19,6 +19,7 @@ struct group_coordinator;
 struct txn_coordinator;
 struct queues;
 struct hanging_watch;
+struct history;
 struct listener_config;
 
 enum handler_scope { SCOPE_WHOLE, SCOPE_EACH, SCOPE_NONE };
@@ -52,6 +53,7 @@ struct dispatch {
     struct queues *queues;
     const struct hanging_watch *hanging;
     struct links *links;
+    struct history *history; /* optional */
     struct node_security *security;
     struct authorizer *authorizer;
     struct shard_faults *faults; /* NULL without --allow-faults */

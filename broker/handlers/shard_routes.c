@@ -215,6 +215,7 @@ static shard_set route_api_versions(const struct call *call, const void *message
     const struct api_versions_request *request = message;
     bool needs_all = slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME) &&
                      (slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) ||
+                      slice_equal_str(request->client_software_version, PRIVATE_HISTORY_VERSION) ||
                       slice_equal_str(request->client_software_version, PRIVATE_CONNECTIONS_VERSION));
     return needs_all ? shard_set_of_all(call->dispatch) : 0;
 }
@@ -296,6 +297,8 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     APPEND_LIST(call, into->skiff_busy_percents, from->skiff_busy_percents);
     APPEND_LIST(call, into->skiff_connections, from->skiff_connections);
     into->skiff_connection_count += from->skiff_connection_count;
+    APPEND_LIST(call, into->skiff_history, from->skiff_history);
+    into->skiff_history_is_partial |= from->skiff_history_is_partial;
     into->skiff_records_in += from->skiff_records_in;
     into->skiff_bytes_in += from->skiff_bytes_in;
     into->skiff_bytes_out += from->skiff_bytes_out;

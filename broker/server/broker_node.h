@@ -29,6 +29,7 @@ struct broker_node_options {
     uint32_t open_files_max;      /* for segments */
     int16_t first_producer_epoch; /* of a new transactional id; above 0 only in tests, which want to see epochs run out */
     bool allows_faults;
+    bool keeps_history; /* for the console's charts */
     /* Counts the file descriptors of the process, for `skiff doctor`. Optional. */
     void (*count_descriptors)(int64_t *used, int64_t *max);
     /* How busy a shard's loop has been lately. Called on that loop. Optional. */

@@ -3,6 +3,7 @@
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/faults.h"
+#include "broker/handlers/history.h"
 #include "broker/handlers/share_calls.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/link/links.h"
@@ -386,6 +387,13 @@ static void create_topic_of_queues(void *shard, struct slice name)
     topic_creation_for_queues(&((struct broker_shard *)shard)->dispatch, name);
 }
 
+static void measure_for_history(void *user, struct metrics *page)
+{
+    const struct broker_shard *shard = user;
+    replica_manager_measure(shard->replicas, page);
+    measure_groups(shard->groups, page);
+}
+
 static void open_dispatch(struct broker_shard *shard)
 {
     struct dispatch *dispatch = &shard->dispatch;
@@ -402,6 +410,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->busy_percent = shard->node->options.busy_percent;
     dispatch->server = &shard->server;
     dispatch->registry = shard->node->registry;
+    dispatch->history = shard->node->options.keeps_history ? history_create(shard->env, measure_for_history, shard) : NULL;
     dispatch->shard = shard->index;
     dispatch->shard_count = shard->node->layout.count;
     dispatch->shards = shard->node->dispatches;
@@ -473,6 +482,7 @@ void broker_shard_destroy(struct broker_shard *shard)
     if (shard->controller) {
         broker_shard_stop_coordinators(shard);
         links_destroy(shard->links);
+        history_destroy(shard->dispatch.history);
         dispatch_deinit(&shard->dispatch);
         controller_channel_destroy(shard->controller);
     }
