@@ -279,7 +279,7 @@ $(SOURCES:%.c=$(B)/%.o): $(B)/%.o: %.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) $(call FLAGS_OF,$(*D)) -I$(GEN) -MMD -MP -c -o $@ $<
 # The assembler embeds these, so the compiler's list of dependencies lacks them.
-$(B)/broker/http/web_files.o: $(wildcard broker/http/web/*)
+$(B)/broker/http/web_files.o: $(wildcard broker/http/web/*) docs/operate/runbook.md
 
 $(foreach f,$(FOLDERS),$(eval $(B)/$f.a: $(filter-out $(B)/proto/kmsgc%,$(call objects,$f/*.c))))
 $(B)/proto.a: $(GEN_O)

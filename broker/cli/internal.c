@@ -98,10 +98,21 @@ static void print_limits_table(void)
     }
 }
 
+static int run_verb_for_worker(int argc, char **argv)
+{
+#define NOUN(name, summary)
+#define VERB(noun, verb, function, summary)                                                                                                \
+    if (strcmp(argv[0], noun " " verb) == 0) return function(argc, argv);
+#include "broker/cli/command/verbs.def"
+#undef NOUN
+#undef VERB
+    return 1;
+}
+
 int command_internal(int argc, char **argv)
 {
     const char *what = argc > 1 ? argv[1] : "";
-    if (strcmp(what, PAGE_WORKER_COMMAND) == 0) return page_worker_main();
+    if (strcmp(what, PAGE_WORKER_COMMAND) == 0) return page_worker_main(run_verb_for_worker);
     if (strcmp(what, TEMPORARY_NODE_COMMAND) == 0) return temporary_node_main(argc - 1, argv + 1);
     if (strcmp(what, "api-table") == 0)
         print_api_table();

@@ -10,7 +10,7 @@ static const char USAGE[] = "usage: skiff server [--config FILE] [--override NAM
                             "       skiff server --port 0 --print-bootstrap --exit-with-parent\n"
                             "       skiff server --nodes 3 [--print-json]\n";
 static const char EPILOGUE[] =
-    "Without a config it is a single node on localhost:9092, which keeps its data in your home and prints where. "
+    "Without a config it is a single node on localhost:9092, which prints where its data and its web console are. "
     "Another port, another place:\n"
     "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n\n"
     "`skiff internal config-table` lists all settings with their defaults; docs/reference/settings.md has the same table.\n"
@@ -33,8 +33,8 @@ static int run_server_command(const char *tree, bool is_temporary, int argc, cha
         {"--override", "NAME=VALUE", "this setting, whatever the file says; may be given several times", .texts = &overrides},
         {"--check-config", "FILE", "say whether a node could start here with FILE; writes nothing, opens no port", .texts = &files},
         {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed on exit", .text = &server.port},
-        {"--nodes", "N", "a cluster with registry and dashboard, from --port (9092) on; its data is removed on exit",
-         .integer = &node_count, .min = 1, .max = VOTERS_MAX},
+        {"--nodes", "N", "a cluster with registry and console, from --port (9092) on; its data is removed on exit", .integer = &node_count,
+         .min = 1, .max = VOTERS_MAX},
         {"--stdin-commands", NULL, "with --nodes: read `kill ID`, `pause ID`, `resume ID` and `restart ID` from stdin, until its end",
          .only_with = "--nodes"},
         {"--print-json", NULL, "print all addresses as one line of JSON on stdout, when clients can connect", .flag = &server.prints_json,

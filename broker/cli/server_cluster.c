@@ -17,7 +17,7 @@
 #define TICK_MS      100
 /* The journal and direct writes would wait for the disk. Each partition of an internal topic is a folder to create and to remove. */
 #define TEMPORARY_SETTINGS                                                                                                                 \
-    "log.journal.bytes=0\nlog.flush.direct.min.bytes=0\nadmin.http.records=read\n"                                                         \
+    "log.journal.bytes=0\nlog.flush.direct.min.bytes=0\nadmin.http.records=write\nadmin.http.changes=true\n"                               \
     "group.initial.rebalance.delay.ms=0\ngroup.streams.initial.rebalance.delay.ms=0\n"                                                     \
     "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3\nshare.coordinator.state.topic.num.partitions=3\n"
 

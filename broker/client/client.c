@@ -211,6 +211,19 @@ bool client_may_try_again(struct client *client, int64_t began_us)
 
 /* ---- the cluster --------------------------------------------------------------------------------------------------- */
 
+static struct {
+    int32_t id;
+    const char *host; /* NULL: no broker is redirected */
+    uint16_t port;
+} redirected;
+
+void client_redirect_broker(int32_t id, const char *host, uint16_t port)
+{
+    redirected.id = id;
+    redirected.host = host;
+    redirected.port = port;
+}
+
 static void add_node(struct client *client, int32_t id, struct slice host, int32_t port)
 {
     struct client_node *node = &client->nodes[client->node_count++];
@@ -265,8 +278,10 @@ static bool find_brokers(struct client *client, struct client_node *seed)
     const struct metadata_response *answer = ask(client, seed, API_METADATA, METADATA_VERSION, &request);
     if (!answer) return false;
     renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
-    for (int32_t i = 0; i < answer->brokers_count; i++)
-        add_node(client, answer->brokers[i].node_id, answer->brokers[i].host, answer->brokers[i].port);
+    for (const struct metadata_response_brokers *at = answer->brokers; client->node_count < (size_t)answer->brokers_count; at++) {
+        bool is_redirected = redirected.host && at->node_id == redirected.id;
+        add_node(client, at->node_id, is_redirected ? slice_str(redirected.host) : at->host, is_redirected ? redirected.port : at->port);
+    }
     for (size_t i = 0; i < client->node_count; i++) {
         if (client->nodes[i].port != seed->port) continue;
         client->seed_index = i;

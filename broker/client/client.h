@@ -30,6 +30,8 @@ struct client *client_create_unconnected(int64_t timeout_ms);
 enum client_endpoint { CLIENT_BROKERS = 1, CLIENT_CONTROLLERS = 2 };
 /* Learns the brokers, or the controllers, from the first address of "HOST:PORT,..." that names them. Returns false if none does. */
 NODISCARD bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint);
+/* Makes all clients of this process dial that broker here, whatever it advertises. `host` stays the caller's. */
+void client_redirect_broker(int32_t id, const char *host, uint16_t port);
 /* Empty before the client is connected. */
 struct slice client_cluster_id(const struct client *client);
 /* Why the last question got no answer. */

@@ -48,7 +48,7 @@ struct admin {
     char version[32];
     struct http_server server;
     struct https_relay *relay;      /* NULL: no TLS */
-    struct listen_sockets sockets;  /* none with TLS; the daemon takes the first */
+    struct listen_sockets sockets;  /* none with TLS; the daemon takes the first, unless it starts on demand */
     struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
     uint16_t port;
     struct question_gate *gate;
@@ -324,13 +324,17 @@ static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
 static enum err open_plain_http(struct admin *admin, char *reason)
 {
     struct listen_sockets *sockets = &admin->sockets;
+    size_t taken = admin->options.is_implicit ? 0 : 1;
     enum err err = http_listen(admin->options.listener, sockets, reason);
+    if (err && admin->options.is_implicit) err = http_listen("127.0.0.1:0", sockets, reason);
     if (err) return err;
     admin->port = sockets->port;
-    err = start_http_daemon(admin, sockets->fds[0], reason);
-    sockets->fds[0] = -1;
-    if (err || sockets->count == 1) return err;
-    admin->acceptor = http_acceptor_create(admin->server.daemon, sockets->fds + 1, sockets->count - 1);
+    if (taken) {
+        err = start_http_daemon(admin, sockets->fds[0], reason);
+        sockets->fds[0] = -1;
+    }
+    if (err || sockets->count == taken) return err;
+    admin->acceptor = http_acceptor_create(&admin->server, sockets->fds + taken, sockets->count - taken);
     if (admin->acceptor) return ERR_OK;
     (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files or threads: raise the limit");
     return ERR_LIMIT;
@@ -360,13 +364,14 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
                                                      .listeners = options->listeners,
                                                      .audit = options->audit,
                                                      .broker_port = options->broker_port,
+                                                     .login_port = options->login_port,
                                                      .allows_faults = options->allows_faults,
                                                      .describe = describe_for_site,
                                                      .user = admin});
     enum err err = ERR_NOT_FOUND;
     if (!admin->site)
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files: raise the limit");
-    else if (!microhttpd())
+    else if (!options->is_implicit && !microhttpd())
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
     else

@@ -9,8 +9,8 @@
  * Requests are served one after the other, and all requests within ADMIN_FRESH_MS get the same answer. So even a client that asks all the
  * time does not keep the loops from their work. A loop that does not answer costs ADMIN_PATIENCE_MS.
  *
- * There is no authentication but that of TLS certificates (https_relay.h). Without them the listener belongs on the loopback interface or
- * in a network of operators.
+ * These three have no authentication but that of TLS certificates (https_relay.h). Without them the listener belongs on the loopback
+ * interface or in a network of operators.
  *
  * Owned by the thread that starts the node; close it before the loops are destroyed. */
 #ifndef SKIFF_BROKER_HTTP_ADMIN_H
@@ -38,9 +38,12 @@ struct admin_options {
     const struct config *config;
     const struct listeners *listeners;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
+    uint16_t login_port;  /* of config_console_listener() */
     int32_t node_id;
     uint32_t series_max;
     bool allows_faults;
+    /* Nobody has asked for the listener. So a busy port gives way to a free one, and libmicrohttpd is loaded only for a visitor. */
+    bool is_implicit;
     struct admin_loop loops[ADMIN_LOOPS_MAX];
     size_t loop_count;
 };

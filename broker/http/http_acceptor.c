@@ -1,5 +1,7 @@
 #include "broker/http/http_acceptor.h"
 
+#include "broker/http/question.h"
+#include "common/io/io.h"
 #include "common/mem.h"
 #include "common/os/os.h"
 
@@ -12,22 +14,35 @@
 #define ACCEPT_BACKOFF_MS 100
 
 struct http_acceptor {
-    struct MHD_Daemon *daemon;
+    struct http_server *server;
     pthread_t thread;
     int stop_fd; /* one end of a socket pair */
     nfds_t poll_count;
     struct pollfd polls[]; /* the other end, then the sockets */
 };
 
-/* Returns false if the connection stays in the system's queue, as it does when the process is out of descriptors. */
+static bool start_on_demand(struct http_server *server)
+{
+    if (microhttpd() && http_server_start(server, -1)) return true;
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    log_line_limited(&logger, &server->lines, admin_now_ms() * 1000, "start", "admin", "the console cannot start: %s",
+                     microhttpd() ? "the process is out of files or threads" : "install libmicrohttpd12");
+    return false;
+}
+
+/* Returns false if the connection cannot be served, as when the process is out of descriptors. */
 static bool accept_http_connection(const struct http_acceptor *acceptor, int listening_fd)
 {
     struct sockaddr_storage peer;
     socklen_t size = sizeof peer;
     int fd = os_accept(listening_fd, (struct sockaddr *)&peer, &size);
     if (fd < 0) return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
+    if (!acceptor->server->daemon && !start_on_demand(acceptor->server)) {
+        (void)close(fd);
+        return false;
+    }
     /* The daemon applies its connection limits, and closes a socket that it refuses. */
-    (void)microhttpd()->MHD_add_connection(acceptor->daemon, fd, (struct sockaddr *)&peer, size);
+    (void)microhttpd()->MHD_add_connection(acceptor->server->daemon, fd, (struct sockaddr *)&peer, size);
     return true;
 }
 
@@ -44,12 +59,12 @@ static void *run_http_acceptor(void *user)
     return NULL;
 }
 
-struct http_acceptor *http_acceptor_create(struct MHD_Daemon *daemon, const int *fds, size_t count)
+struct http_acceptor *http_acceptor_create(struct http_server *server, const int *fds, size_t count)
 {
     int ends[2];
     if (os_socket_pair(ends) != 0) return NULL;
     struct http_acceptor *acceptor = mem_alloc(sizeof *acceptor + (count + 1) * sizeof *acceptor->polls);
-    acceptor->daemon = daemon;
+    acceptor->server = server;
     acceptor->stop_fd = ends[1];
     acceptor->poll_count = (nfds_t)count + 1;
     acceptor->polls[0] = (struct pollfd){.fd = ends[0], .events = POLLIN};

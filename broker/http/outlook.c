@@ -1,5 +1,6 @@
 #include "broker/http/outlook.h"
 
+#include "common/config/listeners.h"
 #include "controller/node/controller_node.h"
 
 #include <stdio.h>
@@ -12,7 +13,15 @@ static void append_if_it_fits(char *text, size_t capacity, const char *piece)
     if (size + added < capacity) memcpy(text + size, piece, added + 1);
 }
 
-void outlook_describe(struct controller_node *node, struct page_outlook *outlook)
+static void append_broker_address(char *text, size_t capacity, const struct image_listener *listener)
+{
+    char piece[HOST_MAX + 16];
+    (void)snprintf(piece, sizeof piece, strchr(listener->host, ':') ? "%s[%s]:%u" : "%s%s:%u", *text ? "," : "", listener->host,
+                   listener->port);
+    append_if_it_fits(text, capacity, piece);
+}
+
+void outlook_describe(struct controller_node *node, const char *login_listener, struct page_outlook *outlook)
 {
     char piece[HOST_MAX + RAFT_CONTROLLER_TEXT_MAX + 64];
     struct raft_quorum_view view;
@@ -27,9 +36,10 @@ void outlook_describe(struct controller_node *node, struct page_outlook *outlook
     }
     for (uint32_t at = 0, listed = 0; listed < LISTED_BROKERS_MAX && (broker = image_next_broker(controller_node_image(node), &at));) {
         if (broker->fenced || broker->listener_count == 0) continue;
-        const struct image_listener *listener = &broker->listeners[0];
-        (void)snprintf(piece, sizeof piece, strchr(listener->host, ':') ? "%s[%s]:%u" : "%s%s:%u", listed++ ? "," : "", listener->host,
-                       listener->port);
-        append_if_it_fits(outlook->brokers, sizeof outlook->brokers, piece);
+        listed++;
+        append_broker_address(outlook->brokers, sizeof outlook->brokers, &broker->listeners[0]);
+        for (size_t i = 0; login_listener && i < broker->listener_count; i++)
+            if (listener_names_equal(slice_str(broker->listeners[i].name), slice_str(login_listener)))
+                append_broker_address(outlook->login_brokers, sizeof outlook->login_brokers, &broker->listeners[i]);
     }
 }

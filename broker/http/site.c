@@ -2,10 +2,14 @@
 
 #include "broker/http/http_guard.h"
 #include "broker/http/question.h"
+#include "broker/http/site_access.h"
+#include "broker/http/site_login.h"
 #include "broker/http/web_files.h"
+#include "broker/http/web_sessions.h"
 #include "broker/http/workers.h"
 #include "common/array.h"
 #include "common/config/review.h"
+#include "common/ip_text.h"
 #include "common/json.h"
 #include "common/mem.h"
 #include "common/os/os.h"
@@ -27,17 +31,17 @@
 
 #define BUSY         "this node is busy with other requests, or is stopping: try again in a moment"
 #define NO_RESOURCES "this node cannot start a worker: it needs /proc, and room for a process and a few open files"
+#define MAY_BE_DONE  "the request took too much time, or the node is stopping: the change may or may not have been made"
+#define NO_SESSION   "the session has ended: log in again"
+#define NO_TOKEN     "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
 #define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
-#define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes: use a Kafka client for this one"
-#define SWITCH_ON(what, value)                                                                                                             \
-    what " records over HTTP is switched off, because this port is unauthenticated. To switch it on, set admin.http.records=" value        \
-         " in this node's config and restart it"
+#define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes, like any other body: use a Kafka client for this one"
 
 static const struct site_route {
     const char *method, *path;
-    enum page_access access;
+    enum page_need need;
 } site_routes[] = {
-#define ROUTE(method, path, access, function, parameters) {(method), (path), PAGE_ACCESS_##access},
+#define ROUTE(method, path, need, function, parameters) {(method), (path), PAGE_NEEDS_##need},
 #include "broker/http/routes.def"
 #undef ROUTE
 };
@@ -46,6 +50,9 @@ static const struct site_route {
 struct site {
     struct site_options options;
     struct page_order order; /* what all orders have in common */
+    struct site_access access;
+    struct site_login login;
+    struct web_sessions sessions; /* libmicrohttpd's thread */
     char *names;
     bool is_closed;
     const char *faults_refusal; /* NULL: /faults is served */
@@ -68,11 +75,22 @@ struct visit {
     int64_t began_ms;
     pthread_t thread;
     bool has_thread;
-    unsigned status;   /* 0: not decided yet */
-    const char *error; /* NULL: the answer is in its file */
+    struct page_result result; /* status 0: not decided yet */
+    const char *error;         /* NULL: the answer is in its file */
+    /* For the end of the visit, at which the client may be gone. */
+    char session_id[SESSION_SECRET_CHARS + 1], address[IP_TEXT_MAX];
+    char *resource;
+    bool is_recorded;
 };
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
+
+static struct MHD_Response *take_json_response(struct writer *text)
+{
+    struct MHD_Response *response = microhttpd()->MHD_create_response_from_buffer(text->buf->size, text->buf->data, MHD_RESPMEM_MUST_COPY);
+    writer_deinit(text);
+    return response;
+}
 
 static enum MHD_Result site_send(struct MHD_Connection *connection, unsigned status, const char *type, struct MHD_Response *response)
 {
@@ -81,6 +99,8 @@ static enum MHD_Result site_send(struct MHD_Connection *connection, unsigned sta
                                 {"Connection", "close"},
                                 {"Content-Security-Policy", CONTENT_POLICY},
                                 {"Cross-Origin-Resource-Policy", "same-origin"},
+                                {"Referrer-Policy", "same-origin"},
+                                {"X-Frame-Options", "DENY"},
                                 {"X-Content-Type-Options", "nosniff"},
                                 {NULL}};
     return http_respond(connection, status, response, headers);
@@ -93,9 +113,7 @@ static struct MHD_Response *site_error(const char *error)
     json_begin_object(&json, NULL);
     json_put_text(&json, "error", slice_str(error));
     json_end(&json);
-    struct MHD_Response *response = microhttpd()->MHD_create_response_from_buffer(text.buf->size, text.buf->data, MHD_RESPMEM_MUST_COPY);
-    writer_deinit(&text);
-    return response;
+    return take_json_response(&text);
 }
 
 static enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
@@ -103,18 +121,59 @@ static enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned s
     return site_send(connection, status, HTTP_JSON, site_error(error));
 }
 
+/* `session` may be NULL. Only a response that sets the cookie has the token. */
+static enum MHD_Result send_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
+                                    bool sets_cookie)
+{
+    struct writer text = {0};
+    struct json json = {.buffer = &text};
+    json_begin_object(&json, NULL);
+    site_access_describe(&site->access, session ? session->login.user : NULL, &json);
+    if (session && sets_cookie) json_put_text(&json, "token", slice_str(session->token));
+    json_end(&json);
+    struct MHD_Response *response = take_json_response(&text);
+    if (response && sets_cookie) site_login_set_cookie(&site->login, connection, response, session ? session->id : NULL);
+    return site_send(connection, HTTP_OK, HTTP_JSON, response);
+}
+
+/* Writes the audit line, and updates the sessions. Runs once, before the response, or without one if the client has gone. */
+static void record_visit(struct visit *visit)
+{
+    static const char *const OPERATIONS[] = {[PAGE_NEEDS_READ] = "Read", [PAGE_NEEDS_WRITE] = "Write", [PAGE_NEEDS_PASSWORD] = "Login"};
+    struct site *site = visit->site;
+    const struct site_route *route = &site_routes[visit->order.route];
+    unsigned status = visit->result.status;
+    bool is_login = route->need == PAGE_NEEDS_PASSWORD, is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
+    if (visit->is_recorded) return;
+    visit->is_recorded = true;
+    if (is_login && (status == HTTP_OK || !visit->has_thread)) web_sessions_refund_login(&site->sessions, visit->address);
+    if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
+    if (route->need < PAGE_NEEDS_READ || !visit->has_thread) return;
+    audit_http(&site->audit, admin_now_ms() * 1000,
+               &(struct audit_http_request){.address = visit->address,
+                                            .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
+                                            .user = is_login ? visit->result.login.user : visit->order.login.user,
+                                            .resource = slice_str(visit->resource ? visit->resource : ""),
+                                            .status = status,
+                                            .is_allowed = is_login ? status == HTTP_OK : !is_refused});
+}
+
 static enum MHD_Result answer_visit(struct visit *visit)
 {
-    if (visit->error) return site_refuse(visit->connection, visit->status, visit->error);
+    struct site *site = visit->site;
+    record_visit(visit);
+    if (visit->error) return site_refuse(visit->connection, visit->result.status, visit->error);
+    if (site_routes[visit->order.route].need == PAGE_NEEDS_PASSWORD && visit->result.status == HTTP_OK)
+        return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->result.login, admin_now_ms()), true);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
     struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
     if (response) visit->answer_file = -1; /* the response closes it */
-    return site_send(visit->connection, visit->status, HTTP_JSON, response);
+    return site_send(visit->connection, visit->result.status, HTTP_JSON, response);
 }
 
 static void fail_visit(struct visit *visit, unsigned status, const char *error)
 {
-    visit->status = status;
+    visit->result.status = status;
     visit->error = error;
 }
 
@@ -129,6 +188,7 @@ static void add_order_parameter(struct visit *visit, struct slice name, struct s
 {
     struct writer w = {0};
     if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) fail_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
+    if (!visit->resource && slice_equal_str(name, "name")) visit->resource = mem_strndup((const char *)value.p, value.n);
     writer_u32(&w, (uint32_t)name.n);
     writer_bytes(&w, name);
     writer_u32(&w, (uint32_t)value.n);
@@ -145,16 +205,22 @@ static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind kind, c
     return MHD_YES;
 }
 
-static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name)
+static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name,
+                                  const struct web_session *session)
 {
     struct visit *visit = mem_alloc(sizeof *visit);
     site->visits++;
     *visit = (struct visit){.site = site, .connection = connection, .order = site->order, .began_ms = admin_now_ms()};
     visit->order.route = (uint32_t)route;
+    (void)snprintf(visit->address, sizeof visit->address, "%s", http_connection_address(connection));
+    if (session) memcpy(visit->session_id, session->id, sizeof visit->session_id);
+    if (session || site_routes[route].need == PAGE_NEEDS_PASSWORD)
+        site_login_fill_order(&site->login, session ? &session->login : NULL, &visit->order);
     visit->order_file = os_anonymous_file("order");
     visit->answer_file = os_anonymous_file("answer");
     if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
         fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    append_to_order(visit, writer_slice(&site->login.tls_texts));
     if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
     (void)microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
     return visit;
@@ -169,10 +235,11 @@ static void *run_visit(void *user)
     enum worker_end end = WORKER_NOT_STARTED;
     site->options.describe(site->options.user, &visit->order);
     if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) == (ssize_t)sizeof visit->order)
-        end = workers_run(&site->workers, visit->order_file, visit->answer_file, &visit->status);
-    bool is_write = site_routes[visit->order.route].access == PAGE_ACCESS_WRITE;
+        end = workers_run(&site->workers, visit->order_file, visit->answer_file, &visit->result);
+    enum page_need need = site_routes[visit->order.route].need;
+    const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
     if (end == WORKER_CUT_SHORT)
-        fail_visit(visit, HTTP_TIMED_OUT, is_write ? PAGE_MAY_BE_WRITTEN : CUT_SHORT);
+        fail_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
     else if (end != WORKER_ANSWERED)
         fail_visit(visit, HTTP_UNAVAILABLE, end == WORKER_NO_TURN ? BUSY : NO_RESOURCES);
     pthread_mutex_lock(&site->mutex);
@@ -228,7 +295,7 @@ static enum MHD_Result site_refuse_method(struct MHD_Connection *connection, con
     char allowed[32];
     (void)snprintf(allowed, sizeof allowed, "GET, HEAD%s%s", find_site_route("POST", path, &name) < ROUTE_COUNT ? ", POST" : "",
                    find_site_route("DELETE", path, &name) < ROUTE_COUNT ? ", DELETE" : "");
-    struct MHD_Response *response = site_error("GET reads, POST /topics/NAME/records sends a record, and /faults takes POST and DELETE");
+    struct MHD_Response *response = site_error("GET reads; only /topics/NAME/records, /commands, /session and /faults take other methods");
     if (response) (void)microhttpd()->MHD_add_response_header(response, "Allow", allowed);
     return site_send(connection, HTTP_NOT_ALLOWED, HTTP_JSON, response);
 }
@@ -241,31 +308,57 @@ static enum MHD_Result send_web_file(struct MHD_Connection *connection, const st
 
 bool site_is_closed(const struct site *site) { return site->is_closed; }
 
+/* GET and DELETE /session need no worker. `session` may be NULL. */
+static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
+                                     bool is_logout)
+{
+    if (!is_logout || !session) return send_session(site, connection, session, false);
+    audit_http(&site->audit, admin_now_ms() * 1000,
+               &(struct audit_http_request){http_connection_address(connection), "Logout", session->login.user, SLICE_NULL, HTTP_OK, true});
+    web_sessions_end(&site->sessions, session->id);
+    return send_session(site, connection, NULL, true);
+}
+
+static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name, void **request)
+{
+    enum page_need need = site_routes[route].need;
+    const char *token = http_header(connection, SITE_TOKEN_HEADER);
+    bool is_login = need == PAGE_NEEDS_PASSWORD;
+    const struct web_session *session = is_login ? NULL : site_login_find_session(&site->login, connection, &site->sessions);
+    const char *refusal = session ? NULL : site_access_refusal(&site->access, need);
+    if (need >= PAGE_NEEDS_CHANGE && !token) return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
+    /* A user whose session has ended must not go on with the rights of visitors without noticing it. */
+    if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
+        return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);
+    if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
+    if (site->visits == VISITS_MAX) return site_refuse(connection, HTTP_UNAVAILABLE, BUSY);
+    int64_t wait_ms = is_login ? web_sessions_charge_login(&site->sessions, http_connection_address(connection), admin_now_ms()) : 0;
+    if (wait_ms > 0) return site_refuse(connection, HTTP_TOO_MANY, "too many logins from this address have failed: wait a few seconds");
+    *request = create_visit(site, connection, route, name, session);
+    return MHD_YES;
+}
+
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request)
 {
     struct slice name = SLICE_NULL;
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+    bool is_of_session = strcmp(path, "/session") == 0 && (is_get || strcmp(method, "DELETE") == 0);
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
     if (site->is_closed)
         return site_refuse(connection, HTTP_FORBIDDEN, "this port requires a certificate, but has no TLS: set admin.http.tls=true");
-    if (route == ROUTE_COUNT && !is_get) return site_refuse_method(connection, path);
-    if (route == ROUTE_COUNT && !file)
+    if (route == ROUTE_COUNT && !is_get && !is_of_session) return site_refuse_method(connection, path);
+    if (route == ROUTE_COUNT && !file && !is_of_session)
         return site_refuse(connection, HTTP_NOT_FOUND,
-                           "there is / (the dashboard), /cluster, /topics, /topics/NAME, /topics/NAME/records, /groups, /groups/NAME, "
-                           "/faults, /metrics, /health and /ready");
+                           "there is / (the console), /cluster, /topics, /topics/NAME, /topics/NAME/records, /groups, /groups/NAME, "
+                           "/links, /history, /commands/NOUN/VERB, /session, /faults, /metrics, /health and /ready");
     struct http_caller caller = http_caller_of(connection, !is_get);
     const char *refusal = http_guard_refusal(&caller, site->names);
     if (!refusal && str_begins_with(slice_str(path), "/faults")) refusal = site->faults_refusal;
     if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
     if (file) return send_web_file(connection, file);
-    if (site_routes[route].access > site->order.access)
-        return site_refuse(connection, HTTP_FORBIDDEN, is_get ? SWITCH_ON("reading", "read") : SWITCH_ON("sending", "write"));
-    if (site->visits == VISITS_MAX) return site_refuse(connection, HTTP_UNAVAILABLE, BUSY);
-    if (site_routes[route].access != PAGE_ACCESS_OFF)
-        audit_http_records(&site->audit, admin_now_ms() * 1000, http_connection_address(connection), is_get ? ACL_READ : ACL_WRITE, name);
-    *request = create_visit(site, connection, route, name);
-    return MHD_YES;
+    if (is_of_session) return serve_session(site, connection, site_login_find_session(&site->login, connection, &site->sessions), !is_get);
+    return admit_visit(site, connection, route, name, request);
 }
 
 /* A body that is too large is read to its end and dropped, because libmicrohttpd cannot answer in the middle of one. */
@@ -278,7 +371,7 @@ enum MHD_Result site_continue(void *request, struct slice upload)
         append_to_order(visit, upload);
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
-    if (visit->status) return answer_visit(visit);
+    if (visit->result.status) return answer_visit(visit);
     return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
 }
 
@@ -288,9 +381,11 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     (void)user, (void)connection, (void)code;
     if (!visit) return;
     if (visit->has_thread) pthread_join(visit->thread, NULL); /* it has resumed the connection, which is the last thing it does */
+    record_visit(visit);
     if (visit->order_file >= 0) (void)close(visit->order_file);
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
     visit->site->visits--;
+    mem_free(visit->resource);
     mem_free(visit);
     *request = NULL;
 }
@@ -321,19 +416,15 @@ static char *list_site_names(const struct site_options *options)
 
 static void fill_common_order(struct page_order *order, const struct site_options *options)
 {
-    const char *host = options->broker_port ? options->listeners->items[options->listeners->inter_broker].host : "";
-    if (!*host || strcmp(host, "0.0.0.0") == 0) host = "127.0.0.1";
-    (void)snprintf(order->host, sizeof order->host, "%s", strcmp(host, "::") == 0 ? "::1" : host);
-    order->port = options->broker_port;
+    site_set_order_address(order, options->broker_port ? options->listeners->items[options->listeners->inter_broker].host : "",
+                           options->broker_port);
     order->node_id = config_node_id(options->config);
     order->outlook.controller = -1;
     (void)snprintf(order->client_config, sizeof order->client_config, "%.*s",
                    SLICE_ARG(options->config->values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text));
-    for (enum page_access access = PAGE_ACCESS_OFF; access <= PAGE_ACCESS_WRITE; access++)
-        if (strcmp(config_text(options->config, CONFIG_ADMIN_HTTP_RECORDS), page_access_name(access)) == 0) order->access = access;
 }
 
-/* A worker acts with the node's credentials, whoever has sent the request. */
+/* Without a login a worker acts with the node's credentials, whoever has sent the request. */
 static const char *why_no_faults(const struct site_options *options)
 {
     const struct config_value *values = options->config->values;
@@ -353,6 +444,9 @@ struct site *site_create(const struct site_options *options)
     site->faults_refusal = why_no_faults(options);
     site->names = list_site_names(options);
     fill_common_order(&site->order, options);
+    site_access_init(&site->access, options->config, options->listeners);
+    site_login_init(&site->login, options->config, options->listeners, options->login_port);
+    site->order.access = site->access.records;
     pthread_mutex_init(&site->mutex, NULL);
     pthread_cond_init(&site->resumed, NULL);
     if (workers_init(&site->workers)) return site;
@@ -374,6 +468,8 @@ void site_destroy(struct site *site)
     workers_deinit(&site->workers);
     pthread_cond_destroy(&site->resumed);
     pthread_mutex_destroy(&site->mutex);
+    web_sessions_deinit(&site->sessions);
+    site_login_deinit(&site->login);
     mem_free(site->names);
     mem_free(site);
 }

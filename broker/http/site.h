@@ -1,4 +1,4 @@
-/* The dashboard and its JSON routes (docs/reference/http-api.md): everything on the HTTP port but /metrics, /health and /ready.
+/* The console and its JSON routes (docs/reference/http-api.md): everything on the HTTP port but /metrics, /health and /ready.
  *
  * libmicrohttpd's thread checks a request and serves files, but never waits. A request for JSON becomes a visit: its connection is put
  * aside while a thread of its own waits for a worker. Bodies and answers lie in memory files, so the node's heap does not grow. */
@@ -16,6 +16,7 @@ struct site_options {
     const struct listeners *listeners;
     struct audit_sink audit;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
+    uint16_t login_port;  /* of config_console_listener() */
     bool allows_faults;
     /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
     void (*describe)(void *user, struct page_order *order);

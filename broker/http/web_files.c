@@ -5,18 +5,22 @@
 
 #include <string.h>
 
+/* clang-format off */
+#define WEB_SCRIPT(X, name) X(web_##name, "/web/" #name ".js", "broker/http/web/" #name ".js", "text/javascript")
 /* X(symbol, path, file, type) */
-#define WEB_FILES(X)                                                                                                                       \
-    X(web_index, "/", "index.html", "text/html")                                                                                           \
-    X(web_style, "/web/style.css", "style.css", "text/css")                                                                                \
-    X(web_icon, "/web/icon.svg", "icon.svg", "image/svg+xml")                                                                              \
-    X(web_app, "/web/app.js", "app.js", "text/javascript")                                                                                 \
-    X(web_parts, "/web/parts.js", "parts.js", "text/javascript")                                                                           \
-    X(web_overview, "/web/overview.js", "overview.js", "text/javascript")                                                                  \
-    X(web_lists, "/web/lists.js", "lists.js", "text/javascript")                                                                           \
-    X(web_records, "/web/records.js", "records.js", "text/javascript")
+#define WEB_FILES(X) \
+    X(web_index, "/", "broker/http/web/index.html", "text/html") \
+    X(web_style, "/web/style.css", "broker/http/web/style.css", "text/css") \
+    X(web_icon, "/web/icon.svg", "broker/http/web/icon.svg", "image/svg+xml") \
+    X(web_runbook_text, "/web/runbook.md", "docs/operate/runbook.md", "text/plain") \
+    WEB_SCRIPT(X, access) WEB_SCRIPT(X, address) WEB_SCRIPT(X, api) WEB_SCRIPT(X, app) WEB_SCRIPT(X, charts) \
+    WEB_SCRIPT(X, diff) WEB_SCRIPT(X, format) WEB_SCRIPT(X, forms) WEB_SCRIPT(X, groups) WEB_SCRIPT(X, links) \
+    WEB_SCRIPT(X, live) WEB_SCRIPT(X, overview) WEB_SCRIPT(X, parts) WEB_SCRIPT(X, record_view) WEB_SCRIPT(X, records) \
+    WEB_SCRIPT(X, runbook) WEB_SCRIPT(X, schemas) WEB_SCRIPT(X, send) WEB_SCRIPT(X, settings) WEB_SCRIPT(X, table) \
+    WEB_SCRIPT(X, topics) WEB_SCRIPT(X, transactions)
+/* clang-format on */
 
-#define EMBED(symbol, path, file, type) OS_EMBED(symbol, "broker/http/web/" file);
+#define EMBED(symbol, path, file, type) OS_EMBED(symbol, file);
 WEB_FILES(EMBED)
 
 #define LIST(symbol, path, file, type) {(path), type "; charset=utf-8", (symbol)},

@@ -1,6 +1,5 @@
 #include "broker/http/workers.h"
 
-#include "broker/http/page_order.h"
 #include "broker/http/question.h"
 #include "common/os/os.h"
 
@@ -62,31 +61,31 @@ static bool spawn_worker(int order, int answer, int status, pid_t *pid)
     return !has_failed;
 }
 
-static enum worker_end await_worker(const struct workers *workers, pid_t pid, int pipe, unsigned *status)
+static enum worker_end await_worker(const struct workers *workers, pid_t pid, int pipe, struct page_result *result)
 {
-    ssize_t got = read_unless_stopped(workers, pipe, status, sizeof *status, (int64_t)PAGE_SECONDS_MAX * 1000);
+    ssize_t got = read_unless_stopped(workers, pipe, result, sizeof *result, (int64_t)PAGE_SECONDS_MAX * 1000);
     if (got < 0) (void)kill(pid, SIGKILL);
     while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) continue;
-    return got == (ssize_t)sizeof *status ? WORKER_ANSWERED : WORKER_CUT_SHORT;
+    return got == (ssize_t)sizeof *result ? WORKER_ANSWERED : WORKER_CUT_SHORT;
 }
 
-static enum worker_end run_one_worker(const struct workers *workers, int order, int answer, unsigned *status)
+static enum worker_end run_one_worker(const struct workers *workers, int order, int answer, struct page_result *result)
 {
     int ends[2];
     pid_t pid = 0;
     if (os_pipe(ends) != 0) return WORKER_NOT_STARTED;
     bool is_started = spawn_worker(order, answer, ends[1], &pid);
     (void)close(ends[1]);
-    enum worker_end end = is_started ? await_worker(workers, pid, ends[0], status) : WORKER_NOT_STARTED;
+    enum worker_end end = is_started ? await_worker(workers, pid, ends[0], result) : WORKER_NOT_STARTED;
     (void)close(ends[0]);
     return end;
 }
 
-enum worker_end workers_run(const struct workers *workers, int order, int answer, unsigned *status)
+enum worker_end workers_run(const struct workers *workers, int order, int answer, struct page_result *result)
 {
     char turn = 0;
     if (read_unless_stopped(workers, workers->turns[0], &turn, sizeof turn, TURN_WAIT_MS) < 0) return WORKER_NO_TURN;
-    enum worker_end end = run_one_worker(workers, order, answer, status);
+    enum worker_end end = run_one_worker(workers, order, answer, result);
     (void)put_into_pipe(workers->turns, 1);
     return end;
 }

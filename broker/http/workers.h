@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_HTTP_WORKERS_H
 #define SKIFF_BROKER_HTTP_WORKERS_H
 
-#include <stdbool.h>
+#include "broker/http/page_order.h"
 
 struct workers {
     int turns[2]; /* a pipe with a byte for each worker that may still start */
@@ -18,8 +18,8 @@ enum worker_end {
 /* False: there are no descriptors left. Call workers_deinit() all the same. */
 bool workers_init(struct workers *workers);
 void workers_deinit(const struct workers *workers);
-/* Waits for a turn, and then for the worker. `order` and `answer` are files. Sets *status if the worker has answered. */
-enum worker_end workers_run(const struct workers *workers, int order, int answer, unsigned *status);
+/* Waits for a turn, and then for the worker. `order` and `answer` are files. Sets *result if the worker has answered. */
+enum worker_end workers_run(const struct workers *workers, int order, int answer, struct page_result *result);
 /* Makes workers_run() return at once, now and later. */
 void workers_stop(const struct workers *workers);
 

@@ -82,6 +82,7 @@ struct process {
     struct shard_loops shards;
     struct admin *admin; /* NULL: no HTTP */
     struct rest *rest;   /* NULL: no schema registry */
+    const struct listener_config *login_listener; /* of the console, or NULL */
     struct audit_sink audit;
     struct node_dirs dirs;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
@@ -364,6 +365,8 @@ static void greet(const struct process *process)
     else
         (void)printf("skiff %s: %s %d on %s:%u, data in %.*s\n", SKIFF_VERSION, process->is_broker ? "broker" : "controller",
                      config_node_id(&process->config), listener->advertised_host, port, SLICE_ARG(config_log_dirs(&process->config)));
+    if (process->options.has_implicit_console && !process->options.prints_json && !process->options.prints_bootstrap)
+        (void)printf("console: http://127.0.0.1:%u/\n", admin_port(process->admin));
     /* A parent that ended before this process could look at it shows only here: nobody reads the pipe. */
     if (fflush(stdout) != 0 && errno == EPIPE && process->options.exits_with_parent) (void)raise(PARENT_GONE_SIGNAL);
 }
@@ -407,6 +410,7 @@ static int listen_for_clients(struct process *process)
                                           .open_files_max = raise_file_limit(),
                                           .allows_faults = process->options.allows_faults,
                                           .count_descriptors = process_count_descriptors,
+                                          .keeps_history = true,
                                           .busy_percent = io_busy_percent,
                                           .read_credentials = credentials_read_file,
                                           .create_loop = create_shard_loop,
@@ -450,6 +454,7 @@ static void report_without_broker(void *user, struct report *report)
 static void report_controller(void *user, struct report *report)
 {
     const struct process *process = user;
+    const struct listener_config *login = process->login_listener;
     if (report->wants_metrics)
         controller_node_measure(process->controller, &report->metrics);
     else
@@ -457,7 +462,7 @@ static void report_controller(void *user, struct report *report)
     if (report->wants_metrics && process->is_broker) broker_node_measure_recovery(process->broker, &report->metrics);
     if (report->wants_metrics && process->rest) rest_measure(process->rest, &report->metrics);
     if (process->rest) report->limits_reached[BUDGET_HTTP_CONNECTIONS] += rest_closed_connections(process->rest);
-    if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
+    if (!report->wants_metrics) outlook_describe(process->controller, login ? login->name : NULL, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
     report->awaits_vote = process->is_controller && raft_node_awaits_vote(controller_node_raft(process->controller));
 }
@@ -475,6 +480,7 @@ static int open_admin(struct process *process)
         .listeners = &process->listeners,
         .node_id = config_node_id(&process->config),
         .allows_faults = process->options.allows_faults,
+        .is_implicit = process->options.has_implicit_console,
         .series_max = (uint32_t)config_number(&process->config, CONFIG_ADMIN_METRICS_SERIES_MAX),
         .loops = {[MAIN_LOOP] = {.env = io_env(process->main_io), .fill = report_without_broker},
                   [CONTROLLER_LOOP] = {.env = io_env(process->controller_io), .fill = report_controller, .user = process}},
@@ -483,9 +489,12 @@ static int open_admin(struct process *process)
         options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
         options.loops[MAIN_LOOP] = shard_admin_loop(io_env(process->main_io), broker_node_shard(process->broker, 0));
     }
+    process->login_listener = config_console_listener(&process->config, &process->listeners);
+    if (process->login_listener)
+        options.login_port = broker_node_port(process->broker, (size_t)(process->login_listener - process->listeners.items));
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
     const char *port = strrchr(listener, ':');
-    log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: the dashboard, /metrics, /health, /ready",
+    log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: the console, /metrics, /health, /ready",
              config_flag(&process->config, CONFIG_ADMIN_HTTP_TLS) ? "HTTPS" : "HTTP", (int)(port - listener), listener,
              admin_port(process->admin));
     return 0;

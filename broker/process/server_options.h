@@ -12,6 +12,7 @@ struct server_options {
     size_t override_count;
     bool is_check, prints_bootstrap, exits_with_parent;
     bool allows_faults, prints_json;
+    bool has_implicit_console; /* set by server_options_read(): admin.http.listener is a default */
     bool is_temporary;       /* a node of --nodes, whose data goes with its supervisor */
     struct data_place place; /* its path is "" if a setting says where the data is */
 };

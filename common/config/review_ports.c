@@ -48,6 +48,37 @@ bool config_http_is_closed(const struct config *config)
     return config_requires_certificate(config, HTTPS_LISTENER_NAME) && !config_flag(config, CONFIG_ADMIN_HTTP_TLS);
 }
 
+bool config_is_secured(const struct config *config, const struct listeners *listeners)
+{
+    return config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || has_logins(config, listeners);
+}
+
+bool config_has_mechanism(const struct config *config, const struct listener_config *listener, const char *mechanism)
+{
+    return protocol_has_sasl(listener->protocol) &&
+           str_list_has(config_of_listener(config, listener->name, NULL, CONFIG_SASL_ENABLED_MECHANISMS)->text, slice_str(mechanism));
+}
+
+static bool takes_client_passwords(const struct config *config, const struct listener_config *listener)
+{
+    return !listener->is_controller &&
+           (config_has_mechanism(config, listener, "PLAIN") || config_has_mechanism(config, listener, "SCRAM-SHA-256") ||
+            config_has_mechanism(config, listener, "SCRAM-SHA-512"));
+}
+
+const struct listener_config *config_console_listener(const struct config *config, const struct listeners *listeners)
+{
+    struct slice name = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text;
+    const struct listener_config *found = NULL;
+    if (slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off")) return NULL;
+    for (size_t i = 0; i < listeners->count; i++) {
+        const struct listener_config *listener = &listeners->items[i];
+        if (!takes_client_passwords(config, listener) || (name.n > 0 && !listener_names_equal(name, slice_str(listener->name)))) continue;
+        if (!found || found == &listeners->items[listeners->inter_broker]) found = listener;
+    }
+    return found;
+}
+
 /* ---- the findings ---- */
 
 static const char ONLY_BY_ACLS[] = "anybody can do what ACLs allow User:ANONYMOUS or User:*";
@@ -112,11 +143,21 @@ static void review_http_port(struct config *config, const struct listeners *list
 {
     const char *port = ARENA_TEXT(&config->arena, "the HTTP port on %s", config_text(config, CONFIG_ADMIN_HTTP_LISTENER));
     struct slice records = config->values[CONFIG_ADMIN_HTTP_RECORDS].text;
+    bool requires_login = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required");
+    bool wants_login = requires_login || config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n > 0;
     if (config_http_is_closed(config))
         add_port(config, port, "nothing is allowed, and nobody can log in",
                  "listener.name.http.ssl.client.auth=required needs admin.http.tls=true");
+    else if (wants_login && !config_console_listener(config, listeners))
+        add_port(config, port, "nobody can log in to the console",
+                 "admin.http.login and admin.http.login.listener need a listener for clients with PLAIN or SCRAM");
     else if (config_requires_certificate(config, HTTPS_LISTENER_NAME))
         add_port(config, port, NULL, NULL);
+    else if (requires_login)
+        add_port(config, port, "anybody can see metrics", NULL);
+    else if (config_flag(config, CONFIG_ADMIN_HTTP_CHANGES))
+        add_port(config, port, ARENA_TEXT(&config->arena, "anybody can change the cluster (admin.http.records=%.*s)", SLICE_ARG(records)),
+                 has_logins(config, listeners) ? "set admin.http.changes=false, and let users log in" : NULL);
     else if (slice_equal_str(records, "off"))
         add_port(config, port, "anybody can see metrics, topics and groups, but no records", NULL);
     else

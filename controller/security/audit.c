@@ -5,6 +5,8 @@
 #include "common/limits.h"
 #include "proto/api.h"
 
+#include <stdio.h>
+
 #define DECISIONS_PER_S 100.0 /* one request can cause thousands, which would push the other lines out of the file */
 
 static void put_audit_text(struct json *line, const char *name, struct slice text)
@@ -85,12 +87,16 @@ void audit_stranger(struct audit *audit, const char *address, const char *listen
     end_audit_line(audit, &line);
 }
 
-void audit_http_records(struct audit *audit, int64_t now_us, const char *address, enum acl_operation operation, struct slice topic)
+void audit_http(struct audit *audit, int64_t now_us, const struct audit_http_request *request)
 {
+    char principal[EXPLANATION_MAX];
     struct json line = json_members(&(struct writer){0});
-    if (!begin_audit_line(audit, &line, "http", &audit->permissions, now_us)) return;
-    put_audit_text(&line, "address", slice_str(address));
-    put_audit_text(&line, "operation", slice_str(acl_operation_name(operation)));
-    put_audit_text(&line, "resource", topic);
+    if (!begin_audit_line(audit, &line, "http", request->is_allowed ? &audit->permissions : &audit->refusals, now_us)) return;
+    (void)snprintf(principal, sizeof principal, "User:%s", request->user);
+    if (*request->user) put_audit_text(&line, "principal", slice_str(principal));
+    put_audit_text(&line, "address", slice_str(request->address));
+    put_audit_text(&line, "operation", slice_str(request->operation));
+    put_audit_text(&line, "resource", request->resource);
+    json_put_number(&line, "status", request->status);
     end_audit_line(audit, &line);
 }

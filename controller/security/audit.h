@@ -26,7 +26,14 @@ void audit_decision(struct audit *audit, const struct access *access, const stru
 void audit_change(struct audit *audit, const struct access *access, struct slice change);
 /* A client has failed to authenticate. */
 void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason);
-/* A visitor of the HTTP port reads or writes records. Needs no env. */
-void audit_http_records(struct audit *audit, int64_t now_us, const char *address, enum acl_operation operation, struct slice topic);
+struct audit_http_request {
+    const char *address, *operation;
+    const char *user; /* empty without a login */
+    struct slice resource;
+    unsigned status;
+    bool is_allowed;
+};
+/* A visitor of the HTTP port has logged in or out, asked for a change, or read or written records. Needs no env. */
+void audit_http(struct audit *audit, int64_t now_us, const struct audit_http_request *request);
 
 #endif

@@ -7,7 +7,8 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights passwords ports))
-CHECK_RUN_ASAN += $(call system,faults/faults process/nodes)
+CHECK_RUN_ASAN += $(call system,faults/faults process/nodes dashboard/logins)
+DEPLOY_RUN += $(call system,dashboard/console)
 COMPAT_RUN += $(call system,faults/real_clients)
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \

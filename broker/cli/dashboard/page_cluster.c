@@ -35,7 +35,7 @@ static void survey_for_page(struct page_job *job, struct cluster_view *view, str
 {
     if (!page_load_view(job, view)) {
         *view = (struct cluster_view){.active_controller = job->order.outlook.controller};
-        job->status = HTTP_OK;
+        if (job->status != HTTP_UNAUTHORIZED) job->status = HTTP_OK;
         return;
     }
     /* Without a controller both of these would only wait for their timeouts. */
@@ -62,6 +62,7 @@ void page_cluster(struct page_job *job)
     struct cluster_view view = {0};
     struct page_laggards laggards = {0};
     survey_for_page(job, &view, &laggards);
+    if (job->status != HTTP_OK) return;
     const struct api_versions_response *vitals = list_page_vitals(job, &view);
     json_begin_object(json, NULL);
     json_put_text(json, "cluster_id", view.cluster_id);

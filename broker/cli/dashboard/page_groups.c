@@ -46,7 +46,8 @@ static void add_assigned_rows(struct page_job *job, struct page_group *group)
 static int64_t measure_group_lag(struct page_job *job, struct page_group *group)
 {
     int64_t lag = ROW_UNKNOWN;
-    if (group_fetch_offsets(job->client, group->listing->group, &group->rows)) return ROW_UNKNOWN;
+    bool is_share = group->described && group_is_share(group->described);
+    if ((is_share ? group_fetch_share_offsets : group_fetch_offsets)(job->client, group->listing->group, &group->rows)) return ROW_UNKNOWN;
     add_assigned_rows(job, group);
     group_rows_sort(&group->rows);
     if (group_find_leaders(job->client, &group->rows)) return ROW_UNKNOWN;
@@ -76,7 +77,7 @@ static struct page_group measure_page_group(struct page_job *job, const struct g
 {
     struct page_group group = {.listing = listing, .rows = {.arena = job->arena}, .lag = ROW_UNKNOWN, .lag_ms = ROW_UNKNOWN};
     struct group_description described;
-    if (page_now_ms(job) > budget->until_ms || group_describe(job->client, listing->group, &described)) return group;
+    if (page_now_ms(job) > budget->until_ms || group_describe_any(job->client, listing->group, &described)) return group;
     group.described = described.group;
     group.lag = measure_group_lag(job, &group);
     bool is_known = group.lag != ROW_UNKNOWN;
@@ -102,9 +103,10 @@ struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max)
         struct arena_mark mark = arena_mark(job->arena);
         struct page_group group = {.listing = &listings[i], .rows = {.arena = job->arena}};
         struct group_description described;
-        if (!group_describe(job->client, listings[i].group, &described)) group.described = described.group;
+        if (!group_describe_any(job->client, listings[i].group, &described)) group.described = described.group;
         int64_t lag = measure_group_lag(job, &group);
         const char *text = group.described && !laggards.rebalancing ? diagnose_rebalances(job->client, group.described) : NULL;
+        if (text) laggards.rebalancing_group = listings[i].group;
         if (text)
             laggards.rebalancing = ARENA_TEXT(job->arena, "Group %.*s %s.", SLICE_ARG(listings[i].group), text);
         else
@@ -130,6 +132,7 @@ static void put_group_summary(struct json *json, const struct page_group *group)
 {
     json_put_text(json, "name", group->listing->group);
     json_put_text(json, "state", group->listing->state);
+    json_put_text(json, "type", group->listing->type);
     json_put_known(json, "member_count", group->described ? group->described->members_count : ROW_UNKNOWN);
     put_page_lag(json, group->lag, group->lag_ms);
     if (group->uncommitted) json_put_number(json, "uncommitted_partitions", (int64_t)group->uncommitted);

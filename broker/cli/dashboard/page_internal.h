@@ -6,6 +6,9 @@
 #include "broker/client/group_questions.h"
 #include "broker/client/terminal.h"
 #include "broker/http/page_order.h"
+#include "common/mem.h"
+#include "common/tls_options.h"
+#include "proto/auth/sasl.h"
 #include "proto/errors.h"
 
 #define PAGE_QUESTION_MS 2000 /* for a question that a broker answers from memory */
@@ -17,6 +20,10 @@ struct page_parameter {
 };
 struct page_job {
     struct page_order order;
+    int (*run_verb)(int argc, char **argv);
+    const char *path, *parameter_names; /* of the route */
+    struct tls_options tls;             /* for the listener for logins */
+    struct arena texts;                 /* copies of parts of the request */
     struct page_parameter parameters[PAGE_PARAMETERS_MAX];
     struct slice body;
     struct json json;
@@ -24,27 +31,34 @@ struct page_job {
     char error[1024];
     struct client *client; /* after page_connect() */
     struct arena *arena;   /* the client's */
+    struct registry_client *registry; /* these two: NULL until they are needed */
+    struct record_codec *codec;
     bool lacks_brokers;    /* some count as alive, but do not answer */
     bool lacks_login;
 };
 
-#define ROUTE(method, path, access, function, parameters) void function(struct page_job *job);
+#define ROUTE(method, path, need, function, parameters) void function(struct page_job *job);
 #include "broker/http/routes.def"
 #undef ROUTE
 
 /* ---- page_job.c ---- */
 
+static inline bool page_has_user(const struct page_job *job) { return *job->order.login.user; }
 /* Makes the answer {"error": ...}. Returns false. */
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Null: the request has no such parameter. */
 struct slice page_parameter(const struct page_job *job, const char *name);
 /* Leaves *number alone if the parameter is absent. Fails the job if it is not a number in the range. */
 bool page_number(struct page_job *job, const char *name, int64_t least, int64_t most, int64_t *number);
+/* Fails the job because the user lacks a right, such as "Read topic". Returns false. */
+bool page_lacks_right(struct page_job *job, const char *right, struct slice name);
 /* Whether a list in the answer may get another element. */
 bool page_has_room(void);
 
 /* ---- page_client.c: a function that returns false has failed the job ---- */
 
+/* Of the bits in a struct page_login. */
+enum sasl_mechanism page_strongest_mechanism(uint32_t mechanisms);
 /* Makes job->client, which knows only the brokers that answer now. */
 bool page_connect(struct page_job *job, int64_t timeout_ms);
 /* Connects, and loads the view with min.insync.replicas but without the quorum. */
@@ -69,9 +83,15 @@ struct page_laggards {
     int64_t worst_lag;
     size_t worst_uncommitted; /* partitions */
     const char *rebalancing;  /* a sentence about one such group, or NULL */
+    struct slice rebalancing_group;
 };
 /* The groups that are more than `lag_max` records behind, as far as a short look finds them. */
 struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max);
+
+/* ---- page_schemas.c: after page_connect(); neither contacts the registry yet ---- */
+
+struct registry_client *page_registry(struct page_job *job);
+struct record_codec *page_codec(struct page_job *job);
 
 /* ---- page_links.c ---- */
 

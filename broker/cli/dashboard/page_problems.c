@@ -19,6 +19,12 @@
 struct problem_kind {
     const char *alert, *severity, *advice;
 };
+/* What the console links to. */
+struct problem_subject {
+    const char *key; /* "topic" or "group"; NULL: there is none */
+    struct slice name;
+    int32_t partition; /* of a topic */
+};
 static const struct problem_kind NO_CONTROLLER = {
     "SkiffNoActiveController", "critical",
     "Start the controllers that are down, or fix the network, until a majority runs. Do not empty any disk. If a majority of the disks is "
@@ -73,14 +79,16 @@ static const struct problem_kind LINK_BEHIND = {"SkiffLinkBehind", "warning", "`
 static const struct problem_kind SOURCE_GROWS = {"SkiffLinkSourceGrows", "critical",
                                                  "Move the remaining producers here. `skiff link status` lists their records."};
 static const struct problem_kind NOT_CHECKED = {"NotChecked", "warning",
-                                                "Give the dashboard a login with Describe on the cluster, in `admin.http.command.config`."};
+                                                "Use a login with Describe on the cluster; for visitors, in `admin.http.command.config`."};
 static const struct problem_kind UNFINISHED_UPGRADE = {
     "SkiffMixedVersions", "warning", "Run `skiff features upgrade` when you no longer need to downgrade to the old version."};
 static const struct problem_kind FEW_VOTERS = {"SkiffFewVoters", "warning", "Give another controller a vote with `skiff quorum add`."};
 static const struct problem_kind MIXED_VERSIONS = {"SkiffMixedVersions", "warning", "Finish the upgrade, one node at a time."};
 
-static void put_problem(struct json *json, const struct problem_kind *kind, const char *format, ...) PRINTF_LIKE(3, 4);
-static void put_problem(struct json *json, const struct problem_kind *kind, const char *format, ...)
+#define put_problem(json, kind, ...) put_problem_of(json, kind, (struct problem_subject){0}, __VA_ARGS__)
+static void put_problem_of(struct json *json, const struct problem_kind *kind, struct problem_subject subject, const char *format, ...)
+    PRINTF_LIKE(4, 5);
+static void put_problem_of(struct json *json, const struct problem_kind *kind, struct problem_subject subject, const char *format, ...)
 {
     char text[2048];
     va_list arguments;
@@ -92,6 +100,8 @@ static void put_problem(struct json *json, const struct problem_kind *kind, cons
     json_put_text(json, "severity", slice_str(kind->severity));
     json_put_text(json, "text", slice_str(text));
     json_put_text(json, "advice", slice_str(kind->advice));
+    if (subject.key) json_put_text(json, subject.key, subject.name);
+    if (subject.key && subject.partition >= 0) json_put_number(json, "partition", subject.partition);
     json_end(json);
 }
 
@@ -134,10 +144,12 @@ static void put_partitions_of_cause(struct json *json, const struct cluster_view
         count++;
     }
     if (!example) return;
+    struct problem_subject subject = {"topic", example->topic, example->index};
     if (count == 1)
-        put_problem(json, kind, "Partition %.*s-%d has %s.", SLICE_ARG(example->topic), example->index, what);
+        put_problem_of(json, kind, subject, "Partition %.*s-%d has %s.", SLICE_ARG(example->topic), example->index, what);
     else
-        put_problem(json, kind, "%zu partitions, such as %.*s-%d, have %s.", count, SLICE_ARG(example->topic), example->index, what);
+        put_problem_of(json, kind, subject, "%zu partitions, such as %.*s-%d, have %s.", count, SLICE_ARG(example->topic), example->index,
+                       what);
 }
 
 /* A full disk is a problem of its own, which says all. */
@@ -260,10 +272,12 @@ void page_put_problems(struct page_job *job, const struct cluster_view *view, co
     for (size_t i = 0; i < view->node_count; i++) put_shortages(json, &view->nodes[i], &vitals[i]);
     struct slice worst = slice_make(laggards->worst.p, min_size(laggards->worst.n, NAME_BYTES_MAX));
     if (laggards->count > 0)
-        put_problem(json, &GROUP_LAG, "Group %.*s is %lld records behind%s%s.", SLICE_ARG(worst), (long long)laggards->worst_lag,
-                    laggards->worst_uncommitted ? ", counting all of the partitions in which it has committed nothing" : "",
-                    laggards->count > 1 ? ", and it is not the only one" : "");
-    if (laggards->rebalancing) put_problem(json, &REBALANCING, "%s", laggards->rebalancing);
+        put_problem_of(json, &GROUP_LAG, (struct problem_subject){"group", laggards->worst, -1}, "Group %.*s is %lld records behind%s%s.",
+                       SLICE_ARG(worst), (long long)laggards->worst_lag,
+                       laggards->worst_uncommitted ? ", counting all of the partitions in which it has committed nothing" : "",
+                       laggards->count > 1 ? ", and it is not the only one" : "");
+    if (laggards->rebalancing)
+        put_problem_of(json, &REBALANCING, (struct problem_subject){"group", laggards->rebalancing_group, -1}, "%s", laggards->rebalancing);
     if (view->node_count > 0 && !view->is_denied && !job->lacks_brokers) put_link_problems(job);
     put_membership_problems(json, view);
     json_end(json);

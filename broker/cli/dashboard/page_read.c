@@ -10,6 +10,8 @@
 #define LIMIT_MAX      1000
 #define PARTITIONS_MAX 256 /* their cursor must fit into the head of a request */
 #define TIME_TEXT_MAX  40
+#define SCAN_MS_MIN       100
+#define SEARCHED_BACK_MAX 10000000
 
 /* ---- places: these set `found` in each row -------------------------------------------------------------------------- */
 
@@ -65,6 +67,52 @@ static bool find_page_place(struct page_job *job, struct group_rows *rows, const
     return true;
 }
 
+/* ---- what to look for ---------------------------------------------------------------------------------------------- */
+
+struct record_filter {
+    struct slice key, text; /* null: any */
+    bool in_key, in_value, in_header;
+    struct record_codec *codec; /* NULL: nothing is decoded */
+};
+
+static bool has_searched_text(const struct record_filter *filter, struct slice bytes)
+{
+    return bytes.n > 0 && memmem(bytes.p, bytes.n, filter->text.p, filter->text.n);
+}
+
+/* What is decoded is searched as it is shown. */
+static bool is_text_in_part(const struct record_filter *filter, const struct record *record, bool is_key)
+{
+    struct slice json = filter->codec ? page_decode_record(filter->codec, *record, is_key).json : SLICE_NULL;
+    return has_searched_text(filter, json.p ? json : is_key ? record->key : record->value);
+}
+
+static bool record_passes_filter(void *user, const struct record *record)
+{
+    const struct record_filter *filter = user;
+    struct record rest = *record;
+    if (filter->key.p && !slice_equal(record->key, filter->key)) return false;
+    if (filter->text.n == 0) return true;
+    for (struct record_header header; filter->in_header && record_next_header(&rest, &header);)
+        if (has_searched_text(filter, header.key) || has_searched_text(filter, header.value)) return true;
+    return (filter->in_key && is_text_in_part(filter, record, true)) || (filter->in_value && is_text_in_part(filter, record, false));
+}
+
+static bool read_record_filter(struct page_job *job, struct record_filter *filter)
+{
+    struct slice in = page_parameter(job, "in");
+    int64_t decodes = 0;
+    if (!page_number(job, "decode", 0, 1, &decodes)) return false;
+    *filter = (struct record_filter){.key = page_parameter(job, "key"),
+                                     .text = page_parameter(job, "search"),
+                                     .in_key = !in.p || slice_equal_str(in, "key"),
+                                     .in_value = !in.p || slice_equal_str(in, "value"),
+                                     .in_header = !in.p || slice_equal_str(in, "header"),
+                                     .codec = decodes ? page_codec(job) : NULL};
+    if (filter->in_key || filter->in_value || filter->in_header) return true;
+    return page_fail(job, HTTP_BAD_REQUEST, "in must be key, value or header, not '%.*s'", SLICE_ARG(in));
+}
+
 /* ---- what to scan -------------------------------------------------------------------------------------------------- */
 
 static bool choose_read_partitions(struct page_job *job, struct group_rows *rows)
@@ -94,9 +142,10 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 {
     int64_t back = 0, markers = 0;
     if (!page_number(job, "markers", 0, 1, &markers)) return false;
-    scan->wants_markers = markers && slice_is_null(scan->key);
-    scan->wants_newest = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -LIMIT_MAX;
-    int64_t limit = scan->wants_newest ? -back : LIMIT_DEFAULT;
+    scan->wants_markers = markers && !scan->matches;
+    int64_t back_max = scan->matches ? SEARCHED_BACK_MAX : LIMIT_MAX;
+    scan->wants_newest = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -back_max;
+    int64_t limit = scan->wants_newest ? min_i64(-back, LIMIT_MAX) : LIMIT_DEFAULT;
     if (!page_number(job, "limit", 1, LIMIT_MAX, &limit) || !find_page_place(job, rows, "to", "latest")) return false;
     for (size_t i = 0; i < rows->count; i++) rows->at[i].target = min_i64(rows->at[i].found, rows->at[i].end);
     if (!scan->wants_newest && !find_page_place(job, rows, "from", "earliest")) return false;
@@ -118,28 +167,30 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 static void put_scan_cursors(struct page_job *job, const struct record_scan *scan)
 {
     struct writer previous = {0}, next = {0};
-    bool has_older = false, has_more = false;
+    int64_t older = 0, remaining = 0;
     for (size_t i = 0; i < scan->range_count; i++) {
         const struct scan_range *range = &scan->ranges[i];
         writer_bytes(&previous, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->from));
         writer_bytes(&next, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->to));
         if (range->row->end == ROW_UNKNOWN) continue;
-        has_older |= range->from > range->row->start;
-        has_more |= range->to < range->row->target;
+        older = saturating_add_i64(older, max_i64(range->from - range->row->start, 0));
+        remaining = saturating_add_i64(remaining, max_i64(range->row->target - range->to, 0));
     }
-    json_put_text(&job->json, "previous", has_older ? writer_slice(&previous) : SLICE_NULL);
+    json_put_text(&job->json, "previous", older > 0 ? writer_slice(&previous) : SLICE_NULL);
     json_put_text(&job->json, "next", writer_slice(&next));
-    json_put_flag(&job->json, "more", has_more);
+    json_put_flag(&job->json, "more", remaining > 0);
+    json_put_number(&job->json, "remaining", remaining);
+    json_put_number(&job->json, "older", older);
     writer_deinit(&previous);
     writer_deinit(&next);
 }
 
-static void put_scan_answer(struct page_job *job, const struct record_scan *scan)
+static void put_scan_answer(struct page_job *job, const struct record_scan *scan, struct record_codec *codec)
 {
     struct json *json = &job->json;
     json_begin_object(json, NULL);
     json_begin_array(json, "records");
-    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, &scan->picks[i]);
+    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, &scan->picks[i], page_has_room() ? codec : NULL);
     json_end(json);
     put_scan_cursors(job, scan);
     json_put_number(json, "scanned", scan->scanned_records);
@@ -155,11 +206,19 @@ static void put_scan_answer(struct page_job *job, const struct record_scan *scan
 void page_read_records(struct page_job *job)
 {
     struct group_rows rows;
-    if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows)) return;
+    struct record_filter filter;
+    int64_t time_ms = PAGE_WORK_MS;
+    if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows) || !read_record_filter(job, &filter) ||
+        !page_number(job, "scan_ms", SCAN_MS_MIN, PAGE_WORK_MS, &time_ms))
+        return;
     page_measure_logs(job, &rows);
-    struct record_scan scan = {.client = job->client, .key = page_parameter(job, "key")};
+    struct record_scan scan = {
+        .client = job->client, .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL, .user = &filter};
     if (!plan_record_scan(job, &rows, &scan)) return;
-    record_scan_run(&scan, PAGE_WORK_MS);
-    put_scan_answer(job, &scan);
+    record_scan_run(&scan, time_ms);
+    if (scan.is_denied)
+        page_lacks_right(job, "Read the topic", rows.at[0].topic);
+    else
+        put_scan_answer(job, &scan, filter.codec);
     record_scan_deinit(&scan);
 }

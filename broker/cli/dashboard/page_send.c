@@ -1,6 +1,7 @@
 /* POST /topics/NAME/records: the body becomes the value of one record, with acks=all. The record is sent once and never again, because a
  * second try could write it twice. A failure says whether it may have been written. */
 #include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/schemas/record_codec.h"
 #include "common/str.h"
 #include "proto/api.h"
 #include "proto/records/record_batch.h"
@@ -39,9 +40,31 @@ static size_t any_led_partition(const struct page_job *job, const struct group_r
     return at;
 }
 
-static bool choose_send_partition(struct page_job *job, struct group_rows *rows)
+/* Turns JSON into the bytes of the latest schema of the subject that the parameter names, if it is given. */
+static bool encode_posted_part(struct page_job *job, const char *parameter, const char *part, struct slice *bytes)
 {
-    struct slice key = page_parameter(job, "key");
+    struct slice subject = page_parameter(job, parameter);
+    struct value_error error;
+    if (!subject.p || !bytes->p) return true;
+    struct record_encoder *encoder = record_codec_encoder(page_codec(job), subject, NULL);
+    if (!encoder) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: %s", record_codec_reason(job->codec));
+    struct slice encoded = record_encode(encoder, SLICE_NULL, *bytes, &error);
+    if (!encoded.p) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: its %s does not fit: %s", part, error.message);
+    *bytes = arena_copy(job->arena, encoded);
+    return true;
+}
+
+static bool prepare_posted_record(struct page_job *job, struct slice *key)
+{
+    int64_t is_tombstone = 0;
+    if (!page_number(job, "tombstone", 0, 1, &is_tombstone)) return false;
+    if (is_tombstone && job->body.n > 0) return page_fail(job, HTTP_BAD_REQUEST, "a tombstone has no value, so the body must be empty");
+    if (is_tombstone) job->body = SLICE_NULL;
+    return encode_posted_part(job, "key_subject", "key", key) && encode_posted_part(job, "value_subject", "value", &job->body);
+}
+
+static bool choose_send_partition(struct page_job *job, struct group_rows *rows, struct slice key)
+{
     page_skip_silent_leaders(job, rows);
     int64_t partition = (int64_t)(slice_is_null(key) ? any_led_partition(job, rows) : java_key_hash(key) % rows->count);
     if (!page_number(job, "partition", 0, (int64_t)rows->count - 1, &partition)) return false;
@@ -54,7 +77,7 @@ static bool choose_send_partition(struct page_job *job, struct group_rows *rows)
 }
 
 /* NULL: the job has failed. */
-static struct buf *build_posted_batch(struct page_job *job, int64_t timestamp)
+static struct buf *build_posted_batch(struct page_job *job, struct slice key, int64_t timestamp)
 {
     struct record_header headers[PAGE_PARAMETERS_MAX];
     struct record_batch_spec spec;
@@ -70,7 +93,7 @@ static struct buf *build_posted_batch(struct page_job *job, int64_t timestamp)
     }
     record_batch_spec_init(&spec);
     record_batch_builder_init(&builder, &spec);
-    record_batch_builder_add(&builder, timestamp, page_parameter(job, "key"), job->body, headers, count);
+    record_batch_builder_add(&builder, timestamp, key, job->body, headers, count);
     return record_batch_builder_finish(&builder);
 }
 
@@ -94,6 +117,7 @@ static unsigned status_of_refusal(int16_t error)
     case KAFKA_INVALID_RECORD:
     case KAFKA_INVALID_TIMESTAMP:
     case KAFKA_INVALID_TOPIC_EXCEPTION: return HTTP_BAD_REQUEST;
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED: return HTTP_FORBIDDEN;
     case KAFKA_NOT_ENOUGH_REPLICAS: return HTTP_UNAVAILABLE;
     default: return HTTP_TIMED_OUT;
     }
@@ -111,9 +135,10 @@ static void fail_posted_record(struct page_job *job, const struct produce_respon
 void page_send_record(struct page_job *job)
 {
     struct group_rows rows;
-    if (!page_load_topic(job, &rows) || !choose_send_partition(job, &rows)) return;
+    struct slice key = page_parameter(job, "key");
+    if (!page_load_topic(job, &rows) || !prepare_posted_record(job, &key) || !choose_send_partition(job, &rows, key)) return;
     int64_t timestamp = env_wall_ms(client_env(job->client));
-    struct buf *batch = build_posted_batch(job, timestamp);
+    struct buf *batch = build_posted_batch(job, key, timestamp);
     if (!batch) return;
     const struct produce_response_partition_responses *answer = produce_posted_batch(job, rows.at, buf_slice(batch));
     buf_unref(batch);

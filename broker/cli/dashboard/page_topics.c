@@ -17,7 +17,8 @@ static int64_t longest_replica_bytes(const struct view_partition *partition)
     return bytes;
 }
 
-static void put_topic_summary(struct json *json, const struct view_partition *partitions, const struct group_row *rows, size_t count)
+static void put_topic_summary(struct json *json, const struct cluster_view *view, const struct view_partition *partitions,
+                              const struct group_row *rows, size_t count)
 {
     int64_t records = 0, written = 0, bytes = 0, offline = 0, under_replicated = 0;
     for (size_t i = 0; i < count; i++) {
@@ -34,7 +35,7 @@ static void put_topic_summary(struct json *json, const struct view_partition *pa
     json_put_number(json, "min_insync_replicas", partitions->min_isr);
     json_put_known(json, "records", offline ? ROW_UNKNOWN : records);
     json_put_known(json, "records_written", offline ? ROW_UNKNOWN : written);
-    json_put_number(json, "bytes", bytes);
+    json_put_known(json, "bytes", view->is_denied ? VIEW_UNKNOWN : bytes);
     json_put_number(json, "offline_partitions", offline);
     json_put_number(json, "under_replicated_partitions", under_replicated);
 }
@@ -51,7 +52,7 @@ void page_topics(struct page_job *job)
     for (size_t end = 0; at < rows.count && page_has_room(); at = end) {
         end = group_rows_topic_end(&rows, at);
         json_begin_object(json, NULL);
-        put_topic_summary(json, &view.partitions[at], &rows.at[at], end - at);
+        put_topic_summary(json, &view, &view.partitions[at], &rows.at[at], end - at);
         json_end(json);
     }
     json_end(json);
@@ -66,7 +67,8 @@ static void put_page_node_ids(struct json *json, const char *key, struct node_id
     json_end(json);
 }
 
-static void put_page_partition(struct json *json, const struct view_partition *partition, const struct group_row *row)
+static void put_page_partition(struct json *json, const struct cluster_view *view, const struct view_partition *partition,
+                               const struct group_row *row)
 {
     json_begin_object(json, NULL);
     json_put_number(json, "partition", partition->index);
@@ -75,7 +77,7 @@ static void put_page_partition(struct json *json, const struct view_partition *p
     put_page_node_ids(json, "in_sync", partition->isr);
     json_put_known(json, "start_offset", row->start);
     json_put_known(json, "end_offset", row->end);
-    json_put_number(json, "bytes", longest_replica_bytes(partition));
+    json_put_known(json, "bytes", view->is_denied ? VIEW_UNKNOWN : longest_replica_bytes(partition));
     json_end(json);
 }
 
@@ -94,10 +96,10 @@ void page_topic(struct page_job *job)
     }
     struct group_rows rows = measure_page_partitions(job, &view.partitions[first], count);
     json_begin_object(json, NULL);
-    put_topic_summary(json, &view.partitions[first], rows.at, count);
+    put_topic_summary(json, &view, &view.partitions[first], rows.at, count);
     json_put_text(json, "records_access", slice_str(page_access_name(job->order.access)));
     json_begin_array(json, "partitions");
-    for (; at < count && page_has_room(); at++) put_page_partition(json, &view.partitions[first + at], &rows.at[at]);
+    for (; at < count && page_has_room(); at++) put_page_partition(json, &view, &view.partitions[first + at], &rows.at[at]);
     json_end(json);
     json_put_flag(json, "complete", at == count);
     json_end(json);

@@ -1,5 +1,6 @@
 /* A worker from its start to its end: limits itself, reads the order, runs the route, reports the status (page_order.h). */
 #include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/schemas/record_codec.h"
 #include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/mem.h"
@@ -7,8 +8,10 @@
 #include "common/reader.h"
 #include "common/str.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -18,21 +21,22 @@
 
 static const struct worker_route {
     const char *method, *path, *parameters;
+    enum page_need need;
     void (*run)(struct page_job *job);
 } worker_routes[] = {
-#define ROUTE(method, path, access, function, parameters) {(method), (path), (parameters), (function)},
+#define ROUTE(method, path, need, function, parameters) {(method), (path), (parameters), PAGE_NEEDS_##need, (function)},
 #include "broker/http/routes.def"
 #undef ROUTE
 };
 
 /* ---- parameters ---------------------------------------------------------------------------------------------------- */
 
-static bool route_takes(const struct worker_route *route, struct slice name)
+static bool route_takes(const struct worker_route *route, struct slice name, const char *mark)
 {
-    struct slice rest = slice_str(route->parameters), known;
-    while (str_split(&rest, ',', &known))
-        if (slice_equal(str_trim(known), name)) return true;
-    return false;
+    char marked[64];
+    return !memchr(name.p, 0, name.n) && name.n > 0 && isalpha(name.p[name.n - 1]) &&
+           snprintf(marked, sizeof marked, "%.*s%s", SLICE_ARG(name), mark) < (int)sizeof marked &&
+           str_list_has(slice_str(route->parameters), slice_str(marked));
 }
 
 /* Without this check a misspelled "key" would send a record without one. */
@@ -40,12 +44,43 @@ static bool check_page_parameters(struct page_job *job, const struct worker_rout
 {
     for (size_t i = strstr(route->path, "NAME") ? 1 : 0; i < job->order.parameter_count; i++) {
         struct slice name = job->parameters[i].name;
-        if (!route_takes(route, name))
+        if (route_takes(route, name, "*")) continue;
+        if (!route_takes(route, name, "") && !route_takes(route, name, "?"))
             return page_fail(job, HTTP_BAD_REQUEST, "there is no parameter '%.*s': %s %s takes %s", SLICE_ARG(name), route->method,
                              route->path, *route->parameters ? route->parameters : "none");
         for (size_t k = 0; k < i; k++)
-            if (slice_equal(job->parameters[k].name, name) && !slice_equal_str(name, "header"))
+            if (slice_equal(job->parameters[k].name, name))
                 return page_fail(job, HTTP_BAD_REQUEST, "the parameter %.*s is given twice", SLICE_ARG(name));
+    }
+    return true;
+}
+
+static struct slice decode_form_text(struct arena *arena, struct slice text)
+{
+    uint8_t *decoded = arena_alloc(arena, text.n + 1);
+    size_t size = 0;
+    for (size_t at = 0; at < text.n; at++) {
+        bool is_escape = text.p[at] == '%' && at + 2 < text.n && isxdigit(text.p[at + 1]) && isxdigit(text.p[at + 2]);
+        if (is_escape) {
+            decoded[size++] = (uint8_t)strtol((char[]){(char)text.p[at + 1], (char)text.p[at + 2], '\0'}, NULL, 16);
+            at += 2;
+        } else {
+            decoded[size++] = text.p[at] == '+' ? ' ' : text.p[at];
+        }
+    }
+    return slice_make(decoded, size);
+}
+
+/* The body of a change or a login is a form, so that passwords and schemas stay out of URLs and the logs of proxies. */
+static bool add_form_parameters(struct page_job *job)
+{
+    for (struct slice rest = job->body, field, name; rest.n > 0 && str_split(&rest, '&', &field);) {
+        if (job->order.parameter_count == PAGE_PARAMETERS_MAX)
+            return page_fail(job, HTTP_BAD_REQUEST, "the request has more than %d parameters", PAGE_PARAMETERS_MAX);
+        (void)str_split(&field, '=', &name);
+        name = decode_form_text(&job->texts, name);
+        if (slice_equal_str(name, "name")) return page_fail(job, HTTP_BAD_REQUEST, "name belongs in the URL, where the audit log finds it");
+        job->parameters[job->order.parameter_count++] = (struct page_parameter){name, decode_form_text(&job->texts, field)};
     }
     return true;
 }
@@ -78,6 +113,11 @@ static bool read_page_order(struct page_job *job)
     memcpy(&job->order, bytes, sizeof job->order);
     if (job->order.route >= ARRAY_COUNT(worker_routes) || job->order.parameter_count > PAGE_PARAMETERS_MAX) return false;
     struct reader r = reader_make(slice_make(bytes + sizeof job->order, (size_t)size - sizeof job->order));
+    job->tls = (struct tls_options){.name = "the console", .checks_host = job->order.checks_host};
+    for (size_t i = 0; i < TLS_TEXT_COUNT; i++) {
+        struct slice text = reader_bytes(&r, reader_u32(&r));
+        job->tls.texts[i] = text.n > 0 ? arena_text(&job->texts, text) : NULL;
+    }
     for (size_t i = 0; i < job->order.parameter_count; i++) {
         job->parameters[i].name = reader_bytes(&r, reader_u32(&r));
         job->parameters[i].value = reader_bytes(&r, reader_u32(&r));
@@ -91,25 +131,33 @@ static bool answer_page_order(struct page_job *job)
     const struct worker_route *route = &worker_routes[job->order.route];
     job->json = (struct json){.print = terminal_print_json};
     job->status = HTTP_OK;
-    if (check_page_parameters(job, route)) route->run(job);
+    job->path = route->path;
+    job->parameter_names = route->parameters;
+    if ((route->need < PAGE_NEEDS_CHANGE || add_form_parameters(job)) && check_page_parameters(job, route)) route->run(job);
     if (job->status != HTTP_OK) {
         json_begin_object(&job->json, NULL);
         json_put_text(&job->json, "error", slice_str(job->error));
         json_end(&job->json);
     }
+    record_codec_destroy(job->codec);
+    registry_client_destroy(job->registry);
     if (job->client) client_destroy(job->client);
-    return !ferror(stdout) && write(PAGE_STATUS_FD, &job->status, sizeof job->status) > 0;
+    struct page_result result = {job->status, job->order.login};
+    return fflush(stdout) == 0 && !ferror(stdout) && write(PAGE_STATUS_FD, &result, sizeof result) > 0;
 }
 
-int page_worker_main(void)
+int page_worker_main(int (*run_verb)(int argc, char **argv))
 {
     struct page_job *job = mem_alloc(sizeof *job);
+    job->run_verb = run_verb;
+    arena_init(&job->texts, SIZE_MAX);
     bool is_ordered = read_page_order(job);
     if (is_ordered)
         limit_worker();
     else
         (void)fprintf(stderr, "skiff internal %s: only a node starts this, for a request to admin.http.listener\n", PAGE_WORKER_COMMAND);
     bool is_answered = is_ordered && answer_page_order(job);
+    arena_deinit(&job->texts);
     mem_free(job);
     return !is_answered;
 }

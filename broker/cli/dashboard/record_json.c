@@ -5,7 +5,8 @@
 
 #define RECORD_BYTES_MAX                                                                                                                   \
     ((size_t)1200 << 10) /* above the default of max.message.bytes; fits an answer even if every byte needs an escape */
-#define HEADERS_MAX 1000
+#define HEADERS_MAX       1000
+#define DECODED_BYTES_MAX ((size_t)1 << 20)
 
 struct record_room {
     size_t bytes;
@@ -43,7 +44,29 @@ static void put_key_and_value(struct json *json, struct slice key, struct slice 
     put_record_bytes(json, "value", value, room);
 }
 
-void page_put_record(struct json *json, const struct scan_pick *pick)
+struct decoded_value page_decode_record(struct record_codec *codec, struct record record, bool is_key)
+{
+    struct slice schema = SLICE_NULL;
+    for (struct record_header header; record_next_header(&record, &header);)
+        if (slice_equal_str(header.key, is_key ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER)) schema = header.value;
+    return record_codec_decode(codec, is_key ? record.key : record.value, schema);
+}
+
+/* The JSON is a string, because a browser's parser would round integers of 64 bits. */
+static void put_decoded_value(struct json *json, const char *key, struct decoded_value decoded)
+{
+    if (!decoded.json.p && !decoded.failure) return;
+    json_begin_object(json, key);
+    json_put_known(json, "schema_id", decoded.schema_id);
+    json_put_text(json, "schema_type", slice_str(decoded.schema_type));
+    if (decoded.failure || decoded.json.n > DECODED_BYTES_MAX)
+        json_put_text(json, "error", slice_str(decoded.failure ? decoded.failure : "its JSON has more than 1 MiB"));
+    else
+        json_put_text(json, "json", decoded.json);
+    json_end(json);
+}
+
+void page_put_record(struct json *json, const struct scan_pick *pick, struct record_codec *codec)
 {
     struct record record = pick->record;
     struct record_room room = {RECORD_BYTES_MAX, record.header_count > HEADERS_MAX};
@@ -54,6 +77,8 @@ void page_put_record(struct json *json, const struct scan_pick *pick)
     json_put_known(json, "timestamp", record.timestamp);
     if (pick->transaction.is_marker) record.key = record.value = SLICE_NULL;
     put_key_and_value(json, record.key, record.value, &room);
+    if (codec) put_decoded_value(json, "decoded_key", page_decode_record(codec, record, true));
+    if (codec) put_decoded_value(json, "decoded_value", page_decode_record(codec, record, false));
     json_begin_array(json, "headers");
     for (size_t i = 0; i < HEADERS_MAX && record_next_header(&record, &header); i++) {
         json_begin_object(json, NULL);

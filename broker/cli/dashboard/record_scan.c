@@ -115,7 +115,7 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
         is_enough = record.offset >= range->to;
         if (is_enough || record.offset < at) continue;
         scan->scanned_records++;
-        if (scan->counted_max > 0 || (!slice_is_null(scan->key) && !slice_equal(record.key, scan->key))) continue;
+        if (scan->counted_max > 0 || (scan->matches && !scan->matches(scan->user, &record))) continue;
         range->rank = max_i64(range->rank, record.timestamp);
         pick_record(scan, range, &record, transaction);
     }
@@ -136,6 +136,7 @@ static int64_t scan_one_fetch(struct record_scan *scan, struct scan_range *range
     struct slice rest = fetched.records;
     struct record_batch batch;
     int16_t error = fetched.error_code;
+    scan->is_denied |= error == KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (error || record_batch_parse(rest, &batch))
         (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
                        (long long)at, error ? kafka_error_message(error) : "try again");
@@ -212,7 +213,7 @@ static void scan_enough_of_range(struct record_scan *scan, struct scan_range *ra
 {
     int64_t from = range->from, scanned_before = scan->scanned_records;
     scan_whole_range(scan, range);
-    if (!scan->wants_newest || !slice_is_null(scan->key) || *range->trouble || range->from != from) return;
+    if (!scan->wants_newest || scan->matches || *range->trouble || range->from != from) return;
     range->from = step_back_over_gaps(scan, range, (int64_t)scan->limit - (scan->scanned_records - scanned_before));
     if (range->from == from) return;
     unpick_range(scan, range);

@@ -32,13 +32,15 @@ struct record_scan {
     struct client *client;
     struct scan_range *ranges;
     size_t range_count;
-    struct slice key; /* null: any */
+    bool (*matches)(void *user, const struct record *record); /* NULL: all do */
+    void *user;
     size_t limit;
     bool wants_newest, wants_markers;
     /* Results: */
     struct scan_pick *picks; /* by rank */
     size_t pick_count;
     int64_t scanned_records;
+    bool is_denied; /* the user may not read the topic */
     /* Only for the scan: */
     size_t picked_bytes, scanned_bytes;
     int64_t until_ns;

@@ -41,7 +41,7 @@ const char *exporter_start(struct exporter *exporter, struct verifier *v)
                                             .on_request = on_scrape,
                                             .user = v};
     if (http_server_start(&exporter->server, -1))
-        exporter->acceptor = http_acceptor_create(exporter->server.daemon, sockets->fds, sockets->count);
+        exporter->acceptor = http_acceptor_create(&exporter->server, sockets->fds, sockets->count);
     if (!exporter->acceptor) return "the system has no thread or descriptor left for --metrics";
     verify_report_event(v, "serving /metrics on port %u", sockets->port);
     return NULL;

@@ -1,69 +1,107 @@
-// Shows the page that the address names, and keeps it fresh.
-// A page is { title, path, everyMs, content, show(answer) }: show() gets the JSON of `path` again and again.
-import { groupPage, groupsPage, linksPage, topicPage, topicsPage } from './lists.js';
-import { overviewPage } from './overview.js';
-import { ask, el, fill } from './parts.js';
+// The frame: shows the page that the address names, the account, and the theme.
+import { accessPage } from './access.js';
+import { currentAddress, hrefOf } from './address.js';
+import { loadSession, logIn, logOut, messageOf, session } from './api.js';
+import { field, guardedForm, input } from './forms.js';
+import { groupPage, groupsPage } from './groups.js';
+import { linksPage } from './links.js';
+import { nodePage, overviewPage } from './overview.js';
+import { anchor, button, el, fill, find, notice } from './parts.js';
+import { runbookPage } from './runbook.js';
+import { schemasPage, subjectPage } from './schemas.js';
+import { topicPage, topicsPage } from './topics.js';
+import { transactionPage, transactionsPage } from './transactions.js';
 
-const [main, trouble, live, updated, json] = ['main', '#trouble', '#live', '#updated', '#json'].map((s) => document.querySelector(s));
-let current, timer;
+/** @typedef {import('./parts.js').Page} Page */
 
-function decoded(name) {
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
-  }
+const THEME_KEY = 'skiff theme';
+/** For each section: its page, and the page of one thing in it. @type {Map<string, [() => Page, ((name: string) => Page)?]>} */
+const SECTIONS = new Map([
+  ['overview', [overviewPage]],
+  ['nodes', [overviewPage, nodePage]],
+  ['topics', [topicsPage, topicPage]],
+  ['groups', [groupsPage, groupPage]],
+  ['schemas', [schemasPage, subjectPage]],
+  ['access', [accessPage]],
+  ['transactions', [transactionsPage, transactionPage]],
+  ['links', [linksPage]],
+  ['runbook', [runbookPage, runbookPage]],
+]);
+
+/** @type {() => Page} */
+function loginPage() {
+  const form = guardedForm(async ({ user, password }) => {
+    await logIn(user, password);
+    const { section, values } = currentAddress();
+    if (section === 'login') history.replaceState(null, '', values.next?.startsWith('#') ? values.next : '#overview');
+    open();
+  });
+  fill(
+    form,
+    session.hasEnded ? notice('warning', 'Your session has ended.') : el('p.soft', 'Use a PLAIN or SCRAM user of this cluster.'),
+    !isSecureContext && notice('warning', 'This port has no TLS, so your password crosses the network unencrypted.'),
+    field('User', input('user', { required: true, autocomplete: 'username' })),
+    field('Password', input('password', { type: 'password', required: true, autocomplete: 'current-password' })),
+    el('div.buttons', session.login === 'optional' && button('Go on without a login', goOnAsVisitor), el('button.primary', 'Log in')),
+  );
+  return { title: 'Log in', content: el('div.card.login', form) };
 }
 
-function pageOf(section, name) {
-  if (section === 'topics') return name ? topicPage(decoded(name)) : topicsPage();
-  if (section === 'groups') return name === undefined ? groupsPage() : groupPage(decoded(name));
-  return section === 'links' ? linksPage() : overviewPage();
+function goOnAsVisitor() {
+  session.hasEnded = false;
+  if (currentAddress().section === 'login') history.replaceState(null, '', '#overview');
+  open();
 }
 
-function showTrouble(text) {
-  if (trouble.textContent !== text) trouble.textContent = text;
-  trouble.hidden = !text;
-  main.classList.toggle('stale', Boolean(text));
+function showAccount() {
+  const leave = () => logOut().then(open, showFailure);
+  const next = currentAddress().section === 'login' ? null : location.hash;
+  const login = session.login === 'optional' && anchor(hrefOf('login', null, { next }), 'Log in');
+  fill(find('#account'), session.user ? [el('span.soft', session.user), button('Log out', leave, 'text')] : login);
 }
 
-async function refresh() {
-  const page = current;
-  if (page.isAsking) return;
-  clearTimeout(timer);
-  page.isAsking = true;
-  const answer = await ask(page.path).catch((error) => error);
-  page.isAsking = false;
-  if (page !== current) return;
-  timer = setTimeout(refreshIfWatched, page.everyMs);
-  main.querySelector('.loading')?.remove();
-  showTrouble(answer instanceof Error ? answer.message : '');
-  if (answer instanceof Error) return;
-  page.show(answer);
-  updated.textContent = `As of ${new Date().toLocaleTimeString()}`;
-}
-
-// A tab that nobody looks at costs the cluster nothing.
-function refreshIfWatched() {
-  if (live.checked && !document.hidden) refresh();
+/** @type {() => Page} */
+function choosePage() {
+  const { section, name } = currentAddress();
+  const [ofAll, ofOne] = SECTIONS.get(section) ?? [overviewPage];
+  const wantsLogin = section === 'login' || session.login === 'required' || session.hasEnded;
+  if (wantsLogin && session.login !== 'off' && !session.user) return loginPage();
+  return ofOne && name !== null ? ofOne(name) : ofAll();
 }
 
 function open() {
-  const [, section = 'overview', name] = location.hash.match(/^#(topics|groups|links)(?:\/(.*))?$/) ?? [];
-  current = pageOf(section, name);
-  document.title = `${current.title} · Skiff`;
-  for (const a of document.querySelectorAll('nav a')) a.setAttribute('aria-current', a.hash === `#${section}`);
-  json.href = current.path;
-  updated.textContent = '';
-  showTrouble('');
-  fill(main, el('h1', current.title), current.content, el('p.soft.loading', 'Asking the cluster…'));
-  refresh();
+  const { title, parent, actions, content } = choosePage();
+  const { section } = currentAddress();
+  const wasOnTab = document.activeElement?.closest('.tabs');
+  document.querySelector('dialog')?.close();
+  document.title = `${title} · Skiff`;
+  const marked = section === 'nodes' || !SECTIONS.has(section) ? 'overview' : section;
+  for (const each of document.querySelectorAll('header nav a')) each.ariaCurrent = String(each.getAttribute('href') === `#${marked}`);
+  showAccount();
+  fill(find('#updated'));
+  fill(find('main'), el('div.heading', el('div', parent && el('small', parent), el('h1', title)), el('div.buttons', actions)), content);
+  const start = (wasOnTab && find('.tabs [aria-current=true]')) || find('.login input') || find('main');
+  start.focus({ preventScroll: true });
+  if (!wasOnTab) scrollTo(0, 0);
 }
 
-addEventListener('hashchange', () => {
-  open();
-  main.focus({ preventScroll: true });
+/** @type {(error: unknown) => void} */
+const showFailure = (error) => fill(find('main'), notice('critical', messageOf(error)), button('Try again', start));
+const start = () => loadSession().then(open, showFailure);
+
+function applyTheme() {
+  document.documentElement.dataset.theme = find('#theme').value;
+  localStorage.setItem(THEME_KEY, find('#theme').value);
+}
+
+find('#theme').value = localStorage.getItem(THEME_KEY) ?? '';
+find('#theme').onchange = applyTheme;
+find('#skip').onclick = () => find('main').focus();
+applyTheme();
+addEventListener('hashchange', open);
+addEventListener('storage', ({ key }) => key !== THEME_KEY && start()); // another tab has logged in or out
+addEventListener('sessionend', () => {
+  session.hasEnded = true;
+  start();
 });
-document.addEventListener('visibilitychange', refreshIfWatched);
-live.addEventListener('change', refreshIfWatched);
-open();
+start();

@@ -1,90 +1,119 @@
-// The first page: what is wrong, throughput, nodes. Rates are differences between two answers, so their history begins with the visit.
-import { badge, count, counted, el, notice, patch, perSecond, rate, size, table, tile } from './parts.js';
+// The first page: what is wrong, the traffic of the last hour, and the nodes. Also the page of one node.
+import { hrefOf, link, tabs } from './address.js';
+import { trafficCharts } from './charts.js';
+import { connectionList } from './access.js';
+import { count, counted, createMeter, perSecond, size } from './format.js';
+import { live } from './live.js';
+import { anchor, badge, el, notice, patch, withCode } from './parts.js';
+import { settingsView } from './settings.js';
+import { table } from './table.js';
 
-const HISTORY_MAX = 100;
-const SVG = 'http://www.w3.org/2000/svg';
-const FLOWS = [['Records in', 'records_in', count], ['Bytes in', 'bytes_in', size], ['Bytes out', 'bytes_out', size]];
-const TONES = { up: 'good', down: 'critical', unreachable: 'critical' };
+/** @typedef {import('./parts.js').Child} Child */
+/** @typedef {import('./parts.js').Page} Page */
+/** @typedef {{topic?: string, partition?: number, group?: string}} Subject */
+/** @typedef {{alert: string, severity: string, text: string, advice: string} & Subject} Problem */
 
-function problemNotice({ severity, text, advice, alert }) {
+const EVERY_MS = 3000;
+const DISKS_EVERY_MS = 10000;
+/** @type {Record<string, string>} */
+const TONES = { up: 'good', down: 'critical', unreachable: 'critical', online: 'good', offline: 'critical' };
+
+/** @type {(row: {state: string}) => HTMLElement} */
+const stateBadge = ({ state }) => badge(TONES[state] ?? 'warning', state);
+
+/** @type {(problem: Problem) => HTMLElement} */
+function problemNotice({ severity, text, advice, alert, topic, partition, group }) {
   const [what, ...details] = text.split('\n');
+  const links = [
+    topic !== undefined && anchor(hrefOf('topics', topic, { tab: 'partitions', marked: partition }), `Partition ${topic}-${partition}`),
+    group !== undefined && anchor(hrefOf('groups', group), 'The group'),
+    alert.startsWith('SkiffLink') && anchor('#links', 'The links'),
+    alert !== 'NotChecked' && anchor(hrefOf('runbook', alert.toLowerCase()), `Steps for ${alert}`),
+  ];
   return notice(
-      severity,
-      el('p', el('strong', what)),
-      details.map((line) => el('p.soft', line)),
-      el('p', advice.split('`').map((part, i) => (i % 2 ? el('code', part) : part))),
-      el('p.soft', el('small', badge(severity, severity), alert === 'NotChecked' ? '' : ` · the steps are in docs/operate/runbook.md#${alert.toLowerCase()}`)),
+    severity,
+    el('p', el('strong', what)),
+    details.map((line) => el('p.soft', line)),
+    el('p', withCode(advice)),
+    el(
+      'p',
+      badge(severity, severity),
+      links.map((each) => each && [' · ', each]),
+    ),
   );
 }
 
+/** @type {(cluster: any) => Child} */
 function verdict(cluster) {
   if (cluster.problems.length > 0) return cluster.problems.map(problemNotice);
   const facts = `${counted(cluster.nodes.length, 'node')}, ${counted(cluster.partitions, 'partition')}, every replica in sync.`;
   return notice('good', el('p', el('strong', 'No problems found.'), ' ', facts));
 }
 
-function sparkline(values) {
-  const [svg, line] = ['svg', 'polyline'].map((tag) => document.createElementNS(SVG, tag));
-  const top = Math.max(...values, 1);
-  const step = 100 / Math.max(values.length, 10);
-  svg.setAttribute('viewBox', '0 0 100 100');
-  svg.setAttribute('preserveAspectRatio', 'none');
-  svg.setAttribute('aria-hidden', 'true');
-  line.setAttribute('points', [...values.slice(0, 1), ...values].map((value, i) => `${i * step},${97 - (value / top) * 85}`).join(' '));
-  svg.append(line);
-  return svg;
-}
-
+/** @type {(cluster: any, node: {id: number, roles: string[]}) => string | null} */
 function role(cluster, node) {
-  if (cluster.active_controller == null) return null; // only the quorum knows its members
+  if (cluster.active_controller === null) return null; // only the quorum knows its members
   return node.roles.map((name) => (name === 'controller' && node.id === cluster.active_controller ? 'active controller' : name)).join(', ');
 }
 
-function nodeTable(cluster, flowOf) {
+/** @type {(cluster: any, meter: ReturnType<typeof createMeter>) => Child} */
+function nodeTable(cluster, meter) {
+  /** @type {(counter: string) => (node: any) => Child} */
+  const flow = (counter) => (node) => perSecond(size(meter(`${node.id} ${counter}`, node.traffic?.[counter], node.traffic?.clock_ms)));
+  /** @type {import('./table.js').Column[]} */
   const columns = [
-    ['Node', (node) => el('strong', node.id)],
-    ['State', (node) => badge(TONES[node.state] ?? 'warning', node.state)],
+    ['Node', (node) => anchor(hrefOf('nodes', node.id), `Node ${node.id}`)],
+    ['State', stateBadge],
     ['Leads', (node) => `${count(node.leaders)} of ${count(node.replicas)}`],
     ['Address', (node) => node.host && [`${node.host}:${node.port}`, el('div.soft', el('small', role(cluster, node)))], 'wide'],
     ['Stored', (node) => size(node.bytes), 'number'],
     ['Free', (node) => size(node.free_bytes), 'number'],
-    ['In', (node) => perSecond(size(flowOf(node, 'bytes_in'))), 'number'],
-    ['Out', (node) => perSecond(size(flowOf(node, 'bytes_out'))), 'number'],
+    ['In', flow('bytes_in'), 'number'],
+    ['Out', flow('bytes_out'), 'number'],
     ['Version', (node) => node.version, 'wide'],
   ];
-  return table(columns, cluster.nodes, 'No broker has reported the nodes.');
+  return table(columns, cluster.nodes, { empty: 'No broker has reported the nodes.' });
 }
 
-function flowTile(title, format, rates, history) {
-  const known = rates.filter((value) => value != null);
-  const sum = known.length > 0 ? known.reduce((a, b) => a + b) : null;
-  if (sum != null && history.push(sum) > HISTORY_MAX) history.shift();
-  return tile(title, perSecond(format(sum)), sparkline(history));
-}
-
+/** @type {() => Page} */
 export function overviewPage() {
-  const content = el('div');
-  const histories = FLOWS.map(() => []);
-  let before = new Map();
+  const meter = createMeter();
+  const nodes = el('div');
+  const problems = live('cluster', EVERY_MS, (cluster) => {
+    patch(nodes, el('h2', 'Nodes'), nodeTable(cluster, meter));
+    return [el('p.soft', `Cluster ${cluster.cluster_id ?? ''} as node ${cluster.node} sees it`), el('div', verdict(cluster))];
+  });
+  return { title: 'Overview', content: [problems, el('h2', 'Traffic of the last hour'), trafficCharts(), nodes] };
+}
 
-  function flowOf({ id, traffic }, counter) {
-    const old = before.get(id);
-    return rate(old?.[counter], traffic?.[counter], traffic?.clock_ms - old?.clock_ms);
-  }
+/** @type {import('./table.js').Column[]} */
+const DISK_COLUMNS = [
+  ['Directory', (disk) => disk.dir, 'name'],
+  ['State', stateBadge],
+  ['Replicas', (disk) => count(disk.replicas), 'number'],
+  ['Stored', (disk) => size(disk.bytes), 'number'],
+  ['Free', (disk) => size(disk.free_bytes), 'number'],
+  ['Total', (disk) => size(disk.total_bytes), 'number'],
+];
+/** @type {import('./table.js').Column[]} */
+const REPLICA_COLUMNS = [
+  ['Topic', (row) => link('topics', row.topic, { tab: 'partitions', marked: row.partition }), 'name', (row) => row.topic],
+  ['Partition', (row) => row.partition, 'number'],
+  ['Leader', (row) => row.leader, 'number', (row) => row.leader],
+  ['State', (row) => row.state, 'text', (row) => row.state],
+  ['Size', (row) => size(row.bytes), 'number', (row) => row.bytes],
+];
 
-  function show(cluster) {
-    const ratesOf = (counter) => cluster.nodes.map((node) => flowOf(node, counter));
-    patch(
-      content,
-      el('p.soft', `Cluster ${cluster.cluster_id ?? ''} as node ${cluster.node} sees it`),
-      el('div', verdict(cluster)),
-      el('h2', 'Throughput'),
-      el('div.tiles', FLOWS.map(([title, counter, format], i) => flowTile(title, format, ratesOf(counter), histories[i]))),
-      el('h2', 'Nodes'),
-      nodeTable(cluster, flowOf),
-    );
-    before = new Map(cluster.nodes.map((node) => [node.id, node.traffic]));
-  }
-
-  return { title: 'Overview', path: 'cluster', everyMs: 3000, content, show };
+/** @type {(id: string) => Page} */
+export function nodePage(id) {
+  /** @type {(path: string, columns: import('./table.js').Column[], empty: string) => Child} */
+  const list = (path, columns, empty) =>
+    live(`commands/${path}=${encodeURIComponent(id)}`, DISKS_EVERY_MS, ({ output }) => table(columns, output, { empty }));
+  const content = tabs({
+    Disks: () => list('node/disks?name', DISK_COLUMNS, 'This node reports no log directory.'),
+    Partitions: () => list('topic/partitions?node', REPLICA_COLUMNS, 'This node has no replica.'),
+    Settings: () => settingsView('node', id),
+    Connections: () => connectionList(id),
+  });
+  return { title: `Node ${id}`, parent: anchor('#overview', 'Overview'), content };
 }

@@ -1,162 +1,203 @@
-// Browses the records of a topic by offset, time or key, and sends one.
-import { ask, badge, counted, el, field, fill, notice, sentence, set, size } from './parts.js';
+// Browses, searches and follows the records of a topic. A search is a series of short requests, so it has progress and can stop.
+import { changeAddress, currentAddress, withQuery } from './address.js';
+import { ask, messageOf, session } from './api.js';
+import { count, counted, sentence } from './format.js';
+import { field, fieldsByChoice, input, select, valuesOf } from './forms.js';
+import { refusalNotice } from './live.js';
+import { button, el, fill, notice, set } from './parts.js';
+import { recordView } from './record_view.js';
 
-const PAGE_RECORDS = 20;
-const SHORT_CHARACTERS = 400;
-const TRANSACTION_STATES = {
-  committed: ['good', 'committed'],
-  aborted: ['critical', 'aborted'],
-  pending: ['warning', 'in or after an open transaction'],
-};
+/** @typedef {import('./address.js').Values} Values */
+/**
+ * One query, from its first request until another replaces it.
+ * @typedef {{topic: string, filter: Values, isSearch: boolean, isBackward: boolean, isLive: boolean, cursor: string | null, span: number,
+ *            scanned: number, left: number, skipped: number, records: any[], warnings: Set<string>, turn: number,
+ *            list: HTMLElement, status: HTMLElement, controls: HTMLElement, footer: HTMLElement}} Reading
+ */
 
-// ---- one record ----
+const PAGE_RECORDS = 25;
+const SHOWN_MAX = 500;
+const SCAN_MS = 1000;
+const LIVE_EVERY_MS = 1000;
+const SPAN_LEAST = 1000; // offsets of each partition in one step of a search backwards
+const SPAN_MOST = 10_000_000;
+const STARTS = [
+  ['', 'Newest'],
+  ['oldest', 'Oldest'],
+  ['offset', 'From an offset'],
+  ['time', 'From a time'],
+  ['live', 'Live'],
+];
+const PLACES = [
+  ['', 'Anywhere'],
+  ['key', 'In the key'],
+  ['value', 'In the value'],
+  ['header', 'In a header'],
+  ['exact', 'The exact key'],
+];
 
-function folded(text) {
-  if (text.length <= SHORT_CHARACTERS) return el('pre', text);
-  return [el('pre', text.slice(0, SHORT_CHARACTERS), '…'), el('details', el('summary', 'All of it'), el('pre', text))];
+/** @type {(topic: string) => string} */
+export const recordsPath = (topic) => `topics/${encodeURIComponent(topic)}/records`;
+
+/** @type {(reading: Reading, values: Values) => Promise<any>} */
+const read = ({ topic, filter }, values) => ask(withQuery(recordsPath(topic), { ...filter, decode: 1, markers: 1, ...values }));
+
+/**
+ * The span grows while the node is quick, and a step that it cannot finish is repeated with less.
+ * @type {(reading: Reading, limit: number) => Promise<any>}
+ */
+async function stepBackward(reading, limit) {
+  const beganMs = performance.now();
+  const answer = await read(reading, { from: reading.isSearch ? -reading.span : -limit, to: reading.cursor, limit });
+  if (answer.more && reading.span > SPAN_LEAST) {
+    reading.span = Math.max(Math.floor(reading.span / 4), SPAN_LEAST);
+    return stepBackward(reading, limit);
+  }
+  if (reading.isSearch && performance.now() - beganMs < SCAN_MS / 2) reading.span = Math.min(reading.span * 2, SPAN_MOST);
+  return { ...answer, cursor: answer.previous, remaining: answer.older, records: answer.records.reverse() };
 }
 
-function bytesView(data) {
-  if (!data) return el('em.soft', data == null ? 'null' : 'empty');
-  if (typeof data === 'string') return folded(data);
-  const bytes = Array.from(atob(data.base64), (c) => c.charCodeAt(0).toString(16).padStart(2, '0'));
-  return [el('small.soft', `binary, ${size(bytes.length)}`), folded(bytes.join(' '))];
+/** @type {(reading: Reading, limit: number) => Promise<any>} */
+async function stepForward(reading, limit) {
+  const answer = await read(reading, { from: reading.cursor, limit, scan_ms: reading.isSearch && SCAN_MS });
+  return { ...answer, cursor: answer.next };
 }
 
-function recordView(record) {
-  const entry = (title, ...view) => [el('dt', title), el('dd', view)];
-  const time = record.timestamp == null ? 'no time' : new Date(record.timestamp).toLocaleString('sv'); // 2026-01-31 12:00:00
-  const headerView = ({ key, value }) =>
-    typeof key === 'string' && typeof value === 'string' ? folded(`${key}: ${value}`) : [bytesView(key), bytesView(value)];
+/** A topic that is faster than the page is followed in leaps. @type {(reading: Reading) => Promise<any>} */
+async function stepLive(reading) {
+  const answer = await read(reading, { from: reading.cursor ?? -PAGE_RECORDS, limit: 4 * PAGE_RECORDS, scan_ms: SCAN_MS });
+  const leaps = answer.remaining > SPAN_LEAST;
+  reading.skipped += leaps ? answer.remaining : 0;
+  return { ...answer, cursor: leaps ? 'latest' : answer.next };
+}
+
+/** @type {(reading: Reading, answer: any) => void} */
+function takeAnswer(reading, answer) {
+  const { list, records, isLive } = reading;
+  set(reading, { cursor: answer.cursor, left: answer.remaining, scanned: reading.scanned + answer.scanned });
+  for (const warning of answer.warnings) reading.warnings.add(warning);
+  for (const record of answer.records) {
+    records.push(record);
+    list[isLive ? 'prepend' : 'append'](recordView(reading.topic, record));
+  }
+  for (; records.length > SHOWN_MAX; records.shift()) (isLive ? list.lastChild : list.firstChild)?.remove();
+}
+
+/** @type {(reading: Reading, isRunning: boolean) => string} */
+function statusWords({ records, scanned, left, skipped, isSearch, isLive, isBackward }, isRunning) {
+  const markers = records.filter((record) => record.marker).length;
+  const found = counted(records.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
+  if (isLive)
+    return `${isRunning ? 'Following' : 'Stopped'}: ${found}, the newest first${skipped ? `; about ${count(skipped)} left out` : ''}.`;
+  if (isSearch) return `${found} found among ${count(scanned)}${left > 0 ? `; ${count(left)} not searched yet` : ''}.`;
+  if (isRunning) return 'Reading…';
+  return records.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : 'No records here.';
+}
+
+/** @type {(reading: Reading) => void} */
+function download({ topic, records }) {
+  const href = URL.createObjectURL(new Blob(records.map((record) => `${JSON.stringify(record)}\n`)));
+  set(el('a'), { href, download: `${topic}.jsonl` }).click();
+  URL.revokeObjectURL(href);
+}
+
+/** @type {(reading: Reading, isRunning: boolean, error?: unknown) => void} */
+function showState(reading, isRunning, error) {
+  const { scanned, left, isSearch, isLive, isBackward, controls, footer } = reading;
+  const hadFocus = [controls, footer].some((part) => part.contains(document.activeElement));
+  const stop = () => showState(set(reading, { turn: reading.turn + 1 }), false);
+  const next = isLive ? 'Follow on' : isSearch ? 'Search on' : isBackward ? 'Older records' : 'Newer records';
+  const goOn = !isRunning && (left > 0 || isLive) && button(next, () => run(reading));
+  const progress = isRunning && isSearch && !isLive && set(el('progress'), scanned > 0 && { max: scanned + left, value: scanned });
+  const troubles = [...reading.warnings].map((text) => notice('warning', sentence(text)));
+  fill(
+    reading.status,
+    el('p.soft', error ? 'Reading has stopped.' : statusWords(reading, isRunning), progress),
+    Boolean(error) && notice('critical', messageOf(error)),
+    troubles,
+  );
+  if (isRunning && controls.dataset.state === 'running') return; // the button to stop must not be replaced while it is pressed
+  controls.dataset.state = isRunning ? 'running' : 'idle';
+  const save = reading.records.length > 0 && button('Download', () => download(reading));
+  fill(controls, isRunning ? (isSearch || isLive) && button('Stop', stop) : [(isSearch || isLive) && goOn, save]);
+  fill(footer, !isSearch && !isLive && goOn);
+  if (hadFocus) (footer.querySelector('button') ?? controls.querySelector('button') ?? reading.status).focus({ preventScroll: true });
+}
+
+/** Reads until it has another page of records, the end, or is stopped. @type {(reading: Reading) => Promise<void>} */
+async function run(reading) {
+  const turn = ++reading.turn;
+  const isWanted = () => reading.turn === turn && reading.list.isConnected;
+  const step = reading.isLive ? stepLive : reading.isBackward ? stepBackward : stepForward;
+  showState(reading, true);
+  try {
+    for (let missing = PAGE_RECORDS; ;) {
+      const before = reading.cursor;
+      const answer = await step(reading, missing);
+      if (!isWanted()) return;
+      takeAnswer(reading, answer);
+      missing -= answer.records.length;
+      if (!reading.isLive && (missing <= 0 || reading.left === 0 || reading.cursor === before)) return showState(reading, false);
+      showState(reading, true);
+      while (reading.isLive && isWanted()) {
+        await new Promise((resolve) => setTimeout(resolve, LIVE_EVERY_MS));
+        if (!document.hidden) break;
+      }
+      if (!isWanted()) return;
+    }
+  } catch (error) {
+    if (isWanted()) showState(reading, false, error);
+  }
+}
+
+/** @type {(topic: string, place: HTMLElement) => void} */
+function beginReading(topic, place) {
+  const { start = '', offset = '0', time = '', partition, search, in: where } = currentAddress().values;
+  const filter = where === 'exact' ? { partition, key: search } : { partition, search, in: search && where };
+  const cursor = { oldest: 'earliest', offset, time }[start] ?? null;
+  const [list, controls, footer] = [el('div'), el('div.buttons'), el('div.row')];
+  const status = set(el('div'), { role: 'status', tabIndex: -1 });
+  const kind = { isSearch: Boolean(search), isLive: start === 'live', isBackward: cursor === null };
+  const progress = { cursor, span: SPAN_LEAST, scanned: 0, left: 0, skipped: 0, records: [], warnings: new Set(), turn: 0 };
   const head = el(
-    'p.soft',
-    `partition ${record.partition} · offset ${record.offset} · ${time}`,
-    record.truncated && ' · too large to be shown whole',
-    record.transaction && [` · producer ${record.producer_id} · `, badge(...TRANSACTION_STATES[record.transaction])],
+    'div.line.head.soft',
+    ['Time and place', 'Key', 'Value'].map((title) => el('small', title)),
   );
-  if (record.marker) return el('article.record', head, el('em.soft', 'Marker: the end of a transaction. Consumers skip this offset.'));
-  return el(
-    'article.record',
-    head,
-    el(
-      'dl',
-      record.key != null && entry('key', bytesView(record.key)),
-      entry('value', bytesView(record.value)),
-      record.headers.map((header) => entry('header', headerView(header))),
-    ),
-  );
+  fill(place, el('div.heading', status, controls), el('div.card.sheet.records', head, list), footer);
+  run({ topic, filter, ...kind, ...progress, list, status, controls, footer });
 }
 
-// ---- forms ----
-
-const input = (name, properties) => set(el('input'), { name, autocapitalize: 'off', ...properties });
-const queryOf = (parameters) => new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== ''));
-
-function form(onSubmit, ...children) {
-  const onsubmit = (event) => {
+/** The address has the time in UTC, so that a link means the same everywhere. @type {(onSubmit: () => void) => HTMLElement} */
+function searchForm(onSubmit) {
+  const { values } = currentAddress();
+  const form = set(document.createElement('form'), { className: 'row' });
+  const start = select('start', STARTS, values.start);
+  const localTime = new Date(Date.parse(values.time) || Date.now() - 3600_000).toLocaleString('sv').replace(' ', 'T');
+  const starts = fieldsByChoice(start, {
+    offset: field('Offset', input('offset', { type: 'number', min: '0', value: values.offset ?? '0', required: true })),
+    time: field('Your local time', input('time', { type: 'datetime-local', step: '1', value: localTime, required: true })),
+  });
+  const partition = input('partition', { type: 'number', min: '0', placeholder: 'all', value: values.partition ?? '' });
+  const search = input('search', { type: 'search', value: values.search ?? '', placeholder: 'text, case matters' });
+  const where = select('in', PLACES, values.in);
+  fill(form, field('Start', start), starts, field('Partition', partition), field('Search', search), field('Where', where));
+  form.append(el('button.primary', 'Show'));
+  form.onsubmit = (event) => {
     event.preventDefault();
+    const { time, ...others } = valuesOf(form);
+    changeAddress({ offset: null, ...others, time: time && new Date(time).toISOString() });
     onSubmit();
   };
-  return set(el('form', children), { onsubmit });
+  return form;
 }
 
-function searchForm(topic, load) {
-  const offset = input('offset', { type: 'number', min: 0, value: 0 });
-  const time = input('time', { type: 'datetime-local', step: 1 });
-  const key = input('key');
-  const partition = input('partition', { type: 'number', min: 0, max: topic.partition_count - 1, placeholder: 'all' });
-  const ways = [
-    { title: 'Newest', query: () => ({ from: -PAGE_RECORDS }) },
-    { title: 'Oldest', query: () => ({ from: 'earliest' }) },
-    { title: 'From an offset', label: field('Offset', offset), query: () => ({ from: offset.value }) },
-    { title: 'From a time', label: field('Your local time', time), query: () => ({ from: new Date(time.value).toISOString() }) },
-    { title: 'With a key', label: field('Key', key), query: () => ({ from: 'earliest', key: key.value }) },
-  ];
-  const choice = set(el('select', ways.map((way) => el('option', way.title))), { name: 'way' });
-  choice.onchange = () =>
-    ways.forEach(({ label }, i) => {
-      if (!label) return;
-      label.hidden = i !== choice.selectedIndex;
-      set(label.control, { required: true, disabled: label.hidden });
-    });
-  choice.onchange();
-  const search = () => load({ ...ways[choice.selectedIndex].query(), partition: partition.value });
-  return form(search, field('Which', choice), ways.map((way) => way.label), field('Partition', partition), el('button', 'Show'));
-}
-
-function sendForm(path, onSent) {
-  const key = input('new-key');
-  const value = set(el('textarea'), { name: 'new-value', rows: 3 });
-  const outcome = set(el('div'), { role: 'status' });
-  let isSending = false;
-  async function send() {
-    if (isSending) return;
-    isSending = true;
-    fill(outcome, el('p.soft', 'Sending…'));
-    try {
-      const sent = await ask(`${path}?${queryOf({ key: key.value })}`, { method: 'POST', body: value.value });
-      fill(outcome, notice('good', `Written to partition ${sent.partition} at offset ${sent.offset}.`));
-      onSent();
-    } catch (error) {
-      fill(outcome, notice('critical', error.message));
-    }
-    isSending = false;
-  }
-  const fields = [field('Key (optional)', key), field('Value', value), el('button', 'Send')];
-  return el('details', el('summary', 'Send a record'), form(send, fields), outcome);
-}
-
-// ---- the browser ----
-
-function resultView(query, answer, turnTo) {
-  const isBackward = query.from < 0;
-  const button = (title, change) => set(el('button', title), { onclick: () => turnTo({ ...query, ...change }) });
-  const views = answer.records.map(recordView);
-  return [
-    answer.warnings.map((text) => notice('warning', sentence(text))),
-    views.length > 0 && el('div.card.sheet', isBackward ? views.reverse() : views),
-    el(
-      'div.row',
-      isBackward && answer.previous && button('Older', { to: answer.previous }),
-      !isBackward && answer.more && button(query.key ? 'Search on' : 'Newer', { from: answer.next }),
-    ),
-  ];
-}
-
-function resultWords(query, answer) {
-  const markers = answer.records.filter((record) => record.marker).length;
-  const found = counted(answer.records.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
-  if (query.key) return `${found} with this key among ${counted(answer.scanned, 'record')} searched.`;
-  return answer.records.length > 0 ? `${found}, the ${query.from < 0 ? 'newest' : 'oldest'} first.` : 'No records here.';
-}
-
-const switchedOff = (what, value) =>
-  el('p.soft', `To ${what} records here, set `, el('code', `admin.http.records=${value}`), ' in the config of this node and restart it.');
-
-export function recordBrowser(topic, path) {
-  if (topic.records_access === 'off')
-    return notice('plain', el('p', 'Records are not shown, because this port is unauthenticated.'), switchedOff('browse', 'read'));
-  const status = set(el('p.soft'), { role: 'status', tabIndex: -1 });
-  const results = el('div');
-  let latest;
-
-  async function load(query) {
-    latest = query;
-    status.textContent = 'Reading…';
-    const answer = await ask(`${path}?${queryOf({ ...query, limit: PAGE_RECORDS, markers: 1 })}`).catch((error) => error);
-    if (query !== latest) return;
-    const hasFailed = answer instanceof Error;
-    status.textContent = hasFailed ? 'Nothing was read.' : resultWords(query, answer);
-    fill(results, hasFailed ? notice('critical', answer.message) : resultView(query, answer, turnTo));
-  }
-
-  function turnTo(query) {
-    status.focus();
-    load(query);
-  }
-
-  const search = searchForm(topic, load);
-  const sender = topic.records_access === 'write' ? sendForm(path, () => load({ ...latest })) : switchedOff('send', 'write');
-  load({ from: -PAGE_RECORDS });
-  return [search, !topic.internal && sender, status, results];
+/** The event "changed" on the element makes it read again. @type {(topic: string) => HTMLElement} */
+export function recordBrowser(topic) {
+  if (session.refused.read) return refusalNotice(session.refused.read);
+  const place = el('div');
+  const begin = () => beginReading(topic, place);
+  const browser = el('div.browser', searchForm(begin), place);
+  browser.addEventListener('changed', () => currentAddress().values.start !== 'live' && begin());
+  begin();
+  return browser;
 }

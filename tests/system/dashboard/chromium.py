@@ -7,7 +7,7 @@ import tempfile
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--disable-extensions", "--disable-dev-shm-usage", "--no-proxy-server", "--remote-debugging-pipe",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
-KEY_CODES = {"Tab": 9, "Enter": 13, "ArrowDown": 40}
+KEY_CODES = {"Tab": 9, "Enter": 13, "ArrowDown": 40, "ArrowLeft": 37, "Home": 36, "Escape": 27, "Backspace": 8, " ": 32}
 
 
 class Chromium:
@@ -55,7 +55,7 @@ class Chromium:
                 self.call("Input.insertText", text=key)
                 continue
             for kind in "keyDown", "keyUp":
-                self.call("Input.dispatchKeyEvent", type=kind, key=key, windowsVirtualKeyCode=KEY_CODES[key], text="\r" if key == "Enter" else "")
+                self.call("Input.dispatchKeyEvent", type=kind, key=key, windowsVirtualKeyCode=KEY_CODES[key], text={"Enter": "\r", " ": " "}.get(key, ""))
 
     def complaints(self):
         """Exceptions of scripts, failed requests, and what the content security policy has blocked."""

@@ -114,6 +114,13 @@ def case_records_by_key():
     same(numbers(key="k"), [])
 
 
+def case_records_by_text():
+    same(numbers(search="2", **{"in": "value"}), [2, 12, *range(20, 30)])
+    page = read("numbers", -5, search="k7", limit=1)
+    same(([record["value"] for record in page["records"]], page["remaining"]), (["27"], 0))
+    same(numbers(-5000, search="k7", to=page["previous"]), [7, 17])
+
+
 def case_pages_give_each_record_once_whatever_its_time_and_size():
     chance = random.Random(1)
     create("shuffled", 3)
@@ -178,7 +185,7 @@ def case_a_long_search_ends_with_a_cursor_and_costs_the_node_no_memory():
 
 def case_wrong_requests_are_explained():
     for query, words in {"from=yesterday": "from must be", "from=": "from must be", "from=-1001": "up to 1000", "to=0:1,x": "to must be",
-                         "limit=0": "1 to 1000", "partition=3": "0 to 2", "offset=1": "takes from, to", "key=a&key=b": "twice",
+                         "limit=0": "1 to 1000", "in=all": "key, value or header", "partition=3": "0 to 2", "offset=1": "takes from, to", "key=a&key=b": "twice",
                          "name=aged": "no parameter", "a&" * 70: "too many"}.items():
         refused(400, words, "/topics/numbers/records?" + query)
     refused(405, "GET reads", "/topics/numbers", method="DELETE")

@@ -21,4 +21,5 @@ sed -i "s|^\(advertised.listeners=[A-Z]*://\)[^,]*|\1$(http_of 0)|" "$work/clust
 echo "log.dir.reserved.bytes=$((1 << 60))" >>"$work/cluster/1/server.properties"
 must "it starts with the wrong address and a full disk" cluster restart 1
 check "and still finds itself" await 30 shows '"topics":\[\]' page 1 /topics
+check "so do its commands" await 30 shows '"output":\[\]' page 1 /commands/group/list
 check "and says that the disk is full" await 30 shows SkiffDiskFull page 1 /cluster

@@ -1,12 +1,15 @@
 """See screenshot.sh."""
 
 import base64
+import math
 import subprocess
+import time
 from pathlib import Path
 
-from chromium import Chromium
-from cluster import BOOTSTRAP, ROOT, address, commit, create, kcat, run, until
+from cluster import BOOTSTRAP, ROOT, address, commit, create, kcat, run
+from console_tab import ConsoleTab
 
+TRAFFIC_S = 420  # the charts have a point for each minute
 PERF_TEST = [f"{ROOT}/build/release/skiff", "producer-perf-test", "--bootstrap-server", BOOTSTRAP, "--topic=orders", "--record-size=200"]
 
 for topic, partitions, count in ("orders", 6, 48_000), ("payments", 3, 31_000), ("shipments", 3, 12_000):
@@ -15,15 +18,17 @@ for topic, partitions, count in ("orders", 6, 48_000), ("payments", 3, 31_000), 
 commit("billing", "orders", 7_900)
 commit("accounting", "payments", 10_000)
 
-tab = Chromium(subprocess.DEVNULL)
+tab = ConsoleTab(subprocess.DEVNULL)
 try:
-    tab.call("Emulation.setDeviceMetricsOverride", width=1000, height=725, deviceScaleFactor=1, mobile=False)
+    tab.call("Emulation.setDeviceMetricsOverride", width=1100, height=780, deviceScaleFactor=1, mobile=False)
     tab.call("Emulation.setScrollbarsHidden", hidden=True)
-    tab.call("Page.navigate", url=f"http://{address(0)}/")
-    until(lambda: tab.js("document.querySelectorAll('tr').length > 3"))
-    for count in range(20):  # traffic for the graphs
-        run(*PERF_TEST, "--num-records", 4000 + 300 * (count % 7), "--throughput", 4000 + 300 * (count % 7))
-        kcat("-C", "-t", "orders", "-o", "-1000", "-e")
+    until_s = time.monotonic() + TRAFFIC_S
+    while (left_s := until_s - time.monotonic()) > 0:
+        rate = 1000 + int(400 * math.sin(left_s / 50))
+        if left_s < 15 and not tab.text():
+            tab.visit(f"http://{address(0)}/", "peak")
+        run(*PERF_TEST, "--num-records", 2 * rate, "--throughput", rate)
+        kcat("-C", "-t", "orders", "-o", -rate // 2, "-e")
     Path(ROOT, "docs/images/dashboard.png").write_bytes(base64.b64decode(tab.call("Page.captureScreenshot")["data"]))
 finally:
     tab.close()

@@ -39,6 +39,16 @@ with_http=(--override admin.http.listener=localhost:9644)
 
 # ---- one node --------------------------------------------------------------------------------------------------------
 set_hosts '::1 localhost' '127.0.0.1 localhost'
+start_node holder --port 0 --override admin.http.listener=127.0.0.1:9644
+holder=$node
+start_node crowded
+check "a console whose usual port is busy takes another" \
+  serves_http "$(sed -n 's/.*HTTP on \(.*\): the console.*/\1/p' "$work/crowded.log" | grep -v ':9644$')" /ready
+stop_node
+node=$holder stop_node
+start_node alone
+check "otherwise it is on 9644" serves_http 127.0.0.1:9644 /ready
+stop_node
 start_node default "${with_http[@]}"
 serves_both default 9092 9644
 check "default: clients of localhost" serves_clients localhost:9092
