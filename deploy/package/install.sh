@@ -69,6 +69,7 @@ put 644 deploy/sysv/logrotate.conf "$SYSCONFDIR/logrotate.d/skiff"
 put_with_paths 644 deploy/package/completion/skiff "$PREFIX/share/bash-completion/completions/skiff"
 [[ $PREFIX == /usr ]] && zsh_folder=vendor-completions || zsh_folder=site-functions
 put_with_paths 644 deploy/package/completion/_skiff "$PREFIX/share/zsh/$zsh_folder/_skiff"
+put_with_paths 644 deploy/package/completion/skiff.fish "$PREFIX/share/fish/vendor_completions.d/skiff.fish"
 put_tree
 # `service kafka start`, unless the machine has such a service. What is staged for another machine cannot know that.
 if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -z $(systemctl cat kafka 2>/dev/null)) ]]; then

@@ -73,7 +73,7 @@ resetting() {
   resets_alike "--to-datetime that is none" --topic events --to-datetime 2024-02-30T00:00:00.000
   resets_alike "--by-duration" --topic events --by-duration P1DT1H
   resets_alike "--by-duration of no time" --topic events --by-duration PT0S
-  resets_alike "--by-duration that is none" --topic events --by-duration 1h
+  resets_alike "--by-duration that is none" --topic events --by-duration 1x
   resets_alike "partitions" --topic events:0,2 --topic other --to-latest
   resets_alike "a partition that is not there" --topic events:0,9 --to-latest
   resets_alike "a topic that is not there" --topic events --topic absent --to-latest

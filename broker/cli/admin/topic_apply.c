@@ -78,7 +78,7 @@ static bool check_topic_shape(const struct wanted_topic *topic, const struct met
     for (int32_t i = 0; i < found->partitions_count; i++) {
         const struct metadata_response_partitions *partition = &found->partitions[i];
         if (partition->replica_nodes_count >= topic->replication_factor) continue;
-        client_complain(topic->client, "partition %d has %d of %lld replicas: add the others with kafka-reassign-partitions",
+        client_complain(topic->client, "partition %d has %d of %lld replicas: add the others with skiff topic move",
                         partition->partition_index, partition->replica_nodes_count, (long long)topic->replication_factor);
         return false;
     }

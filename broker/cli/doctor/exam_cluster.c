@@ -21,12 +21,11 @@ static const struct partition_ailment {
     enum finding_level level;
     const char *check, *text, *cure;
 } AILMENTS[] = {
-    {has_no_leader, FINDING_ERROR, "offline", "have no leader",
-     "start the brokers that hold them: skiff topics --describe --unavailable-partitions"},
+    {has_no_leader, FINDING_ERROR, "offline", "have no leader", "start the brokers that hold them: skiff topic partitions --offline"},
     {refuses_safe_writes, FINDING_ERROR, "under-min-isr", "refuse acks=all for lack of replicas",
-     "start the missing brokers: skiff topics --describe --under-min-isr-partitions"},
+     "start the missing brokers: skiff topic partitions --under-min-isr"},
     {view_is_under_replicated, FINDING_DEGRADED, "under-replicated", "lack an in-sync replica",
-     "start the missing brokers, or let them catch up: skiff topics --describe --under-replicated-partitions"},
+     "start the missing brokers, or let them catch up: skiff topic partitions --under-replicated"},
 };
 #define AILMENT_COUNT ARRAY_COUNT(AILMENTS)
 
@@ -76,8 +75,7 @@ static void examine_groups(struct exam *exam)
         checked += !error || error == KAFKA_GROUP_ID_NOT_FOUND;
         if (text)
             exam_add(exam, FINDING_WARNING, "rebalances", EXAM_NO_NODE,
-                     EXAM_TEXT(exam, "group %.*s %s", SLICE_ARG(listings[i].group), text),
-                     REBALANCES_ADVICE ": skiff consumer-groups --describe --verbose --group NAME");
+                     EXAM_TEXT(exam, "group %.*s %s", SLICE_ARG(listings[i].group), text), REBALANCES_ADVICE ": skiff group describe NAME");
     }
     if (!is_whole || checked < count)
         exam_add(exam, FINDING_OK, "not-checked", EXAM_NO_NODE,
@@ -96,14 +94,14 @@ static void examine_setup(struct exam *exam, const struct cluster_view *view)
         exam_add(exam, FINDING_WARNING, "upgrade", EXAM_NO_NODE,
                  EXAM_TEXT(exam, "the upgrade is not finished: skiff.version is %d, and the nodes support %d, so newer features are off",
                            level, supported),
-                 "run skiff features upgrade when you no longer need to downgrade to the old version");
+                 "run skiff cluster upgrade when you no longer need to downgrade to the old version");
 }
 
 static void examine_members(struct exam *exam, const struct cluster_view *view)
 {
     if (view->is_denied)
         exam_add(exam, FINDING_WARNING, "not-checked", EXAM_NO_NODE, "controllers, disks and clocks are not checked: " VIEW_DENIED_TEXT,
-                 "ask as another user, or: skiff acls --add --cluster --operation Describe --allow-principal User:NAME");
+                 "ask as another user, or: skiff acl add USER --cluster --operation Describe");
     else if (view->active_controller == VIEW_UNKNOWN)
         exam_add(exam, FINDING_ERROR, "controller", EXAM_NO_NODE, "no controller is active, so no leader is replaced and no topic created",
                  "start a majority of the voters, or fix the network between them; do not empty any disk");

@@ -126,7 +126,7 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
         exam_add(exam, FINDING_WARNING, "hanging-transactions", id,
                  EXAM_TEXT(exam, "node %d has transactions that do not end (%d), at which read_committed consumers stop", id,
                            facts->skiff_stuck_transactions),
-                 "its log names the partitions: see skiff transactions find-hanging");
+                 "its log names the partitions: see skiff txn hanging");
     if (facts->skiff_set_aside_logs > 0)
         exam_add(
             exam, FINDING_WARNING, "set-aside", id,

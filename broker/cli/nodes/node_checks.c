@@ -180,7 +180,7 @@ struct node_work node_refill_work(const struct cluster_view *view, int32_t broke
         work.obstacle =
             arena_printf(client_arena(view->client),
                          "%.*s-%d has no leader to copy from: start a broker that has its records; if they are lost, delete the "
-                         "topic, or go on without them with kafka-leader-election --election-type unclean",
+                         "topic, or go on without them with skiff topic elect --unclean",
                          SLICE_ARG(partition->topic), partition->index);
     }
     return work;

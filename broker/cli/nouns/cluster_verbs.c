@@ -5,15 +5,14 @@
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
-#include "broker/cli/command/units.h"
 #include "broker/cli/nouns/view.h"
-#include "common/checked.h"
 
 #include <time.h>
 #include <uv.h>
 
-#define WAIT_PAUSE_NS 250000000
-#define REASON_BYTES  512
+#define WAIT_PAUSE_NS           250000000
+#define DESCRIBE_QUORUM_VERSION 2
+#define REASON_BYTES            512
 
 struct wait_options {
     int64_t node, timeout_ms; /* -1: not given */
@@ -88,6 +87,30 @@ static bool run_cluster_info(struct tool *tool)
 
 /* ---- wait ---- */
 
+/* A controller without a vote and without a broker is in no view. */
+static bool is_following_quorum(struct client *client, const struct cluster_view *view, int32_t id)
+{
+    struct describe_quorum_request request = view_quorum_request(client_arena(client));
+    const struct describe_quorum_response *answer =
+        client_ask(client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
+    if (!answer || answer->topics_count != 1 || answer->topics->partitions_count != 1) return false;
+    const struct describe_quorum_response_partitions *log = answer->topics->partitions;
+    bool has_listener = false, is_observer = false;
+    for (int32_t i = 0; i < answer->nodes_count; i++)
+        has_listener |= answer->nodes[i].node_id == id && answer->nodes[i].listeners_count > 0;
+    for (int32_t i = 0; i < log->observers_count; i++) is_observer |= log->observers[i].replica_id == id;
+    return has_listener && is_observer;
+}
+
+static const char *find_reason_in_node(struct client *client, const struct cluster_view *view, int32_t id, bool needs_vote)
+{
+    struct arena *arena = client_arena(client);
+    const struct view_node *node = view_node(view, id);
+    if (!node) return is_following_quorum(client, view, id) ? NULL : TEXT_OF(arena, "node %d has not joined the cluster", id);
+    if (!node->is_up || (node->is_broker && !node->has_answered)) return TEXT_OF(arena, "node %d is %s", id, view_node_state(node));
+    return needs_vote && node->is_voter && !node->is_voting ? TEXT_OF(arena, "node %d does not vote yet", id) : NULL;
+}
+
 /* What the cluster still lacks, in the client's arena; NULL: nothing. */
 static const char *find_reason_to_wait(const struct tool *tool, struct client *client, bool *is_final)
 {
@@ -98,15 +121,13 @@ static const char *find_reason_to_wait(const struct tool *tool, struct client *c
     *is_final = view.is_denied;
     if (view.is_denied) return VIEW_DENIED_TEXT;
     if (view.active_controller == VIEW_UNKNOWN) return "no active controller responds";
-    const struct view_node *node = options->node >= 0 ? view_node(&view, (int32_t)options->node) : NULL;
-    if (options->node >= 0 && !node) return TEXT_OF(arena, "node %lld is neither a broker nor a voter", (long long)options->node);
-    if (node && (!node->is_up || (node->is_broker && !node->has_answered)))
-        return TEXT_OF(arena, "node %d is %s", node->id, view_node_state(node));
+    const char *reason = options->node >= 0 ? find_reason_in_node(client, &view, (int32_t)options->node, !tool_has(tool, "--up")) : NULL;
+    if (reason) return reason;
     if (view.offline && !tool_has(tool, "--up")) return TEXT_OF(arena, "%lld partition(s) are offline", (long long)view.offline);
     if (cli_count(&tool->command, "--up --online")) return NULL;
     if (view.under_replicated) return TEXT_OF(arena, "%lld partition(s) are under-replicated", (long long)view.under_replicated);
     /* The controller takes some seconds to notice that a broker has died. */
-    for (node = view.nodes; node < view.nodes + view.node_count; node++)
+    for (const struct view_node *node = view.nodes; node < view.nodes + view.node_count; node++)
         if (node->is_broker && node->is_up && !node->has_answered) return TEXT_OF(arena, "node %d is unreachable", node->id);
     return NULL;
 }
@@ -118,6 +139,9 @@ static bool check_awaited_cluster(const struct tool *tool, const char *servers, 
     bool is_connected = client_connect(client, servers, CLIENT_BROKERS);
     bool is_final = !is_connected && (client_failure(client) == ERR_TLS || client_failure(client) == ERR_LOGIN);
     const char *text = is_connected ? find_reason_to_wait(tool, client, &is_final) : client_reason(client);
+    /* A restarted broker responds once it has registered, which takes it out of the ISRs. The first view may be from just before. */
+    if (!text) (void)nanosleep(&(struct timespec){.tv_nsec = WAIT_PAUSE_NS}, NULL);
+    if (!text) text = find_reason_to_wait(tool, client, &is_final);
     (void)snprintf(reason, REASON_BYTES, "%s", text ? text : "");
     client_destroy(client);
     return !text || is_final;

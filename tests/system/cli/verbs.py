@@ -92,7 +92,7 @@ def test_nodes():
     says(f"node ready 1 --http 127.0.0.1:{reserve_port()}", 1, "no response from http://127.0.0.1")
     same("a metric has its value", [0], column("node metrics 1 skiff_under_replicated_partitions", "value"))
     says("cluster wait --node 1 --timeout 1m", 0, "in sync")
-    says("cluster wait --node 2 --timeout 0", 1, "node 2 is neither")
+    says("cluster wait --node 2 --timeout 0", 1, "node 2 has not joined")
 
 
 def trend_while(work, wanted):

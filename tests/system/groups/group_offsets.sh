@@ -104,7 +104,7 @@ refusing() {
   refused "--shift-by without an offset" 1 'has no offset that could be shifted' \
     --reset-offsets --group nobody --topic events --shift-by 1 --execute
   refused "a reset without a scope" 2 'needs --topic or --all-topics' --reset-offsets --group readers --to-latest --execute
-  refused "a time that is none" 2 'to-datetime cannot be' --reset-offsets --group readers --topic events --to-datetime now --execute
+  refused "a time that is none" 2 'to-datetime cannot be' --reset-offsets --group readers --topic events --to-datetime soon --execute
   refused "a group that is not there" 1 GROUP_ID_NOT_FOUND --describe --group nobody
   refused "deleting it" 1 GROUP_ID_NOT_FOUND --delete --group nobody
   matches "a broker that is not there" 'no broker at 127.0.0.1:1; .*(a Skiff node here|Another one) listens on ' "$(tool --bootstrap-server 127.0.0.1:1 --timeout 100 --list 2>&1)"

@@ -82,7 +82,7 @@ page_skiffdiskfull() {
   given produce_megabytes bulky 80
   leave_free 1 5
   fires "$HTTP"
-  step 1 'topic="bulky"'
+  step 1 "bulky +1 +3 +[0-9.]+ MiB"
   BYTES=2000000 step 2
   step 3
   after_page
@@ -93,7 +93,7 @@ create_topic_here() { export TOPIC=$1 && given admin topics --create --topic "$1
 page_skiffpartitionsoffline() {
   lose_the_complete_replica offline
   fires "without a leader: 1\."
-  step 1 "offline-0"
+  step 1 "offline +0 +- "
   find_raft_leader && on_node "$leader"
   step 2 "offline-0 gets no leader: broker $ahead is"
   on_node "$ahead"
@@ -105,7 +105,7 @@ page_skiffunderminisr() {
   create_topic pairs --partitions 3 --replication-factor 2
   given cluster kill 1
   fires "replicas: [1-9]"
-  step 1 "pairs-"
+  step 1 "pairs +[0-9].*lacks 1"
   step 3
   for i in 0 1 2; do check "$page: partition $i takes records without the node" produce pairs 10 -p "$i"; done
   step 2
@@ -193,7 +193,7 @@ page_skiffbrokerfenced() {
 page_skiffunderreplicated() {
   given cluster stop 1
   fires "not in sync: [1-9]"
-  step 1 "orders-0 lacks \[1\]"
+  step 1 "orders +0 [ 0-9,]*lacks 1"
   step 2 INFO
   step 3
 }
@@ -215,8 +215,8 @@ page_skiffdiskfilling() {
   given produce_megabytes growing 40
   leave_free 1 35
   fires "$DATA on $HTTP has 1[0-9.]+%"
-  step 1 'topic="growing"'
-  MILLISECONDS=1000 step 2
+  step 1 "growing +1 +3 +[0-9.]+ MiB"
+  AGE=1s step 2
   after_page
   relieve_volume 1
 }

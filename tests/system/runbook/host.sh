@@ -3,6 +3,14 @@
 not_played() { echo "tests/system/runbook/host.sh does not know: $*" >&2; exit 1; }
 node_pid() { local-cluster.sh status --json | jq ".[$NODE].pid // 0"; }
 
+# A person would answer the prompt.
+skiff() {
+  case "$1 $2" in
+    "topic empty" | "topic elect" | "txn abort" | "group reset" | "cluster upgrade") command skiff "$@" --yes ;;
+    *) command skiff "$@" ;;
+  esac
+}
+
 systemctl() {
   case $* in
     "start skiff") (($(node_pid) > 0)) || local-cluster.sh restart "$NODE" ;;

@@ -45,7 +45,7 @@ expect_quorum_without() { # NODE
   given cluster restart "$1" --wait
 }
 
-before_page() { given cluster clean; }
+before_page() { given cluster clean && rm -rf "$work/cluster/config"; }
 after_page() {
   if [[ -n $client_pid ]]; then
     must "$page: every partition takes records" ask await-acks
@@ -105,7 +105,7 @@ page_replace_a_disk() {
   begin 3 3
   stream
   on_node 1
-  step 1 true
+  step 1 "each partition has a leader"
   rm -r "$DATA" && mkdir -p "$DATA/lost+found"
   step 3
   check "$page: the node has the records again" cmp "$work"/cluster/[01]/data/orders-0/*.log
@@ -132,7 +132,6 @@ page_give_up_lost_records() {
   expect "a partition is offline" '.offline_partitions == 1'
   on_node "$behind"
   step 1
-  step 2 false
   same "$page: the records of the remaining replica are served" "$(seq 10)" "$(consume unlucky)"
 }
 
@@ -165,19 +164,19 @@ page_back_up_and_restore() {
 }
 
 page_keep_old_records_in_a_bucket() {
-  local -x STORE=file://$work/bucket TOPIC=orders MILLISECONDS=100
+  local -x STORE=file://$work/bucket TOPIC=orders AGE=100ms
   mkdir "$work/bucket"
   begin 3 3 remote.log.manager.task.interval.ms 100
   stream
   for i in 0 1 2; do on_node "$i" && step 1; done
   step 2
   given await 60 shows orders:0:1000 admin get-offsets --topic orders --time earliest-local
-  step 3 orders:0:999 orders:0:1000
+  step 3 " 0 +1000 +1000 +999"
 }
 
 page_secure_a_cluster() {
   local new_key=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2) node
-  local -x KEYSTORE=$work/node.pem TRUSTSTORE=$work/ca.crt PASSWORD=secret APP=app APP_PASSWORD=other TOPIC GROUP='*' SKIFF_COMMAND_CONFIG KCAT_CONFIG
+  local -x KEYSTORE=$work/node.pem TRUSTSTORE=$work/ca.crt PASSWORD=secret APP=app APP_PASSWORD=other TOPIC GROUP='*' SKIFF_COMMAND_CONFIG
   command -v openssl >/dev/null || { why_skipped="openssl is not installed"; return; }
   given "${new_key[@]}" -subj /CN=authority -keyout "$work/ca.key" -out "$TRUSTSTORE"
   given "${new_key[@]}" -subj /CN=node -CA "$TRUSTSTORE" -CAkey "$work/ca.key" -addext subjectAltName=IP:127.0.0.1 -keyout "$KEYSTORE" -out "$KEYSTORE"
@@ -186,13 +185,13 @@ page_secure_a_cluster() {
   for node in 0 1 2; do on_node "$node" && step 1; done
   for node in 0 1 2; do on_node "$node" && step 2; done
   must "$page: a client without TLS has lost nothing" client_finish
-  step 3 'Completed updating config for user app'
-  SKIFF_COMMAND_CONFIG=$work/node.properties KCAT_CONFIG=$work/node.kcat TOPIC=secured
+  step 3 'Created user app'
+  SKIFF_COMMAND_CONFIG=$work/cluster/config/skiff/profiles/runbook.properties TOPIC=secured
   client_start "$bootstrap" secured --rate 500 --lines 500 --set security.protocol=SASL_SSL --set "ssl.ca.location=$TRUSTSTORE" \
     --set sasl.mechanism=SCRAM-SHA-512 --set sasl.username=app --set sasl.password=other 2>"$work/client.log"
   given ask await-acks
   for node in 0 1 2; do on_node "$node" && step 4; done
-  step 5 'principal=User:app'
+  step 5 'User:app +allow'
   for node in 0 1 2; do on_node "$node" && step 6; done
   must "$page: nor has the application" client_finish
   matches "$page: a stranger is refused" 'requires TLS or SASL' "$(SKIFF_COMMAND_CONFIG= admin topics --list 2>&1)"

@@ -46,8 +46,8 @@ step() { # NUMBER [REGEX]...
   commands=$(commands_of "$page" | sed -n "s/^$1 //p")
   [[ -n $commands ]] || { not_ok "$page has no step $1"; exit 1; }
   { cat "$here/host.sh"; commands_of "Before you begin" | cut -d' ' -f2-; echo "$commands"; } >"$work/step.sh"
-  must "$page: step $1 on node $NODE" env -C "$work" PATH="$tools:$root/deploy:$PATH" SKIFF_CLUSTER_DIR="$work/cluster" \
-    timeout --verbose 120 bash -euo pipefail step.sh
+  must "$page: step $1 on node $NODE" env -C "$work" -u SKIFF_COMMAND_CONFIG XDG_CONFIG_HOME="$work/cluster/config" \
+    PATH="$tools:$root/deploy:$PATH" SKIFF_CLUSTER_DIR="$work/cluster" timeout --verbose 120 bash -euo pipefail step.sh
   sed 's/^/#   /' "$work/output"
   for expected in "${@:2}"; do matches "$page: step $1 shows '$expected'" "$expected" "$(<"$work/output")" || exit 1; done
   steps_run+=("$1")
