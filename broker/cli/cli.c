@@ -92,6 +92,18 @@ static int run_first_word(int argc, char **argv)
     return entry->section == SECTION_NOUN ? run_noun(entry->name, argc, argv) : run_named_command(entry->name, argc, argv);
 }
 
+/* `skiff --profile prod topic list` is `skiff topic --profile prod list`. */
+static void put_command_before_cluster_options(int argc, char **argv)
+{
+    int at = 1;
+    while (at + 2 < argc && (is_either_argument(argv[at], "-b", "--bootstrap-server") ||
+                             is_either_argument(argv[at], "-c", "--command-config") || strcmp(argv[at], "--profile") == 0))
+        at += 2;
+    char *command = argv[at];
+    memmove(argv + 2, argv + 1, (size_t)(at - 1) * sizeof *argv);
+    argv[1] = command;
+}
+
 /* `skiff help topic list` is `skiff topic list --help`. */
 static int run_help(int argc, char **argv)
 {
@@ -120,5 +132,6 @@ int cli_main(int argc, char **argv)
     if (linked) return run_named_command(linked, argc, argv);
     if (argc < 2 || is_either_argument(argv[1], "--help", "-h")) return help_overview();
     if (is_either_argument(argv[1], "--version", "version")) return print_version();
+    put_command_before_cluster_options(argc, argv);
     return (strcmp(argv[1], "help") == 0 ? run_help : run_first_word)(argc - 1, argv + 1);
 }

@@ -8,7 +8,8 @@
 
 #include <time.h>
 
-#define POLL_PAUSE_NS 250000000
+#define PAUSE_MIN_US 250000
+#define PAUSE_MAX_US 5000000
 
 struct move_options {
     int64_t factor, node, throttle;
@@ -131,14 +132,15 @@ static bool await_planned_moves(struct reassign_run *run, size_t *different)
     struct arena_mark own = arena_mark(tool->arena), answers = arena_mark(client_arena(tool->client));
     int64_t moving_us = client_now_us(tool->client);
     bool is_loaded = false;
-    while ((is_loaded = reload_move_state(run))) {
+    for (int64_t began_us = moving_us; (is_loaded = reload_move_state(run)); began_us = client_now_us(tool->client)) {
+        int64_t pause_us = min_i64(PAUSE_MIN_US + 4 * (client_now_us(tool->client) - began_us), PAUSE_MAX_US); /* spares a large cluster */
         size_t counts[PLAN_MOVING + 1] = {0};
         for (size_t i = 0; i < run->plan.count; i++) counts[state_of_planned(run, i)]++;
         progress_update(progress, (int64_t)counts[PLAN_COMPLETED], (int64_t)run->plan.count);
         *different = counts[PLAN_DIFFERENT];
         if (counts[PLAN_MOVING]) moving_us = client_now_us(tool->client);
         if (counts[PLAN_COMPLETED] == run->plan.count || !client_may_try_again(tool->client, moving_us)) break;
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_PAUSE_NS}, NULL);
+        (void)nanosleep(&(struct timespec){.tv_sec = pause_us / 1000000, .tv_nsec = pause_us % 1000000 * 1000}, NULL);
         arena_rewind(tool->arena, own);
         arena_rewind(client_arena(tool->client), answers);
     }

@@ -89,7 +89,7 @@ static void *ask_with_progress(struct client *client, int32_t node, int16_t api_
 bool tool_connect(struct tool *tool)
 {
     if (tool->client) return true;
-    if (tool->command.dialect == CLI_SKIFF) tool->bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
+    if (tool->command.dialect == CLI_SKIFF && tool->command.arguments) tool->bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
     tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
     if (tool->client)
         tool->router = (struct router){.client = tool->client, .index = client_seed_index(tool->client), .ask = ask_with_progress};

@@ -291,6 +291,9 @@ static int check_command_words(const struct cli_command *command)
     if (command->verbs && cli_count(command, command->verbs) == 0)
         return cli_misused(command, "say what to do, one of: %s", command->verbs);
     if (command->takes_words || command->arguments || command->word_count <= allowed) return CLI_OK;
+    for (size_t i = 0; i < command->option_count; i++)
+        if (strcmp(command->options[i].name + strlen("--"), command->words[allowed]) == 0)
+            return cli_misused(command, "'%s' belongs to no option (did you mean %s?)", command->words[allowed], command->options[i].name);
     return cli_misused(command, "'%s' belongs to no option (a value with blanks needs quotes)", command->words[allowed]);
 }
 

@@ -10,6 +10,7 @@
 #include "common/checked.h"
 #include "common/str.h"
 
+#include <math.h>
 #include <strings.h>
 
 #define AGES_MAX      200 /* partitions; each costs a fetch */
@@ -261,8 +262,8 @@ static void put_lag_trend(struct json *json, const struct lag_trend *trend)
     json_put_text(json, "trend", slice_str(NAMES[trend->direction]));
     json_put_known(json, "gone_in_ms", trend->gone_in_ms);
     json_put_number(json, "window_ms", trend->window_ms);
-    json_put_real(json, "read_per_second", trend->window_ms ? trend->read_rate : __builtin_nan(""));
-    json_put_real(json, "written_per_second", trend->window_ms ? trend->write_rate : __builtin_nan(""));
+    json_put_real(json, "read_per_second", trend->window_ms ? trend->read_rate : (double)NAN);
+    json_put_real(json, "written_per_second", trend->window_ms ? trend->write_rate : (double)NAN);
     json_put_known(json, "stalled_partitions", trend->window_ms ? (int64_t)trend->stalled : -1);
 }
 

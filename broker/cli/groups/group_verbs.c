@@ -9,8 +9,7 @@
 
 #include <time.h>
 
-#define WINDOW_MS  11000 /* two commits of a consumer with the default auto.commit.interval.ms */
-#define TIMEOUT_MS 10000
+#define WINDOW_MS 11000 /* two commits of a consumer with the default auto.commit.interval.ms */
 
 struct group_verb_options {
     struct cli_texts topics;
@@ -212,7 +211,7 @@ int verb_group(int argc, char **argv)
         {{"group delete", "GROUP...", "billing", NULL}, run_group_delete},
     };
     struct group_verb_options to = {.window_ms = WINDOW_MS};
-    struct tool tool = {.user = &to, .bootstrap = {.timeout_ms = TIMEOUT_MS}};
+    struct tool tool = {.user = &to};
     const struct cli_option options[] = {
         {"--type", "classic|consumer|share|streams", "only groups of these kinds", .only_with = "list"},
         {"--state", "STATE,...", "only groups in these states, such as Stable or Empty", .only_with = "list"},

@@ -1,6 +1,7 @@
 /* What a new link would copy, and what it cannot. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
+#include "broker/client/terminal.h"
 #include "broker/link/core/copy.h"
 #include "broker/link/core/settings.h"
 #include "common/array.h"
@@ -78,9 +79,21 @@ static const char *remark_on_settings(const struct link_plan *plan, struct slice
     return remark ? remark : "";
 }
 
+static void put_planned_topic(const struct metadata_response_topics *source, int64_t offsets, const char *remark)
+{
+    struct json json = {.print = terminal_print_json};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "topic", source->name);
+    json_put_number(&json, "partitions", source->partitions_count);
+    json_put_number(&json, "offsets", offsets);
+    json_put_text(&json, "remark", slice_str(*remark ? remark : NULL));
+    json_end(&json);
+}
+
 static void print_planned_topics(struct link_plan *plan)
 {
     static const char *const titles[] = {"TOPIC", "PARTITIONS", "OFFSETS", "REMARK"};
+    bool is_json = cli_has(plan->run->command, "--json");
     struct table table;
     table_begin(&table, plan->run->arena, titles, ARRAY_COUNT(titles));
     for (size_t t = 0; t < plan->count; t++) {
@@ -89,12 +102,14 @@ static void print_planned_topics(struct link_plan *plan)
         for (int32_t i = 0; i < source->partitions_count; i++) offsets += plan->ends[t].of[i] - plan->starts[t].of[i];
         if (plan->own_ends[t].count > 0) plan_existing_topic(plan, &plan->own_ends[t], source);
         try_first_batches(plan, &plan->starts[t], &plan->ends[t]);
+        const char *remark = remark_on_settings(plan, source->name);
+        if (is_json) put_planned_topic(source, offsets, remark);
         table_put(&table, source->name);
         table_put_number(&table, source->partitions_count);
         table_put_number(&table, offsets);
-        table_put(&table, slice_str(remark_on_settings(plan, source->name)));
+        table_put(&table, slice_str(remark));
     }
-    if (plan->count > 0) table_print(&table);
+    if (plan->count > 0 && !is_json) table_print(&table);
     for (size_t i = 0; i < plan->change->link->n_topics; i++) {
         char **pattern = &plan->change->link->topics[i];
         bool is_used = false;

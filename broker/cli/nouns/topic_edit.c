@@ -5,7 +5,6 @@
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
-#include "broker/cli/command/progress.h"
 #include "broker/cli/nouns/settings.h"
 #include "broker/cli/nouns/view.h"
 #include "broker/client/group_questions.h"
@@ -231,7 +230,7 @@ static bool run_topic_delete(struct tool *tool)
 int verb_topic_change(int argc, char **argv)
 {
     static const struct tool_verb VERBS[] = {
-        {{"topic create", "TOPIC... [SETTING=VALUE]...", "orders -p 6 -r 3 retention.ms=7d\nprices cleanup.policy=compact", NULL},
+        {{"topic create", "NAME... [SETTING=VALUE]...", "orders -p 6 -r 3 retention.ms=7d\nprices cleanup.policy=compact", NULL},
          run_topic_create},
         {{"topic alter", "TOPIC [SETTING=VALUE]...", "orders retention.bytes=10GB --partitions 12",
           "skiff topic move changes the replication factor.\n"},

@@ -100,6 +100,8 @@ def test_mistakes():
     for typed, status, said in (
         ("topcis", 1, r"did you mean topics?\?"),
         ("broker list", 1, r"did you mean node\?"),
+        ("topics list", 1, r"did you mean --list\?"),
+        (f"-b {DEAD} node list", 1, DEAD),
         ("node ls", 2, r"did you mean skiff node list\?"),
         ("node --list", 2, r"did you mean skiff node list\?"),
         ("node", 2, "drain +move all replicas"),

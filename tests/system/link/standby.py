@@ -50,6 +50,7 @@ for words, expected in [
         (f"create dr --source {east.address} --topic a,b", "^1: .*its own option"),
         (f"create dr --source {east.address} --topic * --config retention.ms=long", "^1: .*--config retention.ms"),
         (f"create dr --source {east.address} --topic * --replication-factor 2", "^1: .*number of brokers"),
+        (f"create dr --source {east.address} --topic orders --dry-run --json", r'^0: \{"topic":"orders".*"offsets":7.*"message":"'),
         (f"create dr --source {east.address} --topic * --dry-run", r"^0: .*orders +2 +7.*group billing.*not copied.*nothing was changed"),
         ("create dr --topic *", "^2: .*needs --source"),
         ("promote dr", "^1: .*has no link dr")]:
