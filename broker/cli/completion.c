@@ -130,7 +130,7 @@ static struct names setting_candidates(const struct typed_line *line, const char
     struct names names = {.arena = line->arena};
     bool is_topic = str_begins_with(slice_str(line->command), "topic"), is_group = str_begins_with(slice_str(line->command), "group");
     const struct setting *table = is_topic ? topic_config_table : is_group ? group_config_table : config_table;
-    size_t count = is_topic ? TOPIC_CONFIG_COUNT : is_group ? GROUP_CONFIG_COUNT : CONFIG_COUNT;
+    size_t count = is_topic ? (size_t)TOPIC_CONFIG_COUNT : is_group ? (size_t)GROUP_CONFIG_COUNT : (size_t)CONFIG_COUNT;
     for (size_t i = 0; i < count; i++)
         if (table[i].use != SETTING_WITHOUT_EFFECT) NAMES_ADD(&names, "%s%s", table[i].name, suffix);
     return names;

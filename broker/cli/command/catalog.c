@@ -14,7 +14,7 @@ const struct catalog_entry catalog[] = {
 #define COMMAND(name, function, section, summary) {(name), SECTION_##section, (summary)},
 #include "broker/cli/command/commands.def"
 #undef COMMAND
-    {NULL}};
+    {.name = NULL}};
 
 /* What other programs call it. These are only suggested, so that scripts have one spelling. */
 static const struct {
