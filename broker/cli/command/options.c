@@ -336,30 +336,42 @@ static bool answer_about_command(const struct cli_command *command, const char *
 
 /* ---- profiles ---- */
 
+/* The console tools take client settings as options, and the old ones also as words. */
+static bool has_address_setting(const char *const *texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct slice text = str_trim(slice_str(texts[i]));
+        if (str_begins_with(text, "bootstrap.servers") || str_begins_with(text, "metadata.broker.list")) return true;
+    }
+    return false;
+}
+
 /* The current profile is only for a command that names no cluster: its login must never go to another address. */
-static bool is_cluster_unnamed(const struct cli_command *command, int argc, char **argv)
+static bool is_cluster_unnamed(const struct cli_command *command)
 {
     const char *file = getenv("SKIFF_COMMAND_CONFIG");
     bool takes_address = false;
-    for (int at = 1; at < argc; at++)
-        if (strstr(argv[at], "bootstrap.servers=") || strstr(argv[at], "broker.list=")) return false;
+    if (!command->arguments && has_address_setting(command->words, command->word_count)) return false;
     for (size_t i = 0; i < command->option_count; i++) {
         const struct cli_option *option = &command->options[i];
         bool is_address = has_listed_word("--bootstrap-server --bootstrap-controller --zookeeper --broker-list", option->name) &&
                           strcmp(option->argument, "HOST:PORT,...") == 0;
         takes_address |= is_address;
+        if (option->texts && option->argument && strcmp(option->argument, "KEY=VALUE") == 0 &&
+            has_address_setting(option->texts->at, option->texts->count))
+            return false;
         if (command->values[i] && (is_address || has_listed_word(option->not_with, "--command-config"))) return false;
     }
     return takes_address && !command->kafka_name && !cli_has(command, "--command-config") && !(file && *file);
 }
 
-static int take_profile(struct cli_command *command, const struct cli_option *option, int argc, char **argv)
+static int take_profile(struct cli_command *command, const struct cli_option *option)
 {
     static char path[PATH_BYTES_MAX]; /* outlives the command's copy of its options */
     const char *given = cli_value(command, option->name);
     if (given)
         (void)snprintf(command->profile, sizeof command->profile, "%s", given);
-    else if (is_cluster_unnamed(command, argc, argv))
+    else if (is_cluster_unnamed(command))
         profile_current(command->profile);
     if (!given && !*command->profile) return CLI_OK;
     if (!profile_is_name(command->profile)) return cli_misused(command, "'%s' is no profile: " PROFILE_NAME_RULE, command->profile);
@@ -392,7 +404,7 @@ bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
     for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
         if (command->values[i]) *status = check_option_company(command, &command->options[i]);
     for (size_t i = 0; i < command->option_count && *status == CLI_OK; i++)
-        if (strcmp(command->options[i].name, "--profile") == 0) *status = take_profile(command, &command->options[i], argc, argv);
+        if (strcmp(command->options[i].name, "--profile") == 0) *status = take_profile(command, &command->options[i]);
     return *status == CLI_OK;
 }
 

@@ -141,6 +141,9 @@ def test_profiles():
     skiff("profile", "set", "prod", "security.protocol=NONSENSE")
     matches("its settings are read", "security.protocol takes", skiff("node", "list").stderr)
     matches("but never for another address", f"^(?!.*security.protocol).*{DEAD}", skiff("node", "list", "-b", DEAD).stderr)
+    matches("nor for one in a client setting", f"^(?!.*security.protocol).*{DEAD}",
+            skiff("console-producer", "--topic", "t", "--command-property", f"bootstrap.servers={DEAD}").stderr)
+    matches("an argument is no address", "security.protocol takes", skiff("topic", "config", "t", f"bootstrap.servers={DEAD}").stderr)
     same("profiles are completed", ["prod"], candidates("node", "list", "--profile", "p"))
     same("so are settings", ["retention.ms="], candidates("topic", "apply", "-b", DEAD, "orders", "retention.m"))
     matches("a deletion needs --yes in a script", "delete the profile prod.*add --yes", skiff("profile", "delete", "prod").stderr)

@@ -100,9 +100,10 @@ static void check_described_users(struct admin_session *session, int16_t error, 
 
 void acls_describe_users(struct admin_session *session)
 {
-    struct describe_user_scram_credentials_request_users user = {SLICE_LITERAL(PROBING_USER)};
+    struct describe_user_scram_credentials_request_users user = {.name = SLICE_LITERAL(PROBING_USER)};
     session_send(session, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
-                 &(struct describe_user_scram_credentials_request){&user, (int32_t)session_draw(session, 2)}, check_described_users);
+                 &(struct describe_user_scram_credentials_request){.users = &user, .users_count = (int32_t)session_draw(session, 2)},
+                 check_described_users);
 }
 
 /* ---- delegation tokens ---- */
