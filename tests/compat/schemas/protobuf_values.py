@@ -105,7 +105,7 @@ def parsed(descriptor: Descriptor, data: bytes) -> Message | None:
         message = message_factory.GetMessageClass(descriptor).FromString(data)
     except DecodeError:
         return None
-    return message if not message.FindInitializationErrors() else None
+    return message if message.IsInitialized() else None
 
 
 def library_json(message: Message | None) -> str | None:
