@@ -160,10 +160,11 @@ void schema_cache_send(struct schema_cache *cache, struct schema_lookup *lookup)
 
 void schema_cache_take(struct schema_cache *cache, const char *topic, const struct schema_lookup *lookup, struct schema_set **set)
 {
-    struct cached_topic *cached = map_get(&cache->topics, slice_str(topic));
+    struct slice name = slice_make(topic, strlen(topic));
+    struct cached_topic *cached = map_get(&cache->topics, name);
     if (!cached) {
-        cached = mem_alloc(sizeof *cached + strlen(topic) + 1);
-        memcpy(cached->name, topic, strlen(topic) + 1);
+        cached = mem_alloc(sizeof *cached + name.n + 1);
+        memcpy(cached->name, name.p, name.n);
         map_put(&cache->topics, slice_str(cached->name), cached);
     }
     update_schema_set(&cached->set, lookup->queries, lookup->query_count, true);

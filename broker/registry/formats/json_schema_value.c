@@ -152,7 +152,8 @@ static bool js_check_item(struct value_codec *codec, struct js_rule *rule, const
 static bool js_check_unique(struct value_codec *codec, const struct tree *array)
 {
     js_pay_for_comparisons(&codec->work, array, js_halvings(array->items.count));
-    struct items sorted = codec->work.failed ? (struct items){0} : items_sorted(&codec->work, array->items, js_order_of_values);
+    if (codec->work.failed) return false;
+    struct items sorted = items_sorted(&codec->work, array->items, js_order_of_values);
     for (uint32_t i = 1; i < sorted.count; i++) {
         if (js_order_of_values(sorted.at[i - 1], sorted.at[i]) == 0)
             return value_refuse(codec, "its items must be unique, but two are equal");
@@ -164,7 +165,7 @@ static bool js_check_contains(struct value_codec *codec, const struct js_plan *p
 {
     size_t count = 0;
     ITEMS_FOR_EACH (&codec->work, array->items, const struct tree, item) {
-        if (!js_try(codec, js_only_rule(plan, JS_KEY_CONTAINS), item, NULL)) continue;
+        if (!js_try(codec, plan->rules[JS_KEY_CONTAINS].at[0], item, NULL)) continue;
         count++;
         if (seen) seen[item_at] = true;
     }
@@ -306,10 +307,10 @@ static bool js_check_combined(struct value_codec *codec, const struct js_plan *p
     }
     if (keywords[JS_KEY_ANY_OF] && !js_check_alternatives(codec, plan, JS_KEY_ANY_OF, value, seen)) return false;
     if (keywords[JS_KEY_ONE_OF] && !js_check_alternatives(codec, plan, JS_KEY_ONE_OF, value, seen)) return false;
-    if (keywords[JS_KEY_NOT] && js_try(codec, js_only_rule(plan, JS_KEY_NOT), value, NULL))
+    if (keywords[JS_KEY_NOT] && js_try(codec, plan->rules[JS_KEY_NOT].at[0], value, NULL))
         return value_expected(codec, "a value that \"not\" does not rule out", value);
     if (!keywords[JS_KEY_IF]) return true;
-    struct js_rule *consequence = js_only_rule(plan, js_try(codec, js_only_rule(plan, JS_KEY_IF), value, seen) ? JS_KEY_THEN : JS_KEY_ELSE);
+    struct js_rule *consequence = js_only_rule(plan, js_try(codec, plan->rules[JS_KEY_IF].at[0], value, seen) ? JS_KEY_THEN : JS_KEY_ELSE);
     return !consequence || js_check(codec, consequence, value, seen);
 }
 

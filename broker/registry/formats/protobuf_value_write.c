@@ -181,16 +181,17 @@ static bool pb_check_oneofs(struct value_codec *codec, const struct pb_plan *pla
     return true;
 }
 
-/* `type_url` is the member "@type" of an Any, or NULL. */
-static bool pb_write_members(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json, const struct tree *type_url)
+/* The object of an Any also has the member "@type". */
+static bool pb_write_members(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json, bool is_in_any)
 {
     struct work *work = &codec->work;
     struct items members = {0};
     ITEMS_FOR_EACH (work, json->items, const struct tree, given) {
+        if (is_in_any && slice_equal_str(given->name, "@type")) continue;
         const struct pb_field_name *name = items_find(work, plan->by_name, given->name);
         value_at_name(codec, given->name);
-        if (!name && given != type_url) return value_refuse(codec, "the message %.*s has no such field", BRIEF(plan->node->full_name));
-        if (!name || given == type_url || pb_is_unset(codec, name->field, given)) continue;
+        if (!name) return value_refuse(codec, "the message %.*s has no such field", BRIEF(plan->node->full_name));
+        if (pb_is_unset(codec, name->field, given)) continue;
         struct pb_member *member = WORK_NEW(work, struct pb_member);
         *member = (struct pb_member){name->field, given};
         items_add(work, &members, member);
@@ -222,7 +223,7 @@ static bool pb_write_any(struct value_codec *codec, const struct pb_plan *any, c
     pb_put_tag(codec, &any->fields[1], WIRE_BYTES);
     size_t start = writer_size(&codec->out);
     value_at_name(codec, SLICE_LITERAL("value"));
-    if (!(plan->form == PB_FORM_USUAL ? pb_write_members(codec, plan, json, url) : pb_write_message(codec, plan, value))) return false;
+    if (!(plan->form == PB_FORM_USUAL ? pb_write_members(codec, plan, json, true) : pb_write_message(codec, plan, value))) return false;
     if (writer_size(&codec->out) == start)
         value_truncate(codec, before);
     else
@@ -232,7 +233,7 @@ static bool pb_write_any(struct value_codec *codec, const struct pb_plan *any, c
 
 static bool pb_write_time(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json)
 {
-    struct pb_time time;
+    struct pb_time time = {0};
     bool is_duration = plan->form == PB_FORM_DURATION;
     if (json->kind != TREE_STRING || !(is_duration ? pb_parse_duration : pb_parse_timestamp)(json->text, &time))
         return value_expected(codec, is_duration ? "a duration such as \"1.5s\"" : "a time such as \"2030-01-31T12:00:00Z\"", json);
@@ -264,7 +265,7 @@ static bool pb_write_content(struct value_codec *codec, const struct pb_plan *pl
     if (plan->form == PB_FORM_VALUE) return pb_write_field(codec, &plan->fields[value_fields[json->kind]], json);
     if (json->kind == TREE_OBJECT) {
         const struct tree *url = plan->form == PB_FORM_ANY ? tree_get(&codec->work, json, "@type") : NULL;
-        return url ? pb_write_any(codec, plan, json, url) : pb_write_members(codec, plan, json, NULL);
+        return url ? pb_write_any(codec, plan, json, url) : pb_write_members(codec, plan, json, false);
     }
     if (plan->form == PB_FORM_DURATION || plan->form == PB_FORM_TIMESTAMP) return pb_write_time(codec, plan, json);
     if (plan->form == PB_FORM_FIELD_MASK) return pb_write_field_mask(codec, plan, json);

@@ -100,7 +100,8 @@ void value_put_real(struct value_codec *codec, uint64_t bits, size_t size)
 {
     if (!codec->prints) return;
     bool is_float = size == sizeof(float);
-    double real = is_float ? (double)(union real){.narrow_bits = (uint32_t)bits}.narrow : (union real){.wide_bits = bits}.wide;
+    const union real as_float = {.narrow_bits = (uint32_t)bits}, as_double = {.wide_bits = bits};
+    double real = is_float ? (double)as_float.narrow : as_double.wide;
     if (!isfinite(real)) {
         value_put_word(codec, isnan(real) ? "\"NaN\"" : real > 0 ? "\"Infinity\"" : "\"-Infinity\"");
         return;
@@ -126,6 +127,7 @@ bool value_parse_real(struct value_codec *codec, const struct tree *json, size_t
     work_spend(&codec->work, REAL_STEPS + json->text.n);
     (void)snprintf(text, sizeof text, "%.*s", SLICE_ARG(json->text));
     double real = real_from_text(text, size);
-    *bits = size == sizeof(float) ? (union real){.narrow = (float)real}.narrow_bits : (union real){.wide = real}.wide_bits;
+    const union real as_float = {.narrow = size == sizeof(float) ? (float)real : 0}, as_double = {.wide = real};
+    *bits = size == sizeof(float) ? as_float.narrow_bits : as_double.wide_bits;
     return is_named || isfinite(real);
 }
