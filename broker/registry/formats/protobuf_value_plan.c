@@ -2,7 +2,6 @@
 #include "broker/registry/formats/protobuf_value_internal.h"
 
 #include "common/array.h"
-#include "common/str.h"
 
 #define WELL_KNOWN_PACKAGE "google.protobuf"
 
@@ -209,10 +208,15 @@ const struct pb_node *pb_constant_numbered(const struct pb_plan *plan, int32_t n
     return constant && constant->number == number ? constant : NULL;
 }
 
+/* Each dot is tried, because the registry also takes a message whose own name has dots. */
 const struct pb_node *pb_message_within(struct work *work, const struct pb_node *scope, struct slice name)
 {
-    for (struct slice part; scope && str_split(&name, '.', &part);) scope = items_find(work, scope->messages, part);
-    return scope && scope->kind == PB_MESSAGE ? scope : NULL;
+    const struct pb_node *found = items_find(work, scope->messages, name);
+    for (size_t dot = 0; !found && dot < name.n && work_goes_on(work); dot++) {
+        const struct pb_node *outer = name.p[dot] == '.' ? items_find(work, scope->messages, slice_make(name.p, dot)) : NULL;
+        if (outer) found = pb_message_within(work, outer, slice_make(name.p + dot + 1, name.n - dot - 1));
+    }
+    return found;
 }
 
 const struct pb_node *pb_message_by_full_name(struct work *work, const struct pb_node *file, struct slice name)
