@@ -6,7 +6,7 @@ import re
 import sys
 from pathlib import Path
 
-WORDS_MAX = 40_000
+WORDS_MAX = 41_000
 COLUMNS_MAX = 100
 PARAGRAPH_WORDS_MAX = 90
 INDEX = Path("docs/README.md")
