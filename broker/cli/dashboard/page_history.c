@@ -9,9 +9,10 @@
 
 #include <stdlib.h>
 
-#define API_VERSIONS_VERSION 3
-#define POINT_COUNT          (HISTORY_MINUTES + 1) /* the last one is the present */
-#define SHORTEST_SPAN_MS     2000                  /* a broker's present value may be a second old */
+#define API_VERSIONS_VERSION     3
+#define DESCRIBE_CLUSTER_VERSION 2
+#define POINT_COUNT              (HISTORY_MINUTES + 1) /* the last one is the present */
+#define SHORTEST_SPAN_MS         2000                  /* a broker's present value may be a second old */
 
 struct page_history {
     struct page_job *job;
@@ -50,6 +51,17 @@ static void note_history_gap(struct page_history *history, int32_t node, const s
         note = arena_printf(arena, "node %d started %lld min ago, so its part before that is missing", node,
                             (long long)(history->now_ms - began_ms) / HISTORY_MINUTE_MS);
     if (note.n) json_put_text(&history->notes_json, NULL, note);
+}
+
+/* The client knows only the brokers that answer. */
+static void note_absent_brokers(struct page_history *history)
+{
+    struct client *client = history->job->client;
+    struct describe_cluster_request request = {.endpoint_type = CLIENT_BROKERS, .include_fenced_brokers = true};
+    const struct describe_cluster_response *response =
+        router_ask_any(&(struct router){.client = client}, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    for (int32_t i = 0; response && i < response->brokers_count; i++)
+        if (!client_find_node(client, response->brokers[i].broker_id)) note_history_gap(history, response->brokers[i].broker_id, NULL);
 }
 
 static void keep_history_series(struct page_history *history, const struct api_versions_response *response)
@@ -171,8 +183,7 @@ static void put_history_answer(struct page_history *history, bool is_of_group)
         put_history_rates(history, "bytes_in", HISTORY_BYTES_IN);
         put_history_rates(history, "bytes_out", HISTORY_BYTES_OUT);
     }
-    if (history->job->lacks_brokers)
-        json_put_text(&history->notes_json, NULL, SLICE_LITERAL("a broker does not answer, so its part is missing"));
+    note_absent_brokers(history);
     json_begin_array(json, "warnings");
     json_put_members(json, writer_slice(&history->notes));
     json_end(json);

@@ -193,7 +193,7 @@ const QUOTA_COLUMNS = [
   ['User', (row) => row.user, 'name', (row) => row.user],
   ['Client id', (row) => row.client_id, 'wide'],
   ['Address', (row) => row.ip],
-  ['Quota', (row) => row.quota, 'wide'],
+  ['Quota', (row) => row.quota],
   ['Value', (row) => (row.quota.endsWith('byte_rate') && Number(row.value) ? `${size(Number(row.value))}/s` : row.value), 'number'],
   ['', quotaActions, 'actions'],
 ];
@@ -205,7 +205,7 @@ const CONNECTION_COLUMNS = [
   ['Client', (row) => [row.client_id ?? 'no id', el('div.soft', el('small', row.software))], 'name', (row) => row.client_id],
   ['Principal', (row) => row.principal, 'wide', (row) => row.principal],
   ['Address', (row) => row.address, 'text', (row) => row.address],
-  ['Node', (row) => `${row.node}, ${row.listener}`],
+  ['Node', (row) => [row.node, el('div.soft', el('small', row.listener))]],
   ['Security', (row) => badge(row.secured ? 'good' : 'warning', `${row.tls ? 'TLS' : 'no TLS'}, ${row.authentication ?? 'no login'}`)],
   ['Age', (row) => age(row.age_ms), 'number', (row) => row.age_ms],
 ];

@@ -82,7 +82,7 @@ function chart(title, times, values, format) {
   const peak = Math.max(...known, 0);
   const figure = el(
     'figure.tile.chart',
-    el('figcaption.soft', el('span', title), known.length > 0 && el('small', `peak ${format(peak)}`)),
+    el('figcaption.soft', el('span', title), el('small', known.length > 0 ? `peak ${format(peak)}` : 'no data')),
     el('div', el('strong', format(known.at(-1) ?? null) ?? UNKNOWN), ' ', el('time.soft')),
     drawing(points, peak || 1),
     el(

@@ -147,7 +147,7 @@ const OFFSET_COLUMNS = [
 /** @type {Column[]} */
 const MEMBER_COLUMNS = [
   ['Client', (member) => [member.client_id, el('div.soft', el('small', member.instance_id ?? member.member_id))], 'name'],
-  ['Host', (member) => member.host],
+  ['Host', (member) => member.host?.replace(/^\//, '')],
   ['Assignment', (member) => member.tasks?.join(', ') ?? member.assignment, 'wide'],
 ];
 /** @type {Column[]} */

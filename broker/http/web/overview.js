@@ -58,13 +58,14 @@ function role(cluster, node) {
 
 /** @type {(cluster: any, meter: ReturnType<typeof createMeter>) => Child} */
 function nodeTable(cluster, meter) {
+  const seesAll = !cluster.problems.some((/** @type {Problem} */ problem) => problem.alert === 'NotChecked');
   /** @type {(counter: string) => (node: any) => Child} */
   const flow = (counter) => (node) => perSecond(size(meter(`${node.id} ${counter}`, node.traffic?.[counter], node.traffic?.clock_ms)));
   /** @type {import('./table.js').Column[]} */
   const columns = [
     ['Node', (node) => anchor(hrefOf('nodes', node.id), `Node ${node.id}`)],
     ['State', stateBadge],
-    ['Leads', (node) => `${count(node.leaders)} of ${count(node.replicas)}`],
+    ['Leads', (node) => (seesAll ? `${count(node.leaders)} of ${count(node.replicas)}` : null)],
     ['Address', (node) => node.host && [`${node.host}:${node.port}`, el('div.soft', el('small', role(cluster, node)))], 'wide'],
     ['Stored', (node) => size(node.bytes), 'number'],
     ['Free', (node) => size(node.free_bytes), 'number'],

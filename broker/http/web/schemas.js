@@ -31,6 +31,12 @@ const COLUMNS = [
   ['Schema id', (row) => row.id, 'number', (row) => row.id],
 ];
 
+/** The registry's refusal quotes the whole old schema around its reasons. @type {(error: Error) => never} */
+function throwReasons(error) {
+  const reasons = [...error.message.matchAll(/description:'(.*?)'(?:, additionalInfo|\})/g)].map((match) => match[1]);
+  throw reasons.length > 0 ? new Error(['The schema is incompatible with an earlier version:', ...reasons].join('\n')) : error;
+}
+
 /** @type {(subject?: string, latest?: Version) => void} */
 function openRegisterDialog(subject, latest) {
   const references = latest?.references.length ? JSON.stringify(latest.references) : '';
@@ -45,7 +51,7 @@ function openRegisterDialog(subject, latest) {
     ],
     async run(values) {
       const name = subject ?? values.name;
-      const { id } = await post('schemas/register', { ...values, name });
+      const { id } = await post('schemas/register', { ...values, name }).catch(throwReasons);
       location.hash = hrefOf('schemas', name);
       return `The schema has the id ${id}.`;
     },

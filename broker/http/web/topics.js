@@ -6,7 +6,7 @@ import { count, createMeter, moment, perSecond, size } from './format.js';
 import { confirmField, field, input, openDialog, select, textArea } from './forms.js';
 import { groupsOfTopic } from './groups.js';
 import { live } from './live.js';
-import { anchor, badge, button, el, patch, tile } from './parts.js';
+import { anchor, badge, button, el, notice, patch, tile } from './parts.js';
 import { recordBrowser } from './records.js';
 import { openSendDialog } from './send.js';
 import { settingsOf, settingsView, UNITS_HINT } from './settings.js';
@@ -17,6 +17,7 @@ import { filterField, gaps, table } from './table.js';
 /** @typedef {import('./table.js').Column} Column */
 
 const EVERY_MS = 5000;
+const OWN_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state', '_schemas'];
 const POLICIES = [
   ['', 'Default'],
   ['delete', 'Delete old records'],
@@ -28,6 +29,9 @@ const POLICIES = [
 const countInput = (name, properties) => input(name, { type: 'number', min: '1', placeholder: 'default', ...properties });
 
 // ---- changes ----
+
+/** @type {(name: string) => Child} */
+const ownTopicWarning = (name) => OWN_TOPICS.includes(name) && notice('critical', 'The cluster itself needs this topic.');
 
 function openCreateDialog() {
   openDialog({
@@ -71,7 +75,7 @@ function openEmptyDialog(name, records) {
     submit: 'Empty it',
     destroys: true,
     text: `Its records${records ? `, now about ${count(records)} in all,` : ''} are deleted for good. Its settings and offsets stay.`,
-    fields: [field('Partitions', input('partition', { placeholder: 'all' }), 'Such as 0,2.'), confirmField(name)],
+    fields: [ownTopicWarning(name), field('Partitions', input('partition', { placeholder: 'all' }), 'Such as 0,2.'), confirmField(name)],
     async run({ partition }) {
       await post('commands/topic/empty', { name, partition });
       document.querySelector('.browser')?.dispatchEvent(new Event('changed'));
@@ -87,7 +91,7 @@ function openDeleteDialog(name, records) {
     submit: 'Delete it',
     destroys: true,
     text: `The topic goes${records ? `, with about ${count(records)} records` : ''}. It can be undeleted as long as the cluster keeps it.`,
-    fields: confirmField(name),
+    fields: [ownTopicWarning(name), confirmField(name)],
     async run() {
       await post('commands/topic/delete', { name });
       location.hash = hrefOf('topics', null, { tab: 'deleted' });
@@ -159,7 +163,7 @@ const PARTITION_COLUMNS = [
   ['Replicas', (row) => row.replicas.join(', '), 'wide'],
   ['Start offset', (row) => row.start_offset, 'number'],
   ['End offset', (row) => row.end_offset, 'number', (row) => row.end_offset],
-  ['Size', (row) => size(row.bytes), 'number', (row) => row.bytes],
+  ['Size', (row) => (row.end_offset === null ? null : size(row.bytes)), 'number', (row) => row.bytes],
 ];
 
 /** @type {() => Child} */
@@ -189,8 +193,10 @@ export function topicPage(name) {
   let records = null;
   const summary = live(`topics/${encodeURIComponent(name)}`, EVERY_MS, (topic) => {
     const isMarked = (/** @type {{partition: number}} */ row) => String(row.partition) === currentAddress().values.marked;
+    const isFirst = !partitions.hasChildNodes();
     records = topic.records;
     patch(partitions, gaps(topic), table(PARTITION_COLUMNS, topic.partitions, { isMarked }));
+    if (isFirst) requestAnimationFrame(() => partitions.querySelector('.marked')?.scrollIntoView({ block: 'center' }));
     return el(
       'div.tiles',
       tile('State', topicState(topic)),

@@ -23,7 +23,7 @@ HOUR_AGO_MS = int(time.time() - 3600) * 1000
 FIELDS = [{"name": "id", "type": "long"}, {"name": "item", "type": "string", "doc": MARKUP}]
 NOTE = {"name": "note", "type": ["null", "string"], "default": None}
 
-cluster = SecuredCluster(3, {"transaction.partition.verification.enable": "false", "default.replication.factor": 3})
+cluster = SecuredCluster(3, {"transaction.partition.verification.enable": "false", "default.replication.factor": 3, "num.shards": 2})
 cluster.nodes[1].settings["admin.http.command.config"] = cluster.admin_config
 cluster.start()
 skiff = cluster.skiff
@@ -159,10 +159,15 @@ def case_a_long_search_shows_progress_and_stops():
     skiff("topic", "create", "clicks", "--replication-factor", 1)
     append("clicks", [(0, None, b"needle")])
     skiff("producer-perf-test", "--topic", "clicks", "--num-records", 2_000_000, "--record-size", 8, "--throughput", -1)
+    tab.call("Network.enable")
+    slow = {"offline": False, "downloadThroughput": -1, "uploadThroughput": -1}
+    tab.call("Network.emulateNetworkConditions", latency=2000, **slow)  # so that the search outlasts a stall of this test
     visit("topics/clicks?search=needle", "not searched yet")
     assert tab.js("document.querySelector('progress').position") > 0
     tab.activate("Stop")
     tab.sees("Search on", "0 records found")
+    tab.call("Network.emulateNetworkConditions", latency=0, **slow)
+    tab.call("Network.disable")
     tab.check_screens("search")
     tab.activate("Search on")
     tab.sees("1 record found among 2,000,001.")
@@ -185,7 +190,7 @@ def case_schemas_are_registered_compared_and_deleted():
     for subject in "orders-value", MARKUP:
         visit("schemas", "Register a schema")
         tab.submit("Register a schema", "Register", "Version 1", name=subject, schema=order_schema())
-    tab.submit("New version", "Register", "incompatible", schema=order_schema({"name": "price", "type": "int"}))
+    tab.submit("New version", "Register", "incompatible with an earlier version:\nAt", schema=order_schema({"name": "price", "type": "int"}))
     tab.check_screens("schema-register")
     tab.fill(schema=order_schema(NOTE))
     tab.activate("Register")
@@ -490,14 +495,15 @@ def case_a_problem_links_to_its_partition_and_its_steps():
     skiff("topic", "create", "single", "--replica-assignment", ",".join("2" if n == 57 else "0" for n in range(60)))
     skiff("topic", "delete", "clicks", "--yes")
     cluster.nodes[2].process.kill()
-    visit("overview", "Partition single-57 has no leader")
+    visit("overview", "Partition single-57 has no leader", "Node 2 does not answer, so its part is missing")
     tab.check_screens("overview-trouble")
     tab.activate("Partition single-57")
     tab.until(lambda: (tab.js("document.querySelector('tr.marked')?.innerText") or "").startswith("57\toffline"), "the marked row")
     tab.check_screens("partition")
     tab.js("history.back()")
     tab.activate("Steps for SkiffPartitionsOffline")
-    tab.sees("No running broker is known to have all acknowledged records", "node_log | grep")
+    tab.sees("No running broker is known to have all acknowledged records")
+    assert tab.js("document.querySelector('li > pre') !== null")
     tab.check_screens("runbook")
     tab.activate("give up the records")
     tab.sees("Allow an unclean election")
