@@ -79,8 +79,9 @@ const struct web_session *web_sessions_use(struct web_sessions *sessions, struct
 
 void web_sessions_end(struct web_sessions *sessions, const char *id)
 {
-    for (size_t i = 0; i < SESSIONS_MAX; i++)
-        if (sessions->at[i] && strcmp(sessions->at[i]->id, id) == 0) drop_session(&sessions->at[i]);
+    size_t at = 0;
+    while (at < SESSIONS_MAX && (!sessions->at[at] || strcmp(sessions->at[at]->id, id) != 0)) at++;
+    if (at < SESSIONS_MAX) drop_session(&sessions->at[at]);
 }
 
 void web_sessions_deinit(struct web_sessions *sessions)

@@ -32,6 +32,7 @@ struct web_sessions {
 const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct page_login *login, int64_t now_ms);
 /* NULL: there is none with both secrets, or it has expired. The pointer is valid until the next call. */
 const struct web_session *web_sessions_use(struct web_sessions *sessions, struct slice id, struct slice token, int64_t now_ms);
+/* `id` may be the session's own. */
 void web_sessions_end(struct web_sessions *sessions, const char *id);
 void web_sessions_deinit(struct web_sessions *sessions);
 
