@@ -190,7 +190,9 @@ def case_schemas_are_registered_compared_and_deleted():
     for subject in "orders-value", MARKUP:
         visit("schemas", "Register a schema")
         tab.submit("Register a schema", "Register", "Version 1", name=subject, schema=order_schema())
-    tab.submit("New version", "Register", "incompatible with an earlier version:\nAt", schema=order_schema({"name": "price", "type": "int"}))
+    tab.submit(
+        "New version", "Register", "incompatible with an earlier version:\nAt", schema=order_schema({"name": "price", "type": "int"})
+    )
     tab.check_screens("schema-register")
     tab.fill(schema=order_schema(NOTE))
     tab.activate("Register")
