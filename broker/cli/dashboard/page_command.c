@@ -72,6 +72,8 @@ static bool add_command_option(struct page_job *job, struct command_line *line, 
 static bool build_command_line(struct page_job *job, struct command_line *line)
 {
     struct slice name = page_parameter(job, "name");
+    if (!name.p && page_parameter(job, "argument").p && str_list_has(slice_str(job->parameter_names), SLICE_LITERAL("name")))
+        return page_fail(job, HTTP_BAD_REQUEST, "an argument needs name in the URL, where the audit log finds it");
     ADD_ARGUMENT(job, line, "%s", job->path + strlen(PATH_PREFIX));
     for (char *slash = line->at[0]; (slash = strchr(slash, '/'));) *slash = ' ';
     ADD_ARGUMENT(job, line, "--json");
@@ -108,14 +110,17 @@ static struct slice end_capture(const struct captured_stream *captured)
     return text == MAP_FAILED ? SLICE_LITERAL("") : str_trim(slice_make(text, (size_t)size));
 }
 
-/* Leaves out the "skiff NOUN VERB: " in front of each line, and the hints at --help. */
+/* Leaves out the "skiff NOUN VERB: " in front of each line, and the hint at --help behind it. */
 static struct slice tidy_command_messages(struct page_job *job, const char *command, struct slice text)
 {
     const char *prefix = ARENA_TEXT(job->arena, "skiff %s: ", command);
+    const char *hint = ARENA_TEXT(job->arena, "; see skiff %s --help", command);
     struct slice tidy = SLICE_LITERAL("");
     for (struct slice line; tidy.n < MESSAGES_SHOWN && str_split(&text, '\n', &line);) {
         size_t skipped = str_begins_with(line, prefix) ? strlen(prefix) : 0;
-        if (line.n > 0 && !memmem(line.p, line.n, " --help", strlen(" --help")))
+        bool has_hint = line.n >= skipped + strlen(hint) && memcmp(line.p + line.n - strlen(hint), hint, strlen(hint)) == 0;
+        if (has_hint) line.n -= strlen(hint);
+        if (line.n > 0)
             tidy = arena_printf(job->arena, "%.*s%s%.*s", SLICE_ARG(tidy), tidy.n ? "\n" : "", (int)(line.n - skipped), line.p + skipped);
     }
     return tidy;
