@@ -55,7 +55,7 @@ bool topic_access_open(struct topic_access *access, struct console *console)
     access->client = bootstrap_connect(console->command, &bootstrap);
     if (!access->client) return false;
     access->registry = registry_client_create(
-        &(struct registry_options){access->client, access->registry_urls, find_access_setting, &console->settings, 0});
+        &(struct registry_options){access->client, access->registry_urls, find_access_setting, .user = &console->settings});
     access->codec = record_codec_create(access->registry);
     return count_topic_partitions(access, console);
 }

@@ -7,7 +7,8 @@
 
 struct registry_client *page_registry(struct page_job *job)
 {
-    if (!job->registry) job->registry = registry_client_create(&(struct registry_options){job->client, .timeout_ms = PAGE_RECORDS_MS});
+    struct registry_options options = {job->client, .timeout_ms = PAGE_RECORDS_MS, .has_foreign_certificate = page_has_user(job)};
+    if (!job->registry) job->registry = registry_client_create(&options);
     return job->registry;
 }
 

@@ -20,6 +20,7 @@
 #define HTTP_OK            200
 #define HTTP_UNAUTHORIZED  401
 #define NO_REGISTRY        "no broker has a schema registry: set schema.registry.listener on the brokers, or name one with --registry"
+#define NO_CERTIFICATE     " (a user of the console has no certificate: to let users in, set schema.registry.security.protocol=SASL_SSL)"
 
 struct registry_client {
     struct registry_options options;
@@ -94,13 +95,18 @@ static void set_registry_login(struct registry_client *registry)
     }
 }
 
+static bool withholds_certificate(const struct registry_client *registry)
+{
+    return registry->options.has_foreign_certificate && registry->pem.key && !registry->inherits_login;
+}
+
 static void set_registry_tls(struct registry_client *registry)
 {
     const struct credentials *own = credentials_get();
     struct tls_pem *pem = &registry->pem;
     if (pem->trusted) (void)curl_set_trust(registry->lib, registry->curl, pem->trusted, &registry->trust_fd);
     if (own && own->has_tls && !own->tls.checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
-    if (!pem->key || !pem->chain) return;
+    if (!pem->key || !pem->chain || withholds_certificate(registry)) return;
     SET(CURLOPT_SSLCERT_BLOB, (&(struct curl_blob){pem->chain, strlen(pem->chain), CURL_BLOB_COPY}));
     SET(CURLOPT_SSLKEY_BLOB, (&(struct curl_blob){pem->key, strlen(pem->key), CURL_BLOB_COPY}));
 }
@@ -157,8 +163,9 @@ static bool send_registry_request(struct registry_client *registry, const char *
     CURLcode result = registry->lib->curl_easy_perform(registry->curl);
     SET(CURLOPT_ERRORBUFFER, NULL);
     if (result != CURLE_OK) {
-        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s", registry_url(registry),
-                                    result == CURLE_WRITE_ERROR ? "it has more than 32 MiB" : error);
+        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s%s", registry_url(registry),
+                                    result == CURLE_WRITE_ERROR ? "it has more than 32 MiB" : error,
+                                    withholds_certificate(registry) ? NO_CERTIFICATE : "");
         return strcmp(method, "GET") != 0 && result != CURLE_COULDNT_CONNECT && result != CURLE_COULDNT_RESOLVE_HOST;
     }
     (void)(registry->lib->curl_easy_getinfo)(registry->curl, CURLINFO_RESPONSE_CODE, &response->status);

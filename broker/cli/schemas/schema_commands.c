@@ -41,7 +41,7 @@ static bool open_tool_registry(struct tool *tool)
     if (own->registry) return true;
     if (own->urls ? path && !client_config_read(&tool->command, path, tool->arena, &tool->bootstrap.config) : !tool_connect(tool))
         return false;
-    own->registry = registry_client_create(&(struct registry_options){tool->client, own->urls, find_tool_setting, tool, 0});
+    own->registry = registry_client_create(&(struct registry_options){tool->client, own->urls, find_tool_setting, .user = tool});
     return true;
 }
 

@@ -7,7 +7,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from rig import SERVER, check, eventually, finish, matches, read, same, write
+from rig import SERVER, certificate, check, eventually, finish, matches, read, same, write
 from secured import SecuredCluster, Visitor
 
 CREATE = "/commands/topic/create?name="
@@ -70,6 +70,11 @@ def arguments():
     same("a name is never an option", [200, 200], [status_of(admin, CREATE + "--help", {}), status_of(admin, "/topics/--help")])
     forms = {"command-config": "x"}, {"name": "u"}, {"partitions": "1\0"}, {"partitions": ["1", "2"]}, {"partitions": "1 --dry-run"}
     same("only a route's own parameters reach its command", [400] * len(forms), [status_of(admin, CREATE + "u", form) for form in forms])
+    hidden = {"argument": ["t", "retention.ms=1000000"]}
+    same("an argument cannot stand in for the name, which the audit log needs", 400, status_of(admin, "/commands/topic/config", hidden))
+    matches("a command cannot read the worker's stdin", "password is empty", admin.ask("/commands/user/create?name=u", {})[1]["error"])
+    error = admin.ask("/commands/group/reset?name=g&topic=t&to=noon")[1]["error"]
+    matches("a wrong value is explained, without the hint at --help", "^(?!.*--help).*noon", error)
 
 
 def ends():
@@ -90,6 +95,24 @@ def required_login():
     same("admin.http.login=required closes the JSON routes", [403, 403, 403, 200, 200], [status_of(guest, path) for path in paths])
     same("a restart ends the sessions", [401, 200, 200], [status_of(admin, "/topics"), admin.log_in("admin"), status_of(admin, "/topics")])
     node.stop()
+
+
+def registry_with_certificates():
+    keystore = f"ssl.keystore.type=PEM\nssl.keystore.location={certificate('console', '/CN=console', 'ca')}\n"
+    node.settings["admin.http.command.config"] = write("console.properties", read(cluster.admin_config) + keystore)
+    node.settings["super.users"] += ";User:CN=console"
+    node.settings.update(
+        {"admin.http.login": "optional", "admin.http.changes": "true", "listener.name.registry.ssl.client.auth": "required"}
+    )
+    register = "/schemas/register?name=s", {"schema": '"int"'}
+    for protocol, expected in ("SASL_SSL", [200, 200, 403]), ("SSL", [200, 503, 503]):
+        node.settings["schema.registry.security.protocol"] = protocol
+        node.start()
+        admin.log_in("admin")
+        viewer.log_in("viewer")
+        statuses = [status_of(each, *register) for each in (guest, admin, viewer)]
+        same(f"a user does not get the rights of the console's certificate at a registry with {protocol}", expected, statuses)
+        node.stop()
 
 
 def plain_http(url, body=None):
@@ -119,6 +142,6 @@ def implicit_console():
         server.terminate()
 
 
-for part in logins, rights, forged_requests, arguments, ends, required_login, implicit_console:
+for part in logins, rights, forged_requests, arguments, ends, required_login, registry_with_certificates, implicit_console:
     part()
 finish()
