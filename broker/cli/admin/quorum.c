@@ -229,6 +229,7 @@ int command_quorum(int argc, char **argv)
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
                                          CLI_OPTION_JSON(&is_json), CLI_OPTION_YES_FOR("remove")};
     struct cli_command command = CLI_COMMAND_OF_VERB(QUORUM_VERBS, argv[0], options);
+    command.is_lenient = true;
     int32_t ids[CLI_WORDS_MAX] = {0};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;

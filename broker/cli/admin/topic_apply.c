@@ -195,6 +195,7 @@ int verb_topic_apply(int argc, char **argv)
     topic.tool = &tool;
     tool.command = (struct cli_command){.name = "topic apply",
                                         .arguments = "TOPIC [SETTING=VALUE]...",
+                                        .is_lenient = true,
                                         .usage = "Prints a line for each change, and nothing if there is none. Deletes nothing.\n",
                                         .example = "orders --partitions 6 retention.ms=7d",
                                         TOOL_OPTION_TABLE(options)};

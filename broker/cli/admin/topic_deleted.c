@@ -169,5 +169,6 @@ int verb_topic_deleted(int argc, char **argv)
         VERB_OPTIONS(tool),
     };
     tool.command = CLI_COMMAND_OF_VERB(VERBS, argv[0], options);
+    tool.command.is_lenient = true;
     return tool_run(&tool, argc, argv, run_deleted_verb);
 }

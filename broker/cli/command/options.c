@@ -19,10 +19,17 @@
 #define HELP_COLUMN 36
 #define SERVER_HELP_COLUMN 26
 #define SLIP_MAX    2 /* letters by which a name may be off for "did you mean" */
+#define EN_DASH     "\u2013"
+#define EM_DASH     "\u2014"
 
 static bool has_kafka_dialect(const struct cli_command *command)
 {
     return command->dialect == CLI_KAFKA || command->dialect == CLI_KAFKA_ARGPARSE;
+}
+
+static bool is_strict_verb(const struct cli_command *command)
+{
+    return command->dialect == CLI_SKIFF && command->arguments && !command->is_lenient;
 }
 
 /* "drain" of "node drain"; NULL for a command without a verb in its name. */
@@ -254,6 +261,14 @@ static void rejoin_address_list(int argc, char **argv, int *at)
     }
 }
 
+/* A later option may replace the cluster that a shell alias names. */
+static bool may_repeat_option(const struct cli_command *command, const struct cli_option *option)
+{
+    if (option->texts) return true;
+    if (is_strict_verb(command)) return has_listed_word("--bootstrap-server --command-config --profile", option->name);
+    return command->dialect != CLI_KAFKA;
+}
+
 /* Reads the option at argv[*at], and leaves *at on the last argument that belongs to it. */
 static int read_command_option(struct cli_command *command, int argc, char **argv, int *at)
 {
@@ -275,18 +290,32 @@ static int read_command_option(struct cli_command *command, int argc, char **arg
     bool is_optional = option->argument[0] == '[';
     if (!value && next && strncmp(next, "--", 2) != 0 && !(is_optional && looks_like_option(command, next))) value = argv[++*at];
     if (!value && !is_optional) return cli_misused(command, "%s needs a value: %s", option->name, option->argument);
-    if (*kept && !option->texts && command->dialect == CLI_KAFKA) return cli_misused(command, "%s is given twice", option->name);
+    if (*kept && !may_repeat_option(command, option)) return cli_misused(command, "%s is given twice", option->name);
     if (strcmp(option->argument, "HOST:PORT,...") == 0) rejoin_address_list(argc, argv, at);
     *kept = value ? value : "";
     return value ? store_option_value(command, option, value) : CLI_OK;
 }
 
+static bool begins_with_long_dash(const char *word)
+{
+    return str_begins_with(slice_str(word), EN_DASH) || str_begins_with(slice_str(word), EM_DASH);
+}
+
+/* Taken as a word, "-p3" would become a topic, and "-bstaging:9092" a record in another cluster. */
+static int check_word_is_no_option(const struct cli_command *command, const char *word)
+{
+    if (word[0] == '-' && isalpha((unsigned char)word[1]))
+        return cli_misused(command, "'%s' is no option: put a blank before an option's value, or -- before such an argument", word);
+    if (begins_with_long_dash(word) && isalpha((unsigned char)word[strlen(EN_DASH)]))
+        return cli_misused(command, "'%s' begins with a long dash, as web pages print it: type hyphens, or put -- before it", word);
+    return CLI_OK;
+}
+
 static int check_command_words(const struct cli_command *command)
 {
-    static const char EN_DASH[] = "\u2013", EM_DASH[] = "\u2014";
     size_t allowed = command->verbs ? 1 : 0;
     for (size_t i = 0; i < command->word_count; i++)
-        if (strncmp(command->words[i], EN_DASH, strlen(EN_DASH)) == 0 || strncmp(command->words[i], EM_DASH, strlen(EM_DASH)) == 0)
+        if (begins_with_long_dash(command->words[i]))
             return cli_misused(command, "'%s' begins with a long dash, as web pages print it: type two hyphens", command->words[i]);
     if (command->verbs && cli_count(command, command->verbs) == 0)
         return cli_misused(command, "say what to do, one of: %s", command->verbs);
@@ -394,6 +423,8 @@ bool cli_parse(struct cli_command *command, int argc, char **argv, int *status)
             takes_options = false;
         else if (takes_options && looks_like_option(command, argv[at]))
             *status = read_command_option(command, argc, argv, &at);
+        else if (takes_options && is_strict_verb(command) && check_word_is_no_option(command, argv[at]) != CLI_OK)
+            *status = CLI_MISUSED;
         else if (command->word_count < CLI_WORDS_MAX)
             command->words[command->word_count++] = argv[at];
         else

@@ -158,6 +158,7 @@ int command_link(int argc, char **argv)
         CLI_OPTION_YES_FOR("failover resync delete"),
     };
     struct cli_command command = CLI_COMMAND_OF_VERB(LINK_VERBS, argv[0], options);
+    command.is_lenient = true;
     int status = CLI_OK;
     run.command = &command;
     if (cli_parse(&command, argc, argv, &status)) status = connect_and_run_link(&run, &topics, servers, config_path);

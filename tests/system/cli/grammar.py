@@ -114,6 +114,14 @@ def test_mistakes():
         ("node list --profile dead -c file", 2, "cannot be used with"),
         (f"node -b {DEAD} --timeout 1m drain --throttle 1.5MB 1", 1, DEAD),
         (f"topic apply -b {DEAD} -- --json", 1, DEAD),
+        (f"topic create -b {DEAD} t -p3", 2, "'-p3' is no option: put a blank"),
+        (f"produce --profile dead t -b{OTHER} hello", 2, "is no option"),
+        (f"topic create -b {DEAD} t \u2013p 3", 2, "begins with a long dash"),
+        (f"produce -b {DEAD} t -5 -- -p3 \u2013p", 1, DEAD),
+        (f"topic empty -b {DEAD} t -p 0 -p 1", 2, "--partition is given twice"),
+        (f"quota set -b {DEAD} --user a --user b producer_byte_rate=1", 2, "--user is given twice"),
+        (f"topic list -b {OTHER} -b {DEAD}", 1, DEAD),
+        (f"topic apply -b {DEAD} -odd --partitions 1 --partitions 2", 1, DEAD),
     ):
         done = skiff(*typed.split())
         matches(f"skiff {typed.replace(DEAD, 'HOST')}", rf"^{status} .*{said}", f"{done.returncode} {done.stderr}")
