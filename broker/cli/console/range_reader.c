@@ -156,6 +156,14 @@ static bool take_range_message(struct range_reader *reader, const rd_kafka_messa
     }
     struct read_range *range = &reader->ranges[message->partition];
     if (!range->is_reading) return false;
+    if (!reader->follows && message->offset < range->from) {
+        cli_note(console->command, "partition %d was truncated or created anew: its records from offset %lld on are missing",
+                 message->partition, (long long)range->from);
+        stop_read_range(reader, message->partition);
+        reader->has_failed = true;
+        return false;
+    }
+    if (is_at_end && !reader->follows && message->offset < range->to) return false; /* a new leader's high watermark may lag */
     bool is_wanted = !is_at_end && message->offset < range->to;
     if (is_wanted) range->from = message->offset + 1;
     if (!reader->follows && (!is_wanted || range->from == range->to)) stop_read_range(reader, message->partition);

@@ -91,6 +91,20 @@ def test_ranges():
     same("--follow goes on until ^C", (["10-99\n", "new\n"], 130), (seen, tail.returncode))
 
 
+def test_lost_records():
+    """The reader waits for its full pipe, so it has fetched only a part when the topic is replaced."""
+    create("replaced")
+    for _ in range(20):
+        send("replaced", 0, ["x" * 1000] * 100)
+    slow = User(node, **{"queued.min.messages": "1", "max.partition.fetch.bytes": "1000"})
+    with subprocess.Popen(slow.command("consume", "replaced", "-e"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+        reader.stdout.readline()
+        admin.lines("topic", "delete", "replaced", "--yes")
+        create("replaced")
+        errors = reader.communicate(timeout=120)[1]
+    matches("a partition that ends too early is a failure", "^1 .*(missing|cannot continue)", f"{reader.returncode} {errors}")
+
+
 def test_transactions():
     create("paid")
     send_in_transaction("paid", "first", ["kept"], True)
@@ -157,7 +171,7 @@ def test_rights():
     matches("but nothing is sent", "^1 .*nothing was sent", admin.run("produce", "orders", "{}", "--encode", "--registry", dead).said)
 
 
-for test in (test_produce, test_ranges, test_transactions, test_schemas, test_decoding, test_rights):
+for test in (test_produce, test_ranges, test_lost_records, test_transactions, test_schemas, test_decoding, test_rights):
     test()
 node.stop()
 finish()
