@@ -209,9 +209,9 @@ static void report_bundle(struct bundle *bundle, const char *path, size_t size)
     struct tool *tool = &bundle->tool;
     if (bundle->missing.count)
         cli_note(&tool->command, "missing or incomplete: %s; its README.txt says why", names_join(&bundle->missing, ", "));
-    tool_print(tool, "Wrote %s (%.*s). It has names and addresses, but no records and no passwords.\n%s", path,
-               SLICE_ARG(table_bytes(tool->arena, (int64_t)size)),
-               bundle->logs.count ? "" : "It has no logs of the nodes: --log FILE adds one.\n");
+    tool_print(tool, "Wrote %s (%.*s). It has names and addresses, but no records and no passwords.\n", path,
+               SLICE_ARG(table_bytes(tool->arena, (int64_t)size)));
+    if (!bundle->logs.count) tool_print(tool, "It has no logs of the nodes: --log FILE adds one.\n");
     if (!tool->is_json) return;
     json_begin_object(&tool->json, NULL);
     json_put_text(&tool->json, "file", slice_str(path));

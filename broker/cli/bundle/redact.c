@@ -23,14 +23,26 @@ static size_t count_bytes_before(struct slice text, size_t from, const char *end
 
 static bool is_secret_name(struct slice name)
 {
-    static const char *const ENDS[] = {"password",    "passwd",       "secret",       "token",     "secret.key",
-                                       "secret_key",  "access_key",   "access.key",   "user.info", "jaas.config",
-                                       "credentials", "keystore.key", "authorization"};
+    static const char *const ENDS[] = {"password",      "passwd",      "secret",    "token",       "secret.key",  "secret_key",
+                                       "access_key",    "access.key",  "user.info", "jaas.config", "credentials", "keystore.key",
+                                       "authorization", "passphrase",  "secretkey", "accesskey",   "api.key",     "api_key",
+                                       "apikey",        "account.key", "key.pem",   "signature"};
     for (size_t i = 0; i < ARRAY_COUNT(ENDS); i++) {
         size_t size = strlen(ENDS[i]);
         if (name.n >= size && strncasecmp((const char *)name.p + name.n - size, ENDS[i], size) == 0) return true;
     }
     return str_begins_with(name, "user_"); /* in JAAS, the password of a user */
+}
+
+/* In a properties file, a backslash at the end of a line continues the value. */
+static size_t count_value_bytes(struct slice text, size_t from)
+{
+    size_t at = from + count_bytes_before(text, from, "\r\n");
+    while (at > from && at < text.n && text.p[at - 1] == '\\') {
+        at += str_begins_with(slice_make(text.p + at, text.n - at), "\r\n") ? 2 : 1;
+        at += count_bytes_before(text, at, "\r\n");
+    }
+    return at - from;
 }
 
 /* A value may have blanks and quotes of its own, so all the rest of its line is hidden. */
@@ -41,10 +53,11 @@ static size_t find_named_secret(struct slice text, size_t *hidden)
         at++;
     size_t name_size = at;
     if (!is_secret_name(slice_make(text.p, name_size))) return 0;
-    while (at < min_size(text.n, name_size + NAME_BYTES_MAX) && (text.p[at] == ' ' || text.p[at] == '"')) at++;
+    while (at < min_size(text.n, name_size + NAME_BYTES_MAX) && text.p[at] && strchr(" \t\"'\\", text.p[at])) at++;
     if (at == text.n || (text.p[at] != '=' && text.p[at] != ':')) return 0;
     at++;
-    if (!str_begins_with(slice_make(text.p + at, text.n - at), "null")) *hidden = count_bytes_before(text, at, "\r\n");
+    bool is_null = slice_equal_str(slice_make(text.p + at, count_bytes_before(text, at, " ,}\r\n")), "null");
+    if (!is_null) *hidden = count_value_bytes(text, at);
     return at;
 }
 

@@ -51,6 +51,12 @@ def test_bundle():
         "cannot reach https://ann:se@sesame@store.example/bucket",
         '{"client_secret":"sesame"}',
         "-----BEGIN PRIVATE KEY-----\nMII+sesame\nsesame==\n-----END PRIVATE KEY-----",
+        "ssl.key.password=nullsesame",
+        "sasl.oauthbearer.assertion.private.key.passphrase\t= sesame",
+        "ssl.keystore.password=open \\\r\n    sesame",
+        "{'secretAccessKey': 'sesame'}",
+        r'{"config":"{\"password\":\"sesame\"}"}',
+        "GET /bucket/key?X-Amz-Signature=sesame",
         f"somebody typed {ADMIN_PASSWORD} here",
     ]
     write("server.log", node.log() + "".join(f"{line}\nline {i} stays\n" for i, line in enumerate(secrets)))
@@ -62,9 +68,9 @@ def test_bundle():
     check("the lines between secrets stay", all(f"\nline {i} stays\n" in files["log-1.txt"] for i in range(len(secrets))))
     same("only its owner can read it", 0o600, stat.S_IMODE(os.stat("report.tgz").st_mode))
     matches("no file is overwritten", "^1 .*report.tgz exists", admin.run("cluster", "bundle", "report.tgz").said)
-    matches(
-        "what a user may not see is named", "^0 .*missing or incomplete: .*connections.txt", bob.run("cluster", "bundle", "bob.tgz").said
-    )
+    said = bob.run("cluster", "bundle", "bob.tgz").said
+    matches("what a user may not see is named", "^0 .*missing or incomplete: .*connections.txt", said)
+    matches("and so are the missing logs", "--log FILE adds one.\n", said)
 
 
 test_connections()
