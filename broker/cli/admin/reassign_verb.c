@@ -1,10 +1,13 @@
 /* `skiff topic move`: makes the plan that kafka-reassign-partitions reads from a file, executes it, waits, and lifts the throttle. */
+#include "broker/cli/admin/config_edit.h"
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/reassign_internal.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/progress.h"
 #include "broker/client/cluster_view.h"
 #include "common/checked.h"
+#include "common/str.h"
 
 #include <time.h>
 
@@ -104,6 +107,16 @@ static void print_move_plan(const struct reassign_run *run, const struct move_op
     (void)fflush(stdout);
 }
 
+static bool confirm_fewer_replicas(const struct reassign_run *run)
+{
+    struct tool *tool = run->tool;
+    size_t count = 0;
+    for (size_t i = 0; i < run->plan.count; i++) count += run->plan.at[i].replicas.count < settled_replicas(run, &run->current.at[i]).count;
+    return count == 0 ||
+           confirm(&tool->command, tool->client, "leave %zu partition(s) of %s with fewer replicas, and delete the other copies", count,
+                   tool->command.words[0]);
+}
+
 /* ---- moving ---- */
 
 static bool reload_move_state(struct reassign_run *run)
@@ -171,10 +184,25 @@ static bool execute_planned_moves(struct reassign_run *run, const struct move_op
            TOOL_FAIL(tool, "%zu partition(s) are not where they should be: their moves were cancelled or have failed", different);
 }
 
+static bool is_partition_moving(const struct reassign_run *run, const struct partition_entry *now)
+{
+    for (int32_t r = 0; r < now->replicas.count; r++)
+        if (reassign_future(run, now, now->replicas.at[r])) return true;
+    return topic_lookup_move(run->moves, now->topic, now->partition) != NULL;
+}
+
+/* If the topic neither moves nor is throttled, the brokers' rates are somebody else's, and stay. */
 static bool cancel_planned_moves(struct reassign_run *run)
 {
-    for (size_t i = 0; i < run->plan.count; i++) run->plan.at[i] = run->current.at[i];
-    return reassign_cancel_moves(run) && reload_move_state(run) && lift_own_throttle(run);
+    const struct describe_configs_response_results *all = config_edit_read(run->tool, OWNER_TOPIC, run->tool->command.words[0]);
+    bool has_work = !all;
+    for (int32_t i = 0; all && i < all->configs_count; i++)
+        has_work |= all->configs[i].value.n && str_ends_with(TEXT_OF_SLICE(run->tool->arena, all->configs[i].name), ".throttled.replicas");
+    for (size_t i = 0; i < run->plan.count; i++) {
+        run->plan.at[i] = run->current.at[i];
+        has_work |= is_partition_moving(run, &run->current.at[i]);
+    }
+    return !has_work || (reassign_cancel_moves(run) && reload_move_state(run) && lift_own_throttle(run));
 }
 
 static bool run_topic_move(struct tool *tool)
@@ -192,6 +220,7 @@ static bool run_topic_move(struct tool *tool)
         if (!plan_moves(&run, options) || !reassign_check_plan(&run)) return false;
         print_move_plan(&run, options);
         if (tool_has(tool, "--dry-run")) return true;
+        if (!confirm_fewer_replicas(&run)) return false;
     }
     tool->is_quiet = true;
     bool is_done = is_cancel ? cancel_planned_moves(&run) : execute_planned_moves(&run, options);
@@ -216,6 +245,7 @@ int verb_topic_move(int argc, char **argv)
         {"--throttle", "BYTES", "copy at most this much a second on each broker", .bytes = &to.throttle, .not_with = "--cancel"},
         {"--dry-run", NULL, "only print the plan", .not_with = "--cancel"},
         {"--cancel", .help = "stop the moves, and lift their throttle"},
+        CLI_OPTION_YES,
         VERB_OPTIONS(tool),
     };
     tool.command =

@@ -25,11 +25,18 @@ check "its partitions are listed" await 30 shows '^t +0 +0 +1,0 +0 +lacks 1' adm
 says 1 "under-replicated" cluster wait --timeout 0
 says 0 "each partition has a leader" cluster wait --online --timeout 1m
 says 1 "node 1 is down" cluster wait --up --node 1 --timeout 0
-says 0 "t +0 +1,0 +0 .*in place" topic move t -p 0 -r 1
+says 1 "Cluster .*leave 1 partition\(s\) of t with fewer replicas.*add --yes" topic move t -p 0 -r 1
+says 1 "leave 2 partition\(s\) of t with fewer replicas.*add --yes" topic move t --replicas 0
+says 0 "t +0 +1,0 +0 .*in place" topic move t -p 0 -r 1 --yes
 must "node 1 starts" cluster restart 1
 says 0 "in sync" cluster wait --node 1 --timeout 1m
 says 0 "No partition matches" topic partitions --under-replicated
 
 must "node 2 stops" cluster stop 2
 says 1 "Unknown broker id 2" topic move t --replicas 2
+must "an operator sets a throttle" admin node config 0 leader.replication.throttled.rate=5MB
 says 0 "None of these partitions" topic move t --cancel
+check "which stays if there is nothing to cancel" shows throttled.rate admin node config 0
+must "a move has left its throttle" admin topic config t leader.replication.throttled.replicas=0:0
+says 0 "None of these partitions" topic move t --cancel
+check "that one is lifted" await 30 lacks throttled admin node config 0
