@@ -39,6 +39,9 @@ static void plan_creation(struct planner *planner, const struct state_entry *ent
         refuse_plan_entry(planner, entry, "does not exist, so it needs passwordFile or passwordEnv");
         return;
     }
+    if (entry->kind == STATE_ACL && entry->acl.name.n > 1 && entry->acl.name.p[entry->acl.name.n - 1] == '*')
+        cli_note(&planner->tool->command, "%s:%zu: the star in %.*s is no wildcard: for a prefix, leave it out and add prefixed: true",
+                 planner->plan->path, entry->line, SLICE_ARG(entry->acl.name));
     if (entry->kind == STATE_TOPIC && entry->topic.partitions != STATE_UNSET) NAMES_ADD(&details, "partitions %d", entry->topic.partitions);
     if (entry->kind == STATE_TOPIC && entry->topic.replication_factor != STATE_UNSET)
         NAMES_ADD(&details, "replication factor %d", entry->topic.replication_factor);
@@ -112,9 +115,9 @@ static void plan_topic_shape(struct planner *planner, const struct state_entry *
         refuse_plan_entry(planner, entry,
                           TEXT_OF(arena, "has %d partitions and cannot shrink to %d", before->topic.partitions, partitions));
     if (factor > before->topic.replication_factor)
-        refuse_plan_entry(planner, entry,
-                          TEXT_OF(arena, "has %d of %d replicas: add the others with skiff reassign-partitions",
-                                  before->topic.replication_factor, factor));
+        refuse_plan_entry(
+            planner, entry,
+            TEXT_OF(arena, "has %d of %d replicas: add the others with skiff topic move", before->topic.replication_factor, factor));
     if (factor != STATE_UNSET && factor < before->topic.replication_factor)
         cli_note(&planner->tool->command, "topic %s keeps its %d replicas, although the file says %d", entry->title,
                  before->topic.replication_factor, factor);

@@ -26,15 +26,15 @@ static const struct send_failure {
     const char *cure;
 } SEND_FAILURES[] = {
     {RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, false,
-     "raise max.request.size (--command-property) and the topic's max.message.bytes; for small records, lower batch.size (--batch-size)"},
+     "raise max.request.size (a client setting) and the topic's max.message.bytes; for small records, lower batch.size"},
     {RD_KAFKA_RESP_ERR_INVALID_RECORD, false,
      "a compacted topic needs keys, one with schema.check needs skiff produce --encode, and timestamps must be near the broker's clock"},
     {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false,
      "too few replicas can store it; skiff doctor says if brokers are down or disks are full"},
-    {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acls --add --producer"},
-    {RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acls --add --producer"},
-    {RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, true, "create it with skiff topics --create"},
-    {RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, true, "create it with skiff topics --create"},
+    {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acl add --producer"},
+    {RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acl add --producer"},
+    {RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, true, "create it with skiff topic create"},
+    {RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, true, "create it with skiff topic create"},
     {RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION, true, "a name has only a-z, A-Z, 0-9, '.', '_' and '-', and internal topics take no records"},
     {RD_KAFKA_RESP_ERR__MSG_TIMED_OUT, true, "no broker confirmed it within delivery.timeout.ms; skiff doctor looks for the cause"},
     {RD_KAFKA_RESP_ERR__PURGE_QUEUE, true, "the command exited before a broker took it"},
@@ -180,7 +180,7 @@ static void await_topic_creation(struct sender *sender)
         if (!is_missing) return;
         sender_poll(sender, CREATION_PAUSE_MS);
     }
-    cli_note(sender->console->command, "topic %s is not there; waiting for it (skiff topics --create)", sender->topic);
+    cli_note(sender->console->command, "topic %s is not there; waiting for it (skiff topic create)", sender->topic);
 }
 
 bool sender_open(struct sender *sender)

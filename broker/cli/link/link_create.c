@@ -165,7 +165,7 @@ bool link_create(struct link_run *run)
     PB_ADD(run->arena, link, groups, pb_lend("*"));
     if (!find_skiff_level(run, &run->own, &own_level)) return false;
     if (own_level < SKIFF_LEVEL_LINKS)
-        cli_note(run->command, "links need skiff.version %d: raise it with `skiff features upgrade`", SKIFF_LEVEL_LINKS);
+        cli_note(run->command, "links need skiff.version %d: raise it with `skiff cluster upgrade`", SKIFF_LEVEL_LINKS);
     if (run->view.link) cli_note(run->command, "link %s exists already: `alter` changes it", link->name);
     if (own_level < SKIFF_LEVEL_LINKS || run->view.link || !take_link_options(run, link)) return false;
     if (!do_all_brokers_reach(run, &run->source, link) || !find_skiff_level(run, &run->source, &source_level)) return false;

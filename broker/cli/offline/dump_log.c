@@ -74,7 +74,7 @@ static int run_dump_log(struct dump *dump, const char *key_class, const char *va
         if (command->values[i] && strcmp(command->options[i].help, FOREIGN_DECODER) == 0)
             return cli_failed(
                 command,
-                "%s is for a log of Kafka's that Skiff does not write; skiff topics, skiff configs and skiff node list show the metadata",
+                "%s is for a log of Kafka's that Skiff does not write; skiff export and skiff node list show the metadata",
                 command->options[i].name);
     if (!cli_has(command, "--files")) return cli_misused(command, "say with --files what to read");
     dump->shows_data = cli_count(command, "--print-data-log --offsets-decoder --transaction-log-decoder --share-group-state-decoder "

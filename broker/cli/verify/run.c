@@ -217,7 +217,7 @@ static void clean_up_topics(struct verifier *v, int status)
 {
     bool keeps = status == CLI_FAILED || v->options.keeps_topics;
     if (!keeps && own_topics_delete(v)) return;
-    cli_note(v->console.command, "the topics %s. To delete them: skiff topics --bootstrap-server %s --delete --topic '%s-.*'",
+    cli_note(v->console.command, "the topics %s. To delete them: skiff topic delete -b %s --match '%s-*'",
              keeps ? "are kept" : "could not be deleted", v->console.bootstrap.addresses, v->name);
 }
 

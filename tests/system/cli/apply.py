@@ -102,6 +102,8 @@ def test_mistakes():
     ):
         matches(f"refused: {said}", "^1 .*" + said, run("apply", text, "--prune", "--yes"))
     same("and none has changed anything", before, export())
+    denial = "acls: [{principal: 'User:a', topic: 'pay*', deny: true, operations: Read}]"
+    matches("a star that is no wildcard is pointed out", r":1: the star in pay\* .*prefixed: true", run("plan", denial))
     billing = User(node, "billing", "second", "SCRAM-SHA-256")
     matches("a user's rights apply", "^1 .*topic new: .*nothing was changed", run("apply", new, user=billing))
     matches(
