@@ -3,8 +3,10 @@
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/options.h"
+#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/config/config.h"
+#include "common/json.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
@@ -31,7 +33,30 @@ struct store_view {
     int64_t generation;       /* the highest */
 };
 
-static bool ask_for_store_view(struct client *client, bool prints, struct store_view *view)
+static void print_store_of_node(const struct cli_command *command, int32_t node, enum store_access access)
+{
+    struct json json = {.print = terminal_print_json};
+    if (!cli_has(command, "--json")) {
+        (void)printf("The object store of node %d %s.\n", node, store_access_text(access));
+        return;
+    }
+    json_begin_object(&json, NULL);
+    json_put_number(&json, "node", node);
+    json_put_text(&json, "store", slice_str(store_access_text(access)));
+    json_end(&json);
+}
+
+static int print_store_result(const struct cli_command *command, const char *result, const char *sentence)
+{
+    if (cli_has(command, "--json"))
+        (void)printf("{\"result\":\"%s\"}\n", result);
+    else
+        (void)printf("%s\n", sentence);
+    return CLI_OK;
+}
+
+/* Prints what each broker sees, unless `command` is NULL. */
+static bool ask_for_store_view(struct client *client, const struct cli_command *command, struct store_view *view)
 {
     struct api_versions_request request;
     CODEC_INIT(api_versions_request, &request);
@@ -43,7 +68,7 @@ static bool ask_for_store_view(struct client *client, bool prints, struct store_
         const struct api_versions_response *facts = client_ask(client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
         if (!facts) return false;
         enum store_access access = store_access_of(facts->skiff_store_access);
-        if (prints) (void)printf("The object store of node %d %s.\n", nodes[i].id, store_access_text(access));
+        if (command) print_store_of_node(command, nodes[i].id, access);
         if (i == 0) view->access = access;
         view->is_split |= access != view->access;
         view->owner_count += access == STORE_ACCESS_OWNER;
@@ -75,15 +100,15 @@ static bool order_takeover(struct client *client, struct slice generation)
     return false;
 }
 
-static bool ask_to_take_over(enum store_access access, bool is_confirmed)
+static bool ask_to_take_over(FILE *out, enum store_access access, bool is_confirmed)
 {
     char line[64];
     if (access == STORE_ACCESS_OTHER_CLUSTER || access == STORE_ACCESS_BEHIND)
-        (void)printf("The other cluster can then no longer copy or delete there, and its groups' offsets in the store are overwritten.\n"
-                     "Restore what you need of it first.\n");
+        (void)fputs("The other cluster can then no longer copy or delete there, and its groups' offsets in the store are overwritten.\n"
+                    "Restore what you need of it first.\n", out);
     if (is_confirmed) return true;
-    (void)printf("Type \"take over\" to go on: ");
-    (void)fflush(stdout);
+    (void)fputs("Type \"take over\" to go on: ", out);
+    (void)fflush(out);
     return fgets(line, sizeof line, stdin) && slice_equal_str(str_trim(slice_str(line)), "take over");
 }
 
@@ -92,29 +117,27 @@ static int await_takeover(const struct cli_command *command, struct client *clie
     struct store_view view;
     int64_t began_us = client_now_us(client);
     bool is_done = false;
-    do is_done = ask_for_store_view(client, false, &view) && view.owner_count == view.count;
+    do is_done = ask_for_store_view(client, NULL, &view) && view.owner_count == view.count;
     while (!is_done && client_may_try_again(client, began_us));
     if (!order_takeover(client, SLICE_NULL))
         cli_note(command, "remote.log.storage.take.over is still set for all brokers: %s", client_reason(client));
     if (!is_done)
         return cli_failed(command, "only %zu of %zu brokers see the store as this cluster's: ask skiff doctor", view.owner_count,
                           view.count);
-    (void)printf("The object store is this cluster's now.\n");
-    return CLI_OK;
+    return print_store_result(command, "taken", "The object store is this cluster's now.");
 }
 
 static int take_store_over(const struct cli_command *command, struct client *client, bool is_confirmed)
 {
     struct store_view view;
-    if (!ask_for_store_view(client, true, &view)) return cli_failed(command, "%s", client_reason(client));
+    if (!ask_for_store_view(client, command, &view)) return cli_failed(command, "%s", client_reason(client));
     if (view.is_split)
         return cli_failed(command, "the brokers do not see the same store. Nothing was changed: give all one remote.log.storage.url");
     if (view.access == STORE_ACCESS_NONE) return cli_failed(command, "the brokers have no remote.log.storage.url, or are too old");
-    if (view.access == STORE_ACCESS_OWNER || view.access == STORE_ACCESS_UNCLAIMED) {
-        (void)printf("There is nothing to take over.\n");
-        return CLI_OK;
-    }
-    if (!ask_to_take_over(view.access, is_confirmed)) return cli_failed(command, "not confirmed: nothing was changed (scripts use --yes)");
+    if (view.access == STORE_ACCESS_OWNER || view.access == STORE_ACCESS_UNCLAIMED)
+        return print_store_result(command, "unchanged", "There is nothing to take over.");
+    if (!ask_to_take_over(cli_has(command, "--json") ? stderr : stdout, view.access, is_confirmed))
+        return cli_failed(command, "not confirmed: nothing was changed (scripts use --yes)");
     if (!order_takeover(client, arena_printf(client_arena(client), "%lld", (long long)view.generation)))
         return cli_failed(command, "%s", client_reason(client));
     return await_takeover(command, client);
@@ -128,6 +151,7 @@ int command_store(int argc, char **argv)
         BOOTSTRAP_OPTIONS(&bootstrap),
         {"--timeout-ms", "MS", "how long to wait for the brokers (30000)", .number = &bootstrap.timeout_ms},
         {"--yes", NULL, "do not ask", .flag = &is_confirmed, .letter = 'y'},
+        CLI_OPTION_JSON(NULL),
     };
     struct cli_command command = {.name = "store",
                                   .usage = USAGE,

@@ -6,7 +6,9 @@
 
 #include "broker/cli/backup/repack.h"
 #include "broker/cli/backup/set_aside_files.h"
+#include "broker/client/terminal.h"
 #include "broker/storage/log/log_aside.h"
+#include "common/json.h"
 #include "common/map.h"
 #include "common/os/os.h"
 
@@ -240,6 +242,21 @@ static bool take_aside_batch(struct job *job, void *context, const struct record
     return record_batch_is_transactional(batch) ? repack_without_txn(job, batch, take_plain_aside, r) : take_plain_aside(job, r, batch);
 }
 
+static void put_aside_result(const struct aside_restore *r)
+{
+    struct json json = {.print = terminal_print_json};
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "topic", slice_str(r->route.name));
+    json_put_number(&json, "partition", r->aside.partition);
+    json_put_number(&json, "restored", r->restored);
+    json_put_known(&json, "first_offset", r->restored > 0 ? r->first_offset : -1);
+    json_put_number(&json, "restored_earlier", r->earlier);
+    json_put_number(&json, "aborted", r->aborted);
+    json_put_number(&json, "undecided", r->undecided);
+    json_put_number(&json, "damaged_bytes", (int64_t)r->aside.bad_bytes);
+    json_end(&json);
+}
+
 static void print_aside_result(const struct aside_restore *r)
 {
     (void)printf("Restored %lld records to %s-%d", (long long)r->restored, r->route.name, r->aside.partition);
@@ -262,12 +279,13 @@ bool set_aside_restore(const struct backup_options *options)
                     (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
                     job_run(&job, step_get_producer_id, &r);
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
-    if (is_ready) print_aside_result(&r);
+    if (is_ready) (options->is_json ? put_aside_result : print_aside_result)(&r);
+    FILE *advice = options->is_json ? stderr : stdout;
     bool is_whole = r.aside.bad_bytes == 0;
     if (ok && !is_whole)
-        (void)printf("Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
+        (void)fprintf(advice, "Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
     else if (ok)
-        (void)printf("Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
+        (void)fprintf(advice, "Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
     else
         (void)fprintf(stderr, "skiff set-aside: %s\n%s\n", job.reason,
                       is_ready ? "The same command resumes after the last request that was answered." : "Nothing was restored.");

@@ -71,6 +71,9 @@ cp "$aside"/*.log "$work/twice/00000000000000000031.log"
 matches "and files that overlap" "the files overlap.*Nothing was restored.*status 1" "$(set_aside "${restore[@]}" "$work/twice")"
 matches "restore appends them" "Restored 5 records to kept-0, from offset 40 on.*status 0" "$(set_aside "${restore[@]}" "$aside")"
 matches "a second run adds nothing" "Restored 0 records.*earlier run has restored 5.*status 0" "$(set_aside "${restore[@]}" "$aside")"
+matches "also as JSON" '^\{"topic":"kept","partition":0,"restored":0,"first_offset":null,"restored_earlier":5,[^}]*\}$' \
+  "$("$tools/skiff" set-aside "${restore[@]}" "$aside" --json 2>/dev/null)"
+matches "as are the records" '^\{.*"payload":"plain-1".*\}.status 0$' "$(set_aside print "$aside" --json)"
 same "consumers get both histories" "$(seq -f third-%g 10; seq -f plain-%g 3; seq -f txn-%g 2)" "$(consume | tail -n +31)"
 same "with keys and headers" "key kind=plain" "$(kcat -q -b "$bootstrap" -C -e -t kept -o 40 -c 1 -f '%k %h')"
 

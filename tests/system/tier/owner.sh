@@ -18,6 +18,7 @@ begin_topic
 must "which leave the brokers" await_slowly offset_is years earliest-local '== 100'
 check "doctor finds one store" await_slowly doctor_says "all brokers see the same object store.*status 0"
 matches "there is nothing to take over" "nothing to take over.*status 0" "$(answer_of store take-over)"
+matches "also as JSON" '^(\{"node":[0-2],"store":"[^"]+"\}.){3}\{"result":"unchanged"\}.status 0$' "$(answer_of store take-over --json)"
 
 mkdir "$work/elsewhere"
 must "one node gets another directory" use_store 2 "$work/elsewhere"
