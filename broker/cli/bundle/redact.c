@@ -31,7 +31,8 @@ static bool is_secret_name(struct slice name)
         size_t size = strlen(ENDS[i]);
         if (name.n >= size && strncasecmp((const char *)name.p + name.n - size, ENDS[i], size) == 0) return true;
     }
-    return str_begins_with(name, "user_"); /* in JAAS, the password of a user */
+    /* In JAAS, the password of a user; in a URL of Azure, its signature. */
+    return str_begins_with(name, "user_") || slice_equal_str(name, "sig");
 }
 
 /* In a properties file, a backslash at the end of a line continues the value. */
@@ -54,8 +55,10 @@ static size_t find_named_secret(struct slice text, size_t *hidden)
     size_t name_size = at;
     if (!is_secret_name(slice_make(text.p, name_size))) return 0;
     while (at < min_size(text.n, name_size + NAME_BYTES_MAX) && text.p[at] && strchr(" \t\"'\\", text.p[at])) at++;
-    if (at == text.n || (text.p[at] != '=' && text.p[at] != ':')) return 0;
-    at++;
+    if (at < text.n && (text.p[at] == '=' || text.p[at] == ':'))
+        at++;
+    else if (at == name_size || !str_begins_with(text, "--")) /* only an option has a blank in place of these */
+        return 0;
     bool is_null = slice_equal_str(slice_make(text.p + at, count_bytes_before(text, at, " ,}\r\n")), "null");
     if (!is_null) *hidden = count_value_bytes(text, at);
     return at;

@@ -47,6 +47,8 @@ def test_bundle():
     secrets = [
         'sasl.jaas.config = Plain required username="a" password="a sesame";',
         "s3.secret.key: sesame",
+        "ran tool --password sesame",
+        "GET /bucket?sv=1&sig=sesame",
         'JAAS entry user_ann="sesame"',
         "cannot reach https://ann:se@sesame@store.example/bucket",
         '{"client_secret":"sesame"}',
