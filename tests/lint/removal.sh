@@ -26,6 +26,8 @@ allowed=(
   # Files of commands: archives, repaired indexes, locks, the audit log.
   cli/backup/archive.c:create_archive_file cli/backup/archive.c:write_manifest cli/offline/audit_files.c:audit_replace
   cli/offline/check_log.c:open_audited_lock cli/server_stop.c:remove_pid_file process/audit_file.c:rotate_audit_file
+  # Profiles, and a bundle that could not be written to its end.
+  cli/profiles.c:run_profile_delete cli/profiles.c:write_profile_file cli/bundle/bundle.c:save_bundle
   # The user has asked for a data directory that goes with the process.
   process/data_place.c:remove_throwaway_entry cli/command/local_cluster.c:remove_visited_path
 )
