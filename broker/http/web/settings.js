@@ -49,6 +49,20 @@ function openSettingDialog(owner, name, { setting, source, value, sensitive }) {
   });
 }
 
+/** Brokers describe the settings that Kafka lacks only where they are set. @type {(owner: string, name: string) => void} */
+function openNewSettingDialog(owner, name) {
+  openDialog({
+    title: 'Add a setting',
+    submit: 'Save',
+    text: `For the ${owner} ${name}: one that the list lacks${owner === 'topic' ? ', such as schema.check' : ''}.`,
+    fields: [field('Setting', input('setting', { required: true })), field('Value', input('value', {}), UNITS_HINT)],
+    async run(values) {
+      await post(`commands/${owner}/config`, { name, argument: `${values.setting}=${values.value}` });
+      return `${values.setting} is set.`;
+    },
+  });
+}
+
 /** Those that are set come first. @type {(owner: 'topic' | 'group' | 'node', name: string) => import('./parts.js').Child} */
 export function settingsView(owner, name) {
   /** @type {import('./table.js').Column[]} */
@@ -65,5 +79,6 @@ export function settingsView(owner, name) {
     const rows = [...output].sort((a, b) => rank(a) - rank(b) || a.setting.localeCompare(b.setting));
     return table(columns, rows, { textOf: (row) => row.setting });
   }
-  return [el('div.row', filterField('Filter by name')), live(withQuery(`commands/${owner}/config`, { name }), EVERY_MS, render)];
+  const add = button('Add a setting', () => openNewSettingDialog(owner, name));
+  return [el('div.row', filterField('Filter by name'), add), live(withQuery(`commands/${owner}/config`, { name }), EVERY_MS, render)];
 }

@@ -111,8 +111,9 @@ def case_a_topic_is_created_and_changed():
     tab.submit("Edit", "Save", "43200000 (12 h)", row="retention.ms\t259200000", value="12h")
     tab.check_screens("topic-settings")
     tab.submit("Edit", "Save", "back to its default", row="max.message.bytes", unset=True)
+    tab.submit("Add a setting", "Save", "schema.check is set", setting="schema.check", value="none")
     own = {row["setting"]: row["value"] for row in get("/commands/topic/config?name=orders") if row["source"] == "topic"}
-    assert own == {"retention.ms": "43200000"}, own
+    assert own == {"retention.ms": "43200000", "schema.check": "none"}, own
     tab.activate("Partitions")
     tab.submit("Add partitions", "Add", "Partitions\n3", partitions=3)
     tab.check_screens("topic-partitions")
