@@ -210,7 +210,10 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
 {
     struct visit *visit = mem_alloc(sizeof *visit);
     site->visits++;
-    *visit = (struct visit){.site = site, .connection = connection, .order = site->order, .began_ms = admin_now_ms()};
+    visit->site = site;
+    visit->connection = connection;
+    visit->order = site->order;
+    visit->began_ms = admin_now_ms();
     visit->order.route = (uint32_t)route;
     (void)snprintf(visit->address, sizeof visit->address, "%s", http_connection_address(connection));
     if (session) memcpy(visit->session_id, session->id, sizeof visit->session_id);

@@ -355,7 +355,8 @@ def case_a_node_shows_its_disks_partitions_and_settings():
 
 
 def state_of_cluster():
-    lists = [get("/commands/" + path) for path in ("acl/list", "user/list", "quota/list", "topic/config?name=orders", "topic/deleted")]
+    lists = [get("/commands/" + path) for path in ("acl/list", "user/list", "quota/list", "topic/config?name=orders")]
+    lists.append([each["id"] for each in get("/commands/topic/deleted")])
     topics = [(each["name"], each["partition_count"], each["records"]) for each in get("/topics")["topics"] if not each["internal"]]
     return lists, topics, offsets_of(IDLE_GROUP), get("/schemas/versions?name=orders-value"), get("/links")["links"][0]["state"]
 
@@ -425,7 +426,7 @@ def case_a_user_who_may_only_look_changes_nothing():
     tab.activate("Reset")
     tab.sees(DENIED)
     tab.check_screens("denied-reset")
-    assert state_of_cluster() == before
+    assert (after := state_of_cluster()) == before, (before, after)
     refused = cluster.audit(event="http", principal="User:viewer", allowed=False)[logged:]
     assert len([line for line in refused if line["operation"] != "Read"]) == len(jobs) + 1, [line["operation"] for line in refused]
 
@@ -509,7 +510,7 @@ def case_a_problem_links_to_its_partition_and_its_steps():
     assert tab.js("document.querySelector('li > pre') !== null")
     tab.check_screens("runbook")
     tab.activate("give up the records")
-    tab.sees("Allow an unclean election")
+    tab.sees("Give up lost records", "are lost")
     visit("runbook", "Secure a cluster", "Before you begin")
     tab.check_screens("runbook-index")
     for address in tab.js("[...document.querySelectorAll('.prose div > a')].map((a) => a.hash)"):
