@@ -40,9 +40,9 @@ static void survey_for_page(struct page_job *job, struct cluster_view *view, str
     }
     /* Without a controller both of these would only wait for their timeouts. */
     if (job->order.outlook.controller >= 0) {
-        *laggards = page_find_laggards(job, PAGE_LAG_MAX);
-        view_load_quorum(view);
+        view_load_quorum(view); /* first, because a request about a group may get stuck on the same connection */
         if (view->is_denied) view->active_controller = job->order.outlook.controller;
+        *laggards = page_find_laggards(job, PAGE_LAG_MAX);
     }
     view_load_versions(view);
 }

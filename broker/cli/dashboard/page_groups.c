@@ -100,6 +100,7 @@ struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max)
     (void)group_list(job->client, &listings, &count);
     int64_t until_ms = page_now_ms(job) + LAGGARDS_MS;
     for (size_t i = 0; i < count && page_now_ms(job) <= until_ms; i++) {
+        if (slice_equal_str(listings[i].type, "share")) continue; /* its offsets are on other brokers, which may be down */
         struct arena_mark mark = arena_mark(job->arena);
         struct page_group group = {.listing = &listings[i], .rows = {.arena = job->arena}};
         struct group_description described;

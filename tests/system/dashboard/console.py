@@ -26,6 +26,7 @@ NOTE = {"name": "note", "type": ["null", "string"], "default": None}
 cluster = SecuredCluster(3, {"transaction.partition.verification.enable": "false", "default.replication.factor": 3, "num.shards": 2})
 cluster.nodes[1].settings["admin.http.command.config"] = cluster.admin_config
 cluster.start()
+started_s = time.monotonic()
 skiff = cluster.skiff
 api = Visitor(cluster.nodes[0])
 assert api.log_in("admin") == 200
@@ -245,6 +246,7 @@ def case_a_group_shows_members_and_rebalances():
 
 def case_a_group_is_reset_after_a_preview():
     skiff("group", "reset", IDLE_GROUP, "--topic", "orders:0", "--to", 10, "--yes")
+    skiff("topic", "create", "__share_group_state", "--replica-assignment", 2)  # goes offline with that node later
     skiff("group", "reset", "workers", "--share", "--topic", "orders:0", "--to", 60, "--yes")
     visit("topics/orders?tab=groups", "empty\t0\t53", "share")
     tab.check_screens("topic-groups")
@@ -497,9 +499,10 @@ def case_each_change_is_in_the_audit_log_with_its_user():
 
 def case_a_problem_links_to_its_partition_and_its_steps():
     skiff("topic", "create", "single", "--replica-assignment", ",".join("2" if n == 57 else "0" for n in range(60)))
-    skiff("topic", "delete", "clicks", "--yes")
+    skiff("topic", "delete", "clicks", "--if-exists", "--yes")
     cluster.nodes[2].process.kill()
-    visit("overview", "Partition single-57 has no leader", "Node 2 does not answer, so its part is missing")
+    visit("overview", "such as single-57, have no leader", "active controller\n", "Node 2 does not answer, so its part is missing")
+    tab.misses("no active controller")
     tab.check_screens("overview-trouble")
     tab.activate("Partition single-57")
     tab.until(lambda: (tab.js("document.querySelector('tr.marked')?.innerText") or "").startswith("57\toffline"), "the marked row")
@@ -517,7 +520,8 @@ def case_a_problem_links_to_its_partition_and_its_steps():
         tab.js(f"location.hash = {json.dumps(address)}")
         tab.until(lambda: tab.js("document.querySelector('.prose details') !== null"), address)
         assert not any(mark in tab.text() for mark in ("```", "](", "**", "<!--")), tab.text()
-    visit("groups/workers", "Lag in records")
+    visit("groups", "workers")
+    assert eventually(lambda: time.monotonic() > started_s + 61, 90)  # nodes that start within a minute get no warning
     cluster.nodes[2].start()
     visit("overview", "min ago, so its part before that is missing")
 
