@@ -5,7 +5,8 @@
     new_files.py [BASE]
 
 A file of BASE stays old through every move that git sees as a rename: at least half of it is unchanged in the commit that moves it.
-clang-tidy needs build/inc and build/gen, which `make lint-new` makes.
+clang-tidy needs build/inc and build/gen, which `make lint-new` makes. LINT_QUICK=1 leaves out its path-sensitive analyzer, which takes
+two thirds of its time.
 """
 
 import os
@@ -97,9 +98,10 @@ def run_clang_tidy(tool: str, files: list[str]) -> str:
     """A new header is checked as a file of its own, so no header needs to be reported where it is included."""
     flags = ["-xc", "-std=c17", "-D_GNU_SOURCE", "-Ibuild/gen"]
     flags += ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]  # the full depth, as in `make lint`, takes 5 s a file
+    checks = ["--checks=-clang-analyzer-*"] if os.environ.get("LINT_QUICK") else []
 
     def check(path: str) -> str:
-        return findings_of(tool, "--quiet", "--header-filter=^$", path, "--", *flags, *include_flags(path))
+        return findings_of(tool, "--quiet", *checks, "--header-filter=^$", path, "--", *flags, *include_flags(path))
 
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return "".join(pool.map(check, files))
