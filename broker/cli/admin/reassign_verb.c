@@ -184,7 +184,7 @@ static bool execute_planned_moves(struct reassign_run *run, const struct move_op
            TOOL_FAIL(tool, "%zu partition(s) are not where they should be: their moves were cancelled or have failed", different);
 }
 
-static bool is_partition_moving(const struct reassign_run *run, const struct partition_entry *now)
+static bool has_pending_reassignment(const struct reassign_run *run, const struct partition_entry *now)
 {
     for (int32_t r = 0; r < now->replicas.count; r++)
         if (reassign_future(run, now, now->replicas.at[r])) return true;
@@ -200,7 +200,7 @@ static bool cancel_planned_moves(struct reassign_run *run)
         has_work |= all->configs[i].value.n && str_ends_with(TEXT_OF_SLICE(run->tool->arena, all->configs[i].name), ".throttled.replicas");
     for (size_t i = 0; i < run->plan.count; i++) {
         run->plan.at[i] = run->current.at[i];
-        has_work |= is_partition_moving(run, &run->current.at[i]);
+        has_work |= has_pending_reassignment(run, &run->current.at[i]);
     }
     return !has_work || (reassign_cancel_moves(run) && reload_move_state(run) && lift_own_throttle(run));
 }
