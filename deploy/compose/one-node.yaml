@@ -1,4 +1,4 @@
-# One node with the schema registry and the dashboard, without authentication. docs/operate/containers.md has the addresses.
+# One node with the schema registry and the console, without authentication. docs/operate/containers.md has the addresses.
 name: skiff
 services:
   kafka:

@@ -1,4 +1,4 @@
-# Three nodes, each with the schema registry and the dashboard, without authentication. Any one of them may fail.
+# Three nodes, each with the schema registry and the console, without authentication. Any one of them may fail.
 # Clients on the host use localhost:9092,localhost:9093,localhost:9094. Containers, also these, use kafka:19092.
 name: skiff-cluster
 

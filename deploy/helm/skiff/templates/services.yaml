@@ -59,6 +59,8 @@ kind: Service
 {{ include "skiff.metadata" (list . "-dashboard") }}
 spec:
   selector: {{ toJson $selector }}
+  # A session of the console lives on one node.
+  sessionAffinity: ClientIP
   ports:
     - {name: http, port: 9644}
 {{- end }}
