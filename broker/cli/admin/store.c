@@ -105,7 +105,8 @@ static bool ask_to_take_over(FILE *out, enum store_access access, bool is_confir
     char line[64];
     if (access == STORE_ACCESS_OTHER_CLUSTER || access == STORE_ACCESS_BEHIND)
         (void)fputs("The other cluster can then no longer copy or delete there, and its groups' offsets in the store are overwritten.\n"
-                    "Restore what you need of it first.\n", out);
+                    "Restore what you need of it first.\n",
+                    out);
     if (is_confirmed) return true;
     (void)fputs("Type \"take over\" to go on: ", out);
     (void)fflush(out);
