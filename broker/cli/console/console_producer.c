@@ -19,7 +19,7 @@ static int run_console_producer(struct console *console)
 {
     const struct cli_command *command = console->command;
     const char *reader = cli_value(command, "--line-reader"), *codec = cli_value(command, "--compression-codec");
-    struct console_producer producer = {.lines = {.sender = {console, cli_value(command, "--topic"), "line"},
+    struct console_producer producer = {.lines = {.sender = {.console = console, .topic = cli_value(command, "--topic"), .unit = "line"},
                                                   .send = send_formatted_line,
                                                   .is_synchronous = cli_has(command, "--sync")}};
     struct sender *sender = &producer.lines.sender;

@@ -158,7 +158,7 @@ static int run_consume(struct console *console)
 int command_consume(int argc, char **argv)
 {
     struct consume_run run = {.access.partition = ALL_PARTITIONS,
-                              .lines = {&run.console, &run.access},
+                              .lines = {.console = &run.console, .access = &run.access},
                               .columns = "value",
                               .from_ms = NOT_GIVEN,
                               .until_ms = NOT_GIVEN,

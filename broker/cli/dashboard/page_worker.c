@@ -103,13 +103,23 @@ static void limit_worker(void)
     (void)close(score);
 }
 
+/* An empty file instead of /dev/null, which a root with only the binary in it does not have. */
+static bool empty_stdin(void)
+{
+    int empty = os_anonymous_file("empty");
+    if (empty < 0) return false;
+    bool is_replaced = dup2(empty, STDIN_FILENO) >= 0;
+    (void)close(empty);
+    return is_replaced;
+}
+
 /* The order stays mapped until the process ends. It has secrets, so it is taken off stdin, which a command may read. */
 static bool read_page_order(struct page_job *job)
 {
     off_t size = lseek(STDIN_FILENO, 0, SEEK_END);
     if (size < (off_t)sizeof job->order) return false;
     const uint8_t *bytes = mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, STDIN_FILENO, 0);
-    if (bytes == MAP_FAILED || !freopen("/dev/null", "r", stdin)) return false;
+    if (bytes == MAP_FAILED || !empty_stdin()) return false;
     memcpy(&job->order, bytes, sizeof job->order);
     if (job->order.route >= ARRAY_COUNT(worker_routes) || job->order.parameter_count > PAGE_PARAMETERS_MAX) return false;
     struct reader r = reader_make(slice_make(bytes + sizeof job->order, (size_t)size - sizeof job->order));
