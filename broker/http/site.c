@@ -330,6 +330,8 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     const struct web_session *session = is_login ? NULL : site_login_find_session(&site->login, connection, &site->sessions);
     const char *refusal = session ? NULL : site_access_refusal(&site->access, need);
     if (need >= PAGE_NEEDS_CHANGE && !token) return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
+    if (is_login && microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0)
+        return site_refuse(connection, HTTP_BAD_REQUEST, "send user and password in the body, not in the URL, which proxies log");
     /* A user whose session has ended must not go on with the rights of visitors without noticing it. */
     if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
         return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);

@@ -62,6 +62,7 @@ def forged_requests():
     same("nor reads anything", 403, status_of(admin, "/topics/t/records", X_Skiff_Token=None))
     same("nor does the token alone, or another's", [401, 401], [creates(Cookie=None), creates(Cookie=viewer.headers["Cookie"])])
     same("Host and Origin are checked in a session", [403, 403], [creates(Origin="https://other.example"), creates(Host="other.example")])
+    same("a password in the URL is refused", 400, status_of(guest, "/session?password=admin-secret", {"user": "admin"}))
     same("a form cannot log in", 403, status_of(guest, "/session", {"user": "admin", "password": "admin-secret"}, X_Skiff_Token=None))
     same("none of these has created the topic", 404, status_of(admin, "/topics/forged"))
 
