@@ -55,8 +55,9 @@ static bool fetch_topic_settings(struct tool *tool, struct state_entry *topics, 
 /* A partition has more replicas than its share while it moves, so the smallest number counts. */
 static struct state_entry entry_of_topic(struct arena *arena, const struct metadata_response_topics *topic)
 {
-    struct state_entry entry = {
-        .kind = STATE_TOPIC, .title = arena_text(arena, topic->name), .topic = {.partitions = topic->partitions_count, .replication_factor = INT32_MAX}};
+    struct state_entry entry = {.kind = STATE_TOPIC,
+                                .title = arena_text(arena, topic->name),
+                                .topic = {.partitions = topic->partitions_count, .replication_factor = INT32_MAX}};
     for (int32_t i = 0; i < topic->partitions_count; i++)
         entry.topic.replication_factor = min_i32(entry.topic.replication_factor, topic->partitions[i].replica_nodes_count);
     return entry;

@@ -9,7 +9,7 @@ import time
 
 import secured_node
 import wire_cases as w
-from rig import finish, matches, reserve_port, same, write
+from rig import check, finish, matches, reserve_port, same, write
 from secured_node import User
 from wire_peer import Peer
 
@@ -44,6 +44,17 @@ def send_in_transaction(topic, name, values, commits):
         peer.insist("InitProducerId", 4, init)  # succeeds when the markers are written
 
 
+def test_terminal():
+    name = "which cannot control a terminal"
+    try:
+        screen, terminal = pty.openpty()
+    except OSError:
+        check(f"{name} # SKIP no pseudo-terminal can be opened here", True)
+        return
+    subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
+    same(name, b"\\x1B[2J\\n\\xFF\r\n", os.read(screen, 100))
+
+
 def test_produce():
     create("plain", 3)
     same(
@@ -58,9 +69,7 @@ def test_produce():
     same("and has a tombstone", [("x", "1"), ("y", None)], [(each["key"], each["value"]) for each in read])
     admin.lines("produce", "plain", "-p", 0, "--file", "-", data=b"\x1b[2J\n\xff")
     same("a whole file is one value", b"\x1b[2J\n\xff\n", admin.run("consume", "plain", "-e", "-p", 0).stdout)
-    screen, terminal = pty.openpty()
-    subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
-    same("which cannot control a terminal", b"\\x1B[2J\\n\\xFF\r\n", os.read(screen, 100))
+    test_terminal()
     matches("a typo creates no topic", r"^1 .*no topic plian \(did you mean plain\?\)", admin.run("produce", "plian", "a").said)
     matches("nor reads one", "^1 .*no topic plian", admin.run("consume", "plian").said)
     matches("a partition must exist", "^1 .*partitions 0 to 2", admin.run("produce", "plain", "a", "-p", 3).said)
