@@ -12,7 +12,7 @@
 
 struct record_walker {
     struct decompressor *decompressor;
-    uint8_t window[WINDOW];
+    uint8_t *window; /* WINDOW bytes; NULL before the first compressed batch, so that an idle shard does not hold them */
 };
 
 struct record_walker *record_walker_create(void)
@@ -26,6 +26,7 @@ void record_walker_destroy(struct record_walker *walker)
 {
     if (!walker) return;
     decompressor_destroy(walker->decompressor);
+    mem_free(walker->window);
     mem_free(walker);
 }
 
@@ -285,6 +286,7 @@ struct record_walk record_walk(struct record_walker *walker, const struct record
     struct record_walk out = {.max_timestamp = NO_TIMESTAMP};
     struct stream s = {.p = records.p, .end = records.p + records.n, .behind = records.n};
     if (!is_open && record_batch_compression(batch) != COMPRESSION_NONE) {
+        if (!walker->window) walker->window = mem_alloc(WINDOW);
         s = (struct stream){.p = walker->window, .end = walker->window, .walker = walker};
         s.err = decompressor_begin(walker->decompressor, record_batch_compression(batch), records, rules->decompressed_max);
     }
