@@ -101,9 +101,10 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
-LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static compat oracle compat-clients compat-suites soak
-INSTALLING_GOALS := check nightly compat-all $(LONG_TARGETS)
-ifneq ($(filter-out clean help version deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
+LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static test-readme compat oracle \
+                compat-clients compat-suites soak
+INSTALLING_GOALS := check long nightly compat-all $(LONG_TARGETS)
+ifneq ($(filter-out clean help version long-list long-status deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)
 MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
   $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null 2>&1 || echo '<$(h)>'))))
@@ -265,7 +266,7 @@ version:
 # them, finds none, and takes everything that includes them for up to date.
 VIEWS := $(foreach f,$(FOLDERS),$(addprefix $(subst /,.,$f):,$(SEES_$f)))
 VIEWED := $(CURDIR) $(VIEWS) $(wildcard $(FOLDERS:=/*.h) $(FOLDERS:=/*.def))
-ifneq ($(filter-out clean help version,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help version long-list long-status,$(or $(MAKECMDGOALS),all)),)
 ifneq ($(shell cat build/inc/.done 2>/dev/null),$(strip $(VIEWED)))
 $(shell rm -rf build/inc; mkdir -p build/inc/tests $(addprefix build/inc/,$(subst :,/,$(VIEWS))))
 $(shell ln -s $(addprefix $(CURDIR)/,common proto controller broker deploy tests) build/inc/tests; shopt -s nullglob; \
@@ -323,8 +324,8 @@ deps: ## install the Debian packages that build and tests need
 
 # deploy/local-cluster.sh asks the nodes through the probe.
 all: $(B)/skiff $(B)/probe ## build the skiff binary (MODE=release|debug|asan|tsan|cov)
-clean: ## remove build/
-	rm -rf build
+clean: ## remove build/, except the copies in which long targets run
+	rm -rf $(filter-out build/long,$(wildcard build/*))
 help:
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
 	@echo 'docs/internals/testing.md has the targets for single kinds of tests.'

@@ -6,6 +6,9 @@ $CK_TAP_LOG_FILE_NAME (libcheck does), or else on stdout. A program that exits w
 breaks its own plan (`1..N`) counts as one more failed test. With CI=true, so does each skip that tests/skips.txt does not allow.
 
 The last line is `N passed, N failed, N skipped`. The exit status is 1 if a test failed or none passed.
+
+For tests/long.py a run can pause. The file $TEST_JOURNAL keeps the results, and a program that is in it does not run again. After
+$TEST_DEADLINE, in seconds since 1970, no further program starts; the exit status is 3 if some are left.
 """
 
 import argparse
@@ -17,9 +20,11 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
+from support.runner.journal import Journal  # noqa: E402
 from support.runner.program import Program  # noqa: E402
 from support.runner.report import Report, read_allowed_skips  # noqa: E402
-from support.runner.schedule import Slots, run_all  # noqa: E402
+from support.runner.schedule import Slots, run_all, sort_longest_first  # noqa: E402
+from support.runner.supervise import Outcome  # noqa: E402
 from support.runner.times import read_times, write_times  # noqa: E402
 
 TESTS = Path(__file__).resolve().parent
@@ -61,6 +66,14 @@ def list_programs(options: argparse.Namespace) -> list[Program]:
     return list({program.text: program for program in programs}.values())
 
 
+def leave_out_ended(programs: list[Program], journal: Journal, report: Report) -> list[Program]:
+    ended = {result.program: result for result in journal.results()}
+    for program in programs:
+        if program.text in ended:
+            report.count(ended[program.text])
+    return [program for program in programs if program.text not in ended]
+
+
 def main() -> int:
     options = parse_arguments()
     os.environ["SKIFF_PROFILE"] = ""  # no test may reach the cluster of its user's current profile
@@ -70,13 +83,26 @@ def main() -> int:
     report = Report(read_allowed_skips(options.skips) if os.environ.get("CI", "") not in ("", "false") else None)
     slots = Slots(computing=options.cores, waiting=max(1, round(options.cores * options.scripts_per_core)))
     known = read_times(TESTS / "times.txt") | read_times(options.times)
+    # The variables are taken out of the environment, because some programs start a runner of their own.
+    journal, deadline = Journal(Path(os.environ.pop("TEST_JOURNAL", os.devnull))), float(os.environ.pop("TEST_DEADLINE", "inf"))
+    programs = leave_out_ended(sort_longest_first(list_programs(options), known), journal, report)
+
+    def on_end(program: Program, outcome: Outcome) -> bool:
+        result = report.add(program, outcome)
+        journal.add(result)
+        return result.failed == 0
+
     try:
-        run_all(list_programs(options), known, slots, options.limit, options.output, report.add)
+        left = run_all(programs, slots, options.limit, deadline, options.output, on_end)
     except KeyboardInterrupt:
         print("interrupted")
         return 130
     finally:
         write_times(options.times, read_times(options.times) | report.times)
+    if left:
+        journal.pause()
+        print(f"The time of this part is over, and {len(left)} programs are left.")
+        return 3
     return report.finish(options.name, time.monotonic() - began)
 
 

@@ -79,9 +79,18 @@ compat-suites: ## long: the own test-suites of six clients (SUITES='NAME ...': o
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(foreach suite,$(SUITES),'tests/compat/suites/run.sh $(suite)')
 compat-all:
-	@MAKE='$(MAKE_COMMAND)' CLIENTS='$(ALL_CLIENTS)' tests/support/nightly.sh compat compat-clients
+	@$(MAKE_COMMAND) --no-print-directory --keep-going CLIENTS='$(ALL_CLIENTS)' compat compat-clients
+test-readme: ## long: the commands of the README in a fresh clone
+	@deploy/deps.sh tests
+	@tests/run.py --name $@ -t 3600 tests/system/install/readme.sh
 
-nightly: ## all long targets, one after the other
-	@MAKE='$(MAKE_COMMAND)' tests/support/nightly.sh $(LONG_TARGETS) test-readme $(if $(LIBRDKAFKA),check-librdkafka)
+long: ## 40 minutes of the long target that has waited longest, in a copy of the commit (TARGETS='NAME ...': of these)
+	@tests/long.py part $(TARGETS)
+nightly: ## all long targets to their end, in copies of the commit (TARGETS='NAME ...': only these)
+	@tests/long.py whole $(TARGETS)
+long-status: ## say which long targets have not passed on this commit
+	@tests/long.py check
+long-list:
+	@printf '%s\n' $(LONG_TARGETS)
 
-.PHONY: test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)
+.PHONY: long-status long-list test release-build release-tests asan-servers check-build threads-build $(INSTALLING_GOALS)

@@ -82,10 +82,9 @@ check-tiered check-restore: check-tier
 test-runbook: check-runbook
 check-integration: $(filter $(SYSTEM_TESTS),$(CHECK_RUN))
 check-kernel-tls: $(call system,security/kernel_tls)
-test-readme: $(call system,install/readme)
 test-cross: $(call system,install/arm64)
 test-packages: $(call system,install/testcontainers install/fresh_clone)
-check-integration check-kernel-tls test-cross test-packages test-readme: release-build
+check-integration check-kernel-tls test-cross test-packages: release-build
 	tests/run.py --name $@ -t 3600 $(filter %.sh,$^)
 .PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
-        check-examples check-integration check-kernel-tls test-cross test-packages test-readme
+        check-examples check-integration check-kernel-tls test-cross test-packages

@@ -3,6 +3,7 @@
 import math
 import multiprocessing
 import os
+import time
 from collections.abc import Callable
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
@@ -44,16 +45,20 @@ def may_start(program: Program, waiting: list[Program], running: list[Program], 
 
 
 def run_all(
-    programs: list[Program], known: dict[str, Seconds], slots: Slots, limit: int, output: Path, on_end: Callable[[Program, Outcome], bool]
-) -> None:
-    """`on_end` returns whether the program has passed. What needs a failed build does not run, and fails."""
-    waiting = sort_longest_first(programs, known)
+    programs: list[Program], slots: Slots, limit: int, deadline: float, output: Path, on_end: Callable[[Program, Outcome], bool]
+) -> list[Program]:
+    """Starts the programs in their order. `on_end` returns whether one has passed. What needs a failed build does not run, and fails.
+
+    After the deadline, in seconds since 1970, no program starts; those that are left are returned. The first ones start in any case, so
+    that each run gets somewhere.
+    """
+    waiting, is_late = list(programs), False
     running: dict[Connection, tuple[Program, BaseProcess]] = {}
     context = multiprocessing.get_context("fork")
     try:
-        while waiting or running:
+        while running or (waiting and not is_late):
             for program in list(waiting):
-                if may_start(program, waiting, [other for other, _ in running.values()], slots):
+                if not is_late and may_start(program, waiting, [other for other, _ in running.values()], slots):
                     waiting.remove(program)
                     receiver, sender = context.Pipe(duplex=False)
                     supervisor = context.Process(target=supervise, args=(program, limit, output, sender))
@@ -68,11 +73,13 @@ def run_all(
                     for dependent in [other for other in waiting if other.needs is program]:
                         waiting.remove(dependent)
                         on_end(dependent, outcome_without_run("not run, since its build failed"))
+            is_late = time.time() >= deadline
     finally:
         for _, process in running.values():
             process.terminate()
         for _, process in running.values():
             process.join()
+    return waiting
 
 
 def outcome_without_run(trouble: str) -> Outcome:
