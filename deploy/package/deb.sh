@@ -4,7 +4,8 @@
 command -v dpkg-shlibdeps >/dev/null || fail "dpkg-shlibdeps is missing: install dpkg-dev"
 
 # Commit ids have no order. With the time in front of them, apt takes a later commit for an upgrade.
-version=$RELEASE+$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)${COMMIT:+.$COMMIT}
+# A tilde sorts a prerelease before its release.
+version=${RELEASE/-/\~}+$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)${COMMIT:+.$COMMIT}
 tree=$stage/debian/tmp
 docs=$tree/usr/share/doc/skiff
 libraries=()

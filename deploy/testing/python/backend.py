@@ -44,8 +44,14 @@ def record_line(path: str, content: bytes) -> str:
     return f"{path},sha256={digest},{len(content)}\n"
 
 
+def read_version() -> str:
+    """A wheel's name needs the spelling of PEP 440, such as 0.3.0a1 for 0.3.0-alpha.1."""
+    release: str = re.findall(r"(?m)^RELEASE := (\S+)", (ROOT / "Makefile").read_text("utf-8"))[0]
+    return release.replace("-alpha.", "a").replace("-beta.", "b").replace("-rc.", "rc")
+
+
 def write_wheel(program: str, platforms: str, folder: str) -> str:
-    (version,) = re.findall(r"(?m)^RELEASE := (\S+)", (ROOT / "Makefile").read_text("utf-8"))
+    version = read_version()
     info = f"skiff_kafka-{version}.dist-info"
     tags = "".join(f"Tag: py3-none-{platform}\n" for platform in platforms.split("."))
     files = {

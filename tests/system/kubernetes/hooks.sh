@@ -55,4 +55,4 @@ check "a setting in extraEnv is refused" refuses 'no effect' render --set 'extra
 # shellcheck disable=SC2016 # a placeholder
 check "variables that the node reads are not" render --set 'extraEnv[0].name=KAFKA_OPTS,extraEnv[1].name=KAFKA_KEY' \
   --set-json 'config={"ssl.key.password": "${env:KAFKA_KEY}"}'
-check "the manual has the image's tag" grep -F "$(render | grep -om1 'skiff:[0-9]*\.[0-9.]*')" "$root/docs/operate/kubernetes.md"
+check "the manual has the image's tag" grep -F "$(render | grep -om1 'skiff:[0-9]*\.[-0-9a-z.]*')\`" "$root/docs/operate/kubernetes.md"

@@ -20,6 +20,10 @@ run_tests() {
 
 dist=$root/build/dist must "the jar installs" as_the_manual_says "mvn install"
 cp "$work"/repository/skiff/skiff-kafka/*/*.jar "$bare/app/lib"
+version=$(basename "$work"/repository/skiff/skiff-kafka/*/)
+maven_lib=$(command mvn --batch-mode --version | sed -n 's/^Maven home: //p')/lib
+check "Maven sorts $version before its release" shows "^ *$version (<|== ${version%-*}$)" \
+  java -cp "$maven_lib/*" org.apache.maven.artifact.versioning.ComparableVersion "$version" "${version%-*}"
 {
   echo 'import static org.junit.jupiter.api.Assertions.*; import org.junit.jupiter.api.*; import org.junit.jupiter.api.extension.*;'
   manual_block "class OrdersTest"

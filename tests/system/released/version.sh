@@ -7,7 +7,7 @@ compiled() { plain_make "$root" -n all "$@" | sed -n 's/.* -c -o [^ ]* //p' | gr
 
 version=$("$skiff" --version)
 version=${version#skiff }
-matches "--version" '^[0-9]+\.[0-9]+\.[0-9]+(\+[0-9a-f]{7})?$' "$version"
+matches "--version" '^[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)\.[0-9]+)?(\+[0-9a-f]{7})?$' "$version"
 start_cluster 1 --set admin.http.listener=127.0.0.1:0
 check "node list tells the same" shows " ${version/+/[+]} " "$skiff" node list --bootstrap-server "$bootstrap"
 http=$(http_of 0)
