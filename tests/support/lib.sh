@@ -10,12 +10,14 @@ scenario=$(basename "$0" .sh)
 work=$root/build/integration/$scenario${TEST_SUFFIX-}
 tools=$root/build/release
 probe=$tools/probe
+linters=${XDG_CACHE_HOME:-~/.cache}/skiff/linters # deploy/deps.sh fills it
 built_skiff=$root/build/${SKIFF_BUILD:-release}/skiff
 skiff=${SKIFF_SERVER:-$built_skiff}
 client_program=$tools/failover-client
 . "$root/deploy/demo/steer.sh"
 . "$root/deploy/free-ports.sh"
 . "$root/tests/support/silence.sh"
+. "$root/tests/support/features.sh"
 export PYTHONPATH=$root/tests/support:$root/tests/compat PYTHONDONTWRITEBYTECODE=1
 export SKIFF_PROFILE=   # no test may reach the cluster of its user's current profile
 export SKIFF_CORES=1 # nodes have the same shards, and so the same folders, on every machine

@@ -1,7 +1,8 @@
 # Sourced in place of lib.sh: machines of their own, as network namespaces on a bridge. The scenario starts over in a new namespace, so the
 # host's network is not touched. A machine that is cut off gets no sign of it: its link stays up and nothing passes.
 [[ ${CUT_OFF_INSIDE:-} ]] || {
-  reason=$(unshare --net true 2>&1) || { echo "1..0 # SKIP $(basename "$0" .sh): no network namespaces here: $reason"; exit 0; }
+  . "$(dirname "${BASH_SOURCE[0]}")/features.sh"
+  require_features network-namespaces
   CUT_OFF_INSIDE=1 exec unshare --net "$0" "$@"
 }
 # shellcheck source=tests/support/lib.sh

@@ -15,12 +15,15 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 import transcript as transcripts
+from features import UNSHARE_AS_ANY_USER as UNSHARE
+from features import why_lacking
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 PAGES = [page for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))] if transcripts.has_steps(page)]
-UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
+FEATURE_OF = {"root": "mount-namespaces", "cgroup": "memory-cgroups", "namespaces": "sandboxes", "script": "pseudo-terminals"}
 COMMAND_SECONDS = 180
 REPEAT_SECONDS = 60
 SETUP_SKIPS = 77  # the exit status of a client's setup that lacks something
@@ -121,14 +124,10 @@ def why_missing(need):
     if need == "released":
         script = 'root=$0 && . "$root/tests/system/released/lib.sh" && build_released e05a83b || echo "$why_not"'
         return subprocess.check_output(["bash", "-c", script, ROOT], text=True).strip()
-    if need == "root":
-        return "it needs root" if os.geteuid() else ""
-    if need == "cgroup":
-        tried = subprocess.run(["bash", "-c", '. "$0" && make_group 1048576 && remove_group', ROOT / "tests/support/cgroup.sh"])
-        return "no memory cgroup can be made here" if tried.returncode else ""
-    if need == "namespaces":
-        tried = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True)
-        return f"no namespaces here: {tried.stderr.strip()}" if tried.returncode else ""
+    if need in FEATURE_OF and (reason := why_lacking(FEATURE_OF[need])):
+        return reason
+    if need in ("root", "cgroup", "namespaces"):
+        return ""
     return "" if shutil.which(need, path=os.environ["PATH"] + ":/usr/sbin:/sbin") else f"{need} is not installed"
 
 

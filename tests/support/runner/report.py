@@ -1,5 +1,6 @@
 """Reads what a program has reported, decides whether it has passed, and prints the lines and the sum."""
 
+import os
 import re
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
@@ -14,6 +15,7 @@ from support.runner.times import Seconds
 RESULT = re.compile(r"(not )?ok\b")
 PLAN = re.compile(r"1\.\.(\d+)")
 SKIP = re.compile(r"# *SKIP\b", re.IGNORECASE)
+LACKS = re.compile(r"# SKIP .*this machine lacks ([\w-]+):")  # as support/features.py says it
 LINES_SHOWN = 60
 LINES_REPEATED = 8
 
@@ -91,11 +93,14 @@ class Report:
     def __init__(self, allowed_skips: list[AllowedSkip] | None) -> None:
         """Without a list, any skip is allowed."""
         self.allowed_skips = allowed_skips
+        self.missing_features = os.environ.get("MISSING_FEATURES", "").split()  # .ci/run has probed and reported these
         self.passed = self.failed = self.skipped = 0
         self.failed_programs: dict[str, list[str]] = {}
         self.times: dict[str, Seconds] = {}
 
     def is_allowed(self, program: Program, skip: str) -> bool:
+        if (lacks := LACKS.search(skip)) and lacks[1] in self.missing_features:
+            return True
         return self.allowed_skips is None or any(
             fnmatchcase(program.command[0], allowed.programs) and allowed.text in skip for allowed in self.allowed_skips
         )

@@ -5,7 +5,7 @@
 cd "$work" || exit 1
 
 program() { printf '%s\n' '#!/usr/bin/env bash' "${@:2}" >"$1" && chmod +x "$1"; } # NAME LINE...
-run() { CI=${IN_CI-} "$root/tests/run.py" -o output.d --times seconds --skips skips "$@"; }
+run() { CI=${IN_CI-} MISSING_FEATURES=${MISSING-} "$root/tests/run.py" -o output.d --times seconds --skips skips "$@"; }
 verdict() { # ARGUMENT...: the last line, and the status
   local status=0
   run "$@" >said 2>&1 || status=$?
@@ -58,6 +58,37 @@ echo './skipped | no kernel module | CI cannot load one' >skips
 same "nor the same in another program" "1 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./skipping)"
 echo './skipping | no kernel module' >skips
 matches "a line without a reason is refused" 'skips:1: expected .*status 1' "$(IN_CI=true verdict ./skipping)"
+
+# ---- features and .ci/run --------------------------------------------------------------------------------------------
+: >skips
+mkdir bin
+program bin/strace '[[ ${CAN_TRACE-} ]] || { echo "not permitted" >&2; exit 1; }'
+program tracing ". '$root/tests/support/features.sh'" 'require_features ptrace' 'echo ok'
+PATH=$work/bin:$PATH
+same "a test runs where its feature is" "1 passed, 0 failed, 0 skipped, status 0" "$(CAN_TRACE=1 IN_CI=true verdict ./tracing)"
+same "CI=true alone allows no skip for a feature" "2 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./good ./tracing)"
+same "it is allowed once the feature is known to be missing" "2 passed, 0 failed, 1 skipped, status 0" \
+  "$(IN_CI=true MISSING='ipv6 ptrace' verdict ./good ./tracing)"
+same "but not if only another one is" "2 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true MISSING=ipv6 verdict ./good ./tracing)"
+same "nor is any other skip" "2 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true MISSING=ptrace verdict ./good ./skipped)"
+fails "a feature that does not exist is no skip" "0 passed, 1 failed, 0 skipped" ". '$root/tests/support/features.sh'" 'require_features x'
+
+mkdir -p project/{.ci,deploy,tests/support}
+cp "$root/.ci/run" project/.ci
+cp "$root"/tests/support/{features.py,cgroup.sh} project/tests/support
+program project/deploy/deps.sh 'exit "${DEPS_STATUS-0}"'
+program bin/make 'echo "make $*, without: $MISSING_FEATURES"'
+ci() { "$1/.ci/run" 2>&1 | paste -sd '|'; echo "status ${PIPESTATUS[0]}"; } # CHECKOUT
+matches "a source archive gets one line" '^ci: this is not a git clone[^|]*status 1$' "$(ci project)"
+must "a project with two commits" env GIT_CONFIG_GLOBAL=/dev/null bash -ec 'cd project; git init -q; git add .
+  for n in 1 2; do git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m $n; done
+  git clone -q --depth 1 "file://$PWD" ../shallow'
+matches "a shallow clone gets one line" '^ci: this is a shallow clone[^|]*git fetch --unshallow[^|]*status 1$' "$(ci shallow)"
+matches "a missing tool ends the run before the build" '^.status 1$' "$(DEPS_STATUS=1 ci project)"
+matches "a missing feature gets a line, and its name reaches the tests" \
+  'skipped, because this machine lacks ptrace: it needs [^|]*\(not permitted\)\|.*check, without: [^|]*ptrace.*status 0' "$(ci project)"
+check "a feature that the machine has gets neither" lacks ptrace env CAN_TRACE=1 project/.ci/run
+rm -r bin
 
 # ---- order -----------------------------------------------------------------------------------------------------------
 mkfifo meeting

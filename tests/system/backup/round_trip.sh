@@ -52,12 +52,12 @@ check "chosen topics are saved" backup "$work/some" --topic 'empt*' --topic odd
 same "and no others" "emptied empty odd" "$(restore --verify "$work/some" | sed -n 's/^checked \(.*\):.*/\1/p' | xargs)"
 cramped() (trap '' XFSZ && ulimit -f 100 && backup "$@")
 refuses "a write that fails" "cannot write .*codecs/1: File too large.*is unfinished" cramped "$work/cramped"
-if strace -o /dev/null true 2>/dev/null; then
+if reason=$(why_lacking ptrace); then
   strace -y -e trace=fsync,/rename -o "$work/calls" "$tools/skiff" backup "$work/traced" --topic odd --bootstrap-server "$bootstrap" >/dev/null
   same "files and names are durable before the manifest appears" "0 odd records traced ${work##*/} manifest.new rename traced" \
     "$(sed -n -e 's|^fsync(.*/\(.*\)>).*|\1|p' -e 's/^rename.*/rename/p' "$work/calls" | xargs)"
 else
-  skip "files and names are durable before the manifest appears" "strace does not work here"
+  skip "files and names are durable before the manifest appears" "$reason"
 fi
 must "the cluster is destroyed" cluster clean
 check "the backup is checked without a cluster" restore --verify "$saved"

@@ -9,6 +9,7 @@ import time
 
 import secured_node
 import wire_cases as w
+from features import why_lacking
 from rig import check, finish, matches, reserve_port, same, write
 from secured_node import User
 from wire_peer import Peer
@@ -46,11 +47,10 @@ def send_in_transaction(topic, name, values, commits):
 
 def test_terminal():
     name = "which cannot control a terminal"
-    try:
-        screen, terminal = pty.openpty()
-    except OSError:
-        check(f"{name} # SKIP no pseudo-terminal can be opened here", True)
+    if reason := why_lacking("pseudo-terminals"):
+        check(f"{name} # SKIP {reason}", True)
         return
+    screen, terminal = pty.openpty()
     subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
     same(name, b"\\x1B[2J\\n\\xFF\r\n", os.read(screen, 100))
 

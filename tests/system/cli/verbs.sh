@@ -2,5 +2,5 @@
 # The verbs of topic, group, acl, user, quota, txn, node and cluster on one secured node; prompts and progress on a terminal.
 # shellcheck source=tests/support/rig.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
-python3 -c 'import pty; pty.openpty()' 2>/dev/null || skip_all "no pseudo-terminal can be opened here"
+require_features pseudo-terminals
 python3 -B "$test_folder/$scenario.py" "$work" "$skiff" "$built_skiff" "$@"

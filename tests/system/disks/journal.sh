@@ -45,7 +45,7 @@ if dd if="$segment" of=/dev/null iflag=direct bs=4096 count=1 2>/dev/null; then
   must "after a clean stop it needs no journal" cluster restart 0 --wait
   check "every record is in the file" has_all
 else
-  skip "a failed flush is repaired" "this file system cannot read past the page cache"
+  skip "a failed flush is repaired" "this file system cannot read past the page cache; $(why_lacking direct-io)"
 fi
 
 must "still more are acknowledged" fill_journal

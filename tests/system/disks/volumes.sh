@@ -1,18 +1,15 @@
 # Sourced first by tests whose nodes have small volumes: runs the test once more in a mount namespace of its own, where they are tmpfs.
 if [[ -z ${TEST_VOLUMES-} ]]; then
-  for flags in "--mount" "--map-root-user --mount"; do
-    # shellcheck disable=SC2086
-    unshare $flags mount -t tmpfs none /mnt 2>/dev/null || continue
-    TEST_VOLUMES=$(mktemp -d)
-    export TEST_VOLUMES
-    # shellcheck disable=SC2086
-    unshare $flags "$0" "$@"
-    status=$?
-    rmdir "$TEST_VOLUMES"/* "$TEST_VOLUMES"
-    exit "$status"
-  done
-  echo "1..0 # SKIP $(basename "$0" .sh): no volumes can be mounted here"
-  exit 0
+  . "$(dirname "${BASH_SOURCE[0]}")/../../support/features.sh"
+  require_features sandboxes
+  flags=(--mount)
+  ((EUID == 0)) || flags+=(--map-root-user)
+  TEST_VOLUMES=$(mktemp -d)
+  export TEST_VOLUMES
+  unshare "${flags[@]}" "$0" "$@"
+  status=$?
+  rmdir "$TEST_VOLUMES"/* "$TEST_VOLUMES"
+  exit "$status"
 fi
 
 give_volume() { # NODE SIZE: before it starts

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # The container image without a container engine: its own scripts in a chroot, as its own user, in a network of their own.
 if [[ ${1:-} != inside ]]; then
-  reason=$(unshare --net --mount busybox true 2>&1) || { echo "1..0 # SKIP image: needs root and busybox: $reason"; exit 0; }
+  . "$(dirname "${BASH_SOURCE[0]}")/../../support/features.sh"
+  require_features mount-namespaces
+  command -v busybox >/dev/null || { echo "1..0 # SKIP image: busybox is not installed"; exit 0; }
   exec unshare --net "$0" inside
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"

@@ -4,7 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 . "$root/tests/system/net/crowd.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the bounds are Skiff's"
-(($(ulimit -n) >= 4096)) || skip_all "needs 4096 open files (ulimit -n is $(ulimit -n))"
+require_features open-files
+(($(ulimit -n) >= 4096)) || ulimit -Sn 4096
 
 start_cluster 1 --set queued.max.request.bytes=8388608 --set socket.request.max.bytes=4194304
 address=$(address_of 0)

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # On most machines localhost means ::1 and 127.0.0.1. A listener with a name listens on every address of that name.
 [[ ${LOCALHOST_INSIDE:-} ]] || {
-  reason=$(unshare --net --mount true 2>&1) || { echo "1..0 # SKIP localhost: no namespaces here: $reason"; exit 0; }
+  . "$(dirname "${BASH_SOURCE[0]}")/../../support/features.sh"
+  require_features mount-namespaces ipv6
   LOCALHOST_INSIDE=1 exec unshare --net --mount "$0" "$@"
 }
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"

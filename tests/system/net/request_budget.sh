@@ -9,7 +9,8 @@ limit=$((64 << 20)) rounds=${BUDGET_ROUNDS:-1}
 
 peak_kb() { awk '$1 == "VmHWM:" { print $2 }' "/proc/$1/status"; }
 
-make_group "$limit" || skip_all "no memory cgroup can be made here (needs root, and the memory controller)"
+require_features memory-cgroups
+must "a memory cgroup is made" make_group "$limit"
 cat >"$work/server" <<END
 #!/usr/bin/env bash
 echo \$\$ >$group/cgroup.procs

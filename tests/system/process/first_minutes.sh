@@ -3,7 +3,7 @@
 # it, a terminal that is closed, a directory that Kafka's own tool has formatted.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff starts without a config"
-getent hosts localhost >/dev/null || skip_all "this machine cannot resolve localhost"
+require_features localhost
 
 export XDG_DATA_HOME=$work/home TMPDIR=$work/tmp
 unset STATE_DIRECTORY

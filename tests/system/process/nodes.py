@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import subprocess
@@ -11,6 +10,7 @@ import sys
 import urllib.request
 from pathlib import Path
 
+from features import why_lacking
 from rig import SERVER, WORK, check, eventually, finish, matches, same, tool
 
 PORT = int(sys.argv[4])
@@ -100,8 +100,8 @@ def flushes(*options):
 
 
 def test_flushes():
-    if not shutil.which("strace"):
-        print("ok - flushes # SKIP strace is not installed")
+    if reason := why_lacking("ptrace"):
+        print(f"ok - flushes # SKIP {reason}")
         return
     check("a temporary cluster does not flush", not flushes("--nodes", "1"))
     check("unless log.flush.policy is set", flushes("--nodes", "1", "--override", "log.flush.policy=fsync"))

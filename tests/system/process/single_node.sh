@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff starts without a config"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-getent hosts localhost >/dev/null || skip_all "this machine cannot resolve localhost"
+require_features localhost
 (exec 3<>/dev/tcp/127.0.0.1/9092) 2>/dev/null && skip_all "port 9092 is in use on this machine"
 
 export XDG_DATA_HOME=$work/home

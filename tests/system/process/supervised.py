@@ -12,6 +12,8 @@ import threading
 import time
 import traceback
 
+from features import why_lacking
+
 SKIFF, PROBE = sys.argv[1:3]
 FOR_TESTS = ["--port", "0", "--print-bootstrap", "--exit-with-parent"]
 PATIENCE_S = 60
@@ -95,7 +97,7 @@ def stopped_thread(pid, name):
     thread = pid if name == "main" else next(
         int(task.name) for task in pathlib.Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text().strip() == name)
     if ptrace(seize, thread, None, None) != 0:
-        raise Skipped("this system does not let a process debug its child")
+        raise Skipped(why_lacking("ptrace") or "a thread of the node cannot be stopped")
     ptrace(interrupt, thread, None, None)
     os.waitpid(thread, all_threads)
     try:

@@ -2,7 +2,7 @@
 # Large batches pass by the page cache. A node is killed while its segment ends in padding, and a release and today's node recover that.
 . "$(dirname "${BASH_SOURCE[0]}")/upgrade.sh"
 . "$root/tests/system/released/saved.sh"
-[[ $(findmnt -no FSTYPE -T "$work") =~ ext4|xfs ]] || skip_all "direct writes need ext4 or XFS"
+require_features direct-io
 
 segment=$data/saved-0/00000000000000000000.log
 count=0

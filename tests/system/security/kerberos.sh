@@ -4,7 +4,7 @@
 . "$root/tests/support/kdc.sh"
 . "$root/tests/compat/kafka-env.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
-getent hosts localhost >/dev/null || skip_all "localhost has no address"
+require_features localhost
 use_kdc
 if [[ ${1-} == --kafka ]]; then
   reason=$(kafka_missing)

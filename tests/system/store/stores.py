@@ -10,6 +10,8 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from features import why_lacking
 from store_kit import KEY_ID, SECRET, TOOLS, Skip, response, run_tests, wait_until
 
 # ---- a directory ----
@@ -65,8 +67,8 @@ def test_old_drafts_are_removed_and_nothing_else(kit):
 
 
 def test_a_put_flushes_its_file_before_the_name_and_then_each_directory(kit):
-    if not shutil.which("strace") or subprocess.run(["strace", "-o", "/dev/null", "true"], check=False).returncode:
-        raise Skip("strace is missing, or may not trace")
+    if reason := why_lacking("ptrace"):
+        raise Skip(reason)
     trace, root = kit.write("trace"), os.path.realpath(os.path.dirname(kit.write("root/other")))
     subprocess.run(["strace", "-fy", "-o", trace, "-e", "trace=fsync,/^rename", f"{TOOLS}/store-call", f"file://{root}"], check=True,
                    input=b"put a/b/c x\n", stdout=subprocess.DEVNULL, env={**os.environ, "ASAN_OPTIONS": "detect_leaks=0"})
