@@ -24,8 +24,8 @@ CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/logins link/selecti
 DEPLOY_RUN += $(call system,link/verified link/tiered)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes confined limits examples dockerfile))
-CONTAINERS_RUN += $(filter tests/system/kubernetes/%,$(SYSTEM_TESTS))
-STATIC_RUN += $(call system,static/*) $(filter tests/system/packages/%,$(SYSTEM_TESTS))
+CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
+STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 

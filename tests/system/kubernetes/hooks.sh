@@ -1,27 +1,22 @@
 #!/usr/bin/env bash
 # The chart's rendered scripts without Kubernetes: one node and its hooks, in a network of their own.
 if [[ ${1:-} != inside ]]; then
-  . "$(dirname "$0")/../../support/lib.sh"
-  unshare --mount --net true 2>/dev/null || skip_all "Kubernetes needs root"
-  for program in ip jq; do command -v "$program" >/dev/null || skip_all "$program is not installed"; done
-  reason=$("$root/tests/support/container_parts.sh" kubernetes) || skip_all "$reason"
-  PATH=${skiff%/*}:${PARTS:-$root/build/parts}/kube/bin:$PATH KUBE_ADDRESS=127.0.0.1 unshare --mount --net "$0" inside
-  exit
+  . "$(dirname "$0")/../../support/features.sh"
+  require_features mount-namespaces localhost
+  exec unshare --mount --net "$0" inside
 fi
-. "$(dirname "$0")/lib.sh"
-trap leave EXIT # there are no pods' logs to save
+. "$(dirname "$0")/chart.sh"
+use_helm_alone
+PATH=${skiff%/*}:$PATH
 ip link set lo up
 echo 127.0.0.1 localhost kafka-skiff{,-0}."$domain" >hosts
 must "the services have names" mount --bind hosts /etc/hosts
-
-render() { helm template kafka "$chart" --set replicas=1 "$@"; }
 
 # Writes a ConfigMap's files into FOLDER/chart, with the pod's paths moved below FOLDER.
 unpack() { # FOLDER CONFIG-MAP HELM-ARGUMENT...
   local data file
   mkdir -p "$1/chart" && ln -sfn ../node/chart "$1/installed"
-  data=$(render "${@:3}" | kubectl patch --local -f - --type merge -p '{}' -o json |
-    jq --arg name "$2" 'select(.kind == "ConfigMap" and .metadata.name == $name).data' |
+  data=$(render_json --set replicas=1 "${@:3}" | jq --arg name "ConfigMap/$2" '.[$name].data' |
     sed -E "s#/(etc|run)/skiff|/var/lib/kafka/data#$work/$1#g")
   for file in $(jq -r 'keys[]' <<<"$data"); do jq -r --arg file "$file" '.[$file]' <<<"$data" >"$1/chart/$file"; done
 }
@@ -50,9 +45,3 @@ check "a rollback passes" hook apply "$first"
 check "and restores the retention" shows 'PartitionCount: 4.*retention.ms=-1' tool topics --describe
 check "a quota is set" hook apply 'quotas=[{"clientId": "batch", "config": {"producer_byte_rate": 10485760}}]'
 check "and the cluster has it" shows 'producer_byte_rate: 10M' tool export --only quotas
-
-check "a setting in extraEnv is refused" refuses 'no effect' render --set 'extraEnv[0].name=KAFKA_CFG_LOG_RETENTION_MS'
-# shellcheck disable=SC2016 # a placeholder
-check "variables that the node reads are not" render --set 'extraEnv[0].name=KAFKA_OPTS,extraEnv[1].name=KAFKA_KEY' \
-  --set-json 'config={"ssl.key.password": "${env:KAFKA_KEY}"}'
-check "the manual has the image's tag" grep -F "$(render | grep -om1 'skiff:[0-9]*\.[-0-9a-z.]*')\`" "$root/docs/operate/kubernetes.md"

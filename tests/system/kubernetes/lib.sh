@@ -2,7 +2,7 @@
 # Sourced by the chart's scenarios. Each starts again inside a Kubernetes of its own, with the image that `make image` has built.
 # The release is always `kafka`, in a namespace that enforces the policy `restricted`.
 [[ -z ${KUBE_ADDRESS:-} ]] || TEST_SUFFIX+=/test # below the outer run's folder
-. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/chart.sh"
 if [[ -z ${KUBE_ADDRESS:-} ]]; then
   unshare --mount --net --cgroup true 2>/dev/null || skip_all "Kubernetes needs root"
   for program in nft ip jq kcat curl openssl; do command -v "$program" >/dev/null || skip_all "$program is not installed"; done
@@ -11,10 +11,6 @@ if [[ -z ${KUBE_ADDRESS:-} ]]; then
   PARTS=${PARTS:-$root/build/parts} STATE=$work IMAGE=$image "$root/tests/support/kubernetes.sh" "$0"
   exit
 fi
-
-chart=$root/deploy/helm/skiff
-domain=default.svc.cluster.local
-bootstrap=kafka-skiff.$domain:9092
 cd "$work" || exit 1
 
 # The cluster ends with the script, so its state and the pods' logs are saved for a failed run.
@@ -30,20 +26,13 @@ trap 'save_state; leave' EXIT
 deploy() { helm upgrade --install kafka "$chart" --wait --timeout 4m "$@"; }
 # Helm's --wait may return while pods still stop.
 uninstall() { helm uninstall "$1" -n "$2" && await 60 lacks component=node kubectl get pods -n "$2" --show-labels; } # RELEASE NAMESPACE
-tool() { "$skiff" "$@" --bootstrap-server "$bootstrap"; }
 in_pod() { kubectl exec -i kafka-skiff-0 -- "$@"; }
 pod_field() { kubectl get pod "kafka-skiff-$1" -o "jsonpath={$2}"; } # ID PATH
 containers() { kubectl get pod kafka-skiff-{0,1,2} -o 'jsonpath={..containerID}'; }
 is_ready() { [[ $(pod_field "$1" '.status.containerStatuses[0].ready') == true ]]; }
-is_healthy() { shows "^healthy: $1 broker" tool health; } # BROKERS
 nodes() { tool node list --json | jq -r "[.nodes[] | $1] | join(\" \")"; } # JQ-FILTER
 nodes_are() { [[ $(nodes "$2") == "$1" ]]; } # EXPECTED JQ-FILTER
 http() { curl -fsS --max-time 10 "$@"; }
-
-refuses() { # REGEX COMMAND...: the command fails, and says so
-  local text
-  if text=$("${@:2}" 2>&1) || ! grep -qE -- "$1" <<<"$text"; then unexpected "$text"; fi
-}
 
 send_numbers() { seq 1000 | sed 's/.*/&\t&/' | tool console-producer --topic "$1" --reader-property parse.key=true; } # TOPIC
 has_numbers() { tool console-consumer --topic "$1" --from-beginning --max-messages 1000 --timeout-ms 30000 | sort -n | cmp - <(seq 1000); }

@@ -1,0 +1,29 @@
+# shellcheck shell=bash
+# What all tests of the chart share, with or without Kubernetes.
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+chart=$root/deploy/helm/skiff
+domain=default.svc.cluster.local
+bootstrap=kafka-skiff.$domain:9092
+
+tool() { "$skiff" "$@" --bootstrap-server "$bootstrap"; }
+is_healthy() { shows "^healthy: $1 broker" tool health; } # BROKERS
+
+refuses() { # REGEX COMMAND...: the command fails, and says so
+  local text
+  if text=$("${@:2}" 2>&1) || ! grep -qE -- "$1" <<<"$text"; then unexpected "$text"; fi
+}
+
+# For the tests without Kubernetes. They use the Helm of deploy/deps.sh, and the PyYAML that its yamllint has brought.
+use_helm_alone() {
+  local program
+  for program in "$linters/conda/bin/helm" "$linters/python/bin/yamllint" jq; do
+    command -v "$program" >/dev/null || skip_all "${program##*/} is not installed (deploy/deps.sh tests)"
+  done
+  export PATH=$linters/conda/bin:$PATH KUBECONFIG=/dev/null
+  cd "$work" || exit 1
+}
+render() { helm template kafka "$chart" "$@"; }
+render_json() { # HELM-ARGUMENT...: an object with the keys KIND/NAME
+  render "$@" | "$linters/python/bin/python" -c 'import json, sys, yaml
+json.dump({one["kind"] + "/" + one["metadata"]["name"]: one for one in yaml.safe_load_all(sys.stdin) if one}, sys.stdout)'
+}
