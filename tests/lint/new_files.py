@@ -159,6 +159,10 @@ def run_yamllint(tool: str, files: list[str]) -> str:
     return findings_of(tool, "--strict", "--format=parsable", "--config-data", rules, *files)
 
 
+def run_actionlint(tool: str, files: list[str]) -> str:
+    return findings_of(tool, "-no-color", "-oneline", *files)
+
+
 def report(tool: str | Path, run: Callable[[str, list[str]], str], files: list[str]) -> bool:
     name = Path(tool).name
     if not shutil.which(tool):
@@ -193,6 +197,7 @@ def main() -> int:
         report("gofmt", run_gofmt, go),
         report(LINTERS / "python/bin/hadolint", run_hadolint, [path for path in languages if Path(path).name == "Dockerfile"]),
         report(LINTERS / "python/bin/yamllint", run_yamllint, yaml),
+        report(LINTERS / "conda/bin/actionlint", run_actionlint, [path for path in yaml if path.startswith(".github/workflows/")]),
     ]
     print(f"1..{len(passed)}")
     return 0 if all(passed) else 1

@@ -31,6 +31,7 @@ FAULTS = [
     ("eslint", "tests/node-script", "#!/usr/bin/env node\nlet unused;\n", "no-unused-vars"),
     ("hadolint", "Dockerfile", "FROM debian\n", "DL3006"),
     ("yamllint", "deploy/twice.yaml", "a: 1\na: 2\n", "key-duplicates"),
+    ("actionlint", ".github/workflows/jobless.yml", "'on': push\n", '"jobs" section is missing'),
     ("tsc", "broker/untyped.js", UNTYPED_JS, "TS7006"),
     ("tsc", "deploy/types.d.ts", "export const a: Nowhere;\n", "TS2304"),
     ("clang-format-19", "deploy/Format.java", "class  Format {}\n", "clang-format-violations"),

@@ -1,4 +1,4 @@
-# A workflow for GitHub Actions, which reads it from .github/workflows. It keeps the files as an artifact, and publishes nothing.
+# Builds the files of a release. It keeps them as an artifact, and publishes nothing.
 name: release
 'on':
   push:
@@ -12,13 +12,15 @@ jobs:
     container: debian:12
     timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git default-jdk-headless maven
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make default-jdk-headless maven
       - uses: actions/checkout@v4
-      - uses: azure/setup-helm@v4
         with:
-          version: v4.2.0
+          fetch-depth: 0  # .ci/release looks for the commits of tests/long.txt
+          persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - run: deploy/deps.sh tests && deploy/deps.sh static
+      - name: Use the Helm that deploy/deps.sh has installed
+        run: echo ~/.cache/skiff/linters/conda/bin >>"$GITHUB_PATH"
       - run: .ci/release
         env:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
