@@ -267,7 +267,7 @@ version:
 # them, finds none, and takes everything that includes them for up to date.
 VIEWS := $(foreach f,$(FOLDERS),$(addprefix $(subst /,.,$f):,$(SEES_$f)))
 VIEWED := $(CURDIR) $(VIEWS) $(wildcard $(FOLDERS:=/*.h) $(FOLDERS:=/*.def))
-ifneq ($(filter-out clean help version long-list long-status,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help version long nightly long-list long-status,$(or $(MAKECMDGOALS),all)),)
 ifneq ($(shell cat build/inc/.done 2>/dev/null),$(strip $(VIEWED)))
 $(shell rm -rf build/inc; mkdir -p build/inc/tests $(addprefix build/inc/,$(subst :,/,$(VIEWS))))
 $(shell ln -s $(addprefix $(CURDIR)/,common proto controller broker deploy tests) build/inc/tests; shopt -s nullglob; \
