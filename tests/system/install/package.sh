@@ -20,6 +20,8 @@ else
 fi
 # An earlier commit of the same release, whose id sorts last.
 release=$(dpkg-deb --field "$package" Version | cut -d+ -f1)
+check "dpkg sorts $release after the packages of 0.2.0" dpkg --compare-versions "$release" gt 0.2.0+99999999999999
+[[ $release != *[a-z]* ]] || check "and before its release" dpkg --compare-versions "$release" lt "${release%[-~]*}"
 older=$(cd "$root" && SOURCE_DATE_EPOCH=1700000000 RELEASE=$release COMMIT=fffffff ARCH=$arch TOOL_PREFIX='' SYSROOT='' deploy/package/deb.sh "$skiff" "$work")
 "$hosts" copy 1 "$older" /srv/older.deb
 "$hosts" copy 1 "$package" /srv/newer.deb

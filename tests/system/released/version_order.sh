@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The tools of each package format sort this tree's version after 0.2.0, and a prerelease before its release. packages/java.sh asks Maven.
+# pip and npm sort this tree's version after 0.2.0, and a prerelease before its release. packages/java.sh asks Maven, and
+# install/package.sh asks dpkg.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 cd "$root" || exit 1
 release=$(sed -n 's/^RELEASE := //p' Makefile)
@@ -9,7 +10,6 @@ in_order() { # FORMAT VERSION IS-LOWER
   check "$1: $2 comes after 0.2.0" "$3" 0.2.0 "$2"
   [[ $release == "$final" ]] || check "$1: and before $final" "$3" "$2" "$final"
 }
-is_lower_for_dpkg() { dpkg --compare-versions "$1" lt "$2"; }
 is_lower_for_pip() {
   python3 -c 'import sys; from pip._vendor.packaging.version import Version; sys.exit(Version(sys.argv[1]) >= Version(sys.argv[2]))' "$@"
 }
@@ -18,14 +18,6 @@ is_lower_for_npm() { node -e 'process.exit(require(process.argv[1]).lt(process.a
 same "the chart has the version" "$release $release" "$(sed -nE 's/^(version|appVersion): //p' deploy/helm/skiff/Chart.yaml | xargs)"
 same "so have the packages in the manual" "$release" \
   "$(grep -ohP '(skiff(-kafka)?[-:]|skifftest(-|@v))\K\d+\.\d+\.\d+(-\w+\.\d+)?' docs/use/testing.md docs/operate/kubernetes.md | sort -u)"
-
-if command -v dpkg-shlibdeps >/dev/null; then
-  must "a deb is built" env SOURCE_DATE_EPOCH=1700000000 "RELEASE=$release" COMMIT=fffffff "ARCH=$(dpkg --print-architecture)" \
-    TOOL_PREFIX= SYSROOT= deploy/package/deb.sh "$skiff" "$work"
-  in_order deb "$(dpkg-deb --field "$work"/*.deb Version)" is_lower_for_dpkg
-else
-  skip "deb" "dpkg-dev is not installed"
-fi
 
 PATH=${XDG_CACHE_HOME:-~/.cache}/skiff/linters/python/bin:$PATH # Debian's Python has pip only in a virtual environment
 if python3 -c 'import pip' 2>/dev/null; then
