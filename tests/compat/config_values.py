@@ -116,6 +116,7 @@ MAY_DIFFER = [
     ("together", r".*;inter\.broker\.listener\.name=.*;security\.inter\.broker\.protocol=PLAINTEXT", "they agree"),
     ("together", r"process\.roles=controller.*;inter\.broker\.listener\.name=.*", "a controller has none"),
     ("(new )?topic", r"errors\.deadletterqueue\.group\.enable=.*", "Kafka 4.4 has it"),
+    ("(new )?topic", r"confluent\.(key|value)\.(schema\.validation|subject\.name\.strategy)=.*", "Confluent's names for schema.check"),
     ("(all )?brokers?", POOLS, "Kafka limits how far a pool grows at once; there are none here"),
     ("(all )?brokers?", r"log\.local\.retention\.ms=.*", "without effect"),
     # ---- Skiff takes less ----

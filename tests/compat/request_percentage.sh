@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # request_percentage (KIP-124) on a node of Skiff and of Apache Kafka: the same program under the same limit. Requests cost either what they
 # cost; what the limit leaves of the pace at which the client is served without one is the same share.
+# alone: a client that waits for a CPU asks too slowly to reach the limit
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
 . "$root/tests/system/net/crowd.sh"
 limits() { "$tools/limits" "$address" "$@"; }

@@ -1,7 +1,11 @@
 # Sourced by setups: fetch DIR BUILD copies the jars that DIR/pom.xml asks for to BUILD/libs, once.
 fetch() {
+  mkdir -p "$2"
+  # Scripts that share a folder run side by side, and without the lock one would remove what the other is copying.
+  (flock 9 && fetch_locked "$@") 9>"$2.lock" || exit
+}
+fetch_locked() {
   if ! cmp -s "$1/pom.xml" "$2/resolved"; then
-    mkdir -p "$2"
     rm -rf "$2/libs"
     if ! mvn -q -B --global-settings "$(dirname "${BASH_SOURCE[0]}")/central-only.xml" -f "$1/pom.xml" dependency:copy-dependencies \
       -DoutputDirectory="$2/libs" >"$2/maven.log" 2>&1; then
