@@ -53,7 +53,7 @@ producing() {
 }
 
 consuming() {
-  local consumer=(console-consumer "$server") type
+  local consumer=(console-consumer "$server") type records
   filter=sorted alike "consumer: all columns, in a group" CreateTime "${consumer[@]}" --include 'the.*|none\d' --from-beginning --max-messages 205 \
     --group SIDE $(properties formatter print.{timestamp,partition,offset,delivery,headers,key}=true key.separator=/ headers.separator=+ null.literal=nil)
   alike "consumer: an offset" 'Offset:4;' "${consumer[@]}" --topic ours --partition 2 --offset 3 --max-messages 2 --enable-systest-events \
@@ -70,9 +70,10 @@ sys.stdout.buffer.write(b"too::short\n")' | ours console-producer "$server" --to
     --key-deserializer $serialization.FloatDeserializer --value-deserializer $serialization.DoubleDeserializer
   alike "consumer: Bytes" 'x00' "${consumer[@]}" --key-deserializer $serialization.BytesDeserializer
   ours consumer-groups "$server" --delete --group ours >/dev/null
+  records=$(ours get-offsets "$server" --topic-partitions __consumer_offsets:0 | cut -d: -f3)
   for type in Offsets GroupMetadata; do
     filter=without_line_ends alike "consumer: ${type}MessageFormatter" '"value":null' console-consumer "$server" --topic __consumer_offsets \
-      --partition 0 --offset earliest --timeout-ms 5000 --formatter org.apache.kafka.tools.consumer.${type}MessageFormatter
+      --partition 0 --offset earliest --max-messages "$records" --formatter org.apache.kafka.tools.consumer.${type}MessageFormatter
   done
 }
 
