@@ -138,12 +138,15 @@ static void fill_fetched(struct group_request *request, const struct committed_o
     out->error_code = KAFKA_NONE;
 }
 
-/* False for an offset of an earlier topic of the same name, which was deleted. `id` is zero if no topic has the name now. */
+/* False for an offset of an earlier topic of the same name, which was deleted. `id` is zero if no topic had the name when the
+ * request came. */
 static bool is_of_topic(const struct group_shard *shard, const struct committed_offset *offset, struct uuid id)
 {
-    struct known_topic deleted;
+    const struct group_cluster *cluster = shard->config->cluster;
+    struct known_topic topic;
     if (uuid_is_zero(offset->topic_id)) return true;
-    return uuid_is_zero(id) ? !cluster_has_deleted(shard->config->cluster, offset->topic_id, &deleted) : uuid_equal(id, offset->topic_id);
+    if (!uuid_is_zero(id)) return uuid_equal(id, offset->topic_id);
+    return !cluster || cluster->topic_by_id(cluster, offset->topic_id, &topic); /* it may have been undeleted while the request waited */
 }
 
 static void fetch_asked(const struct group_shard *shard, const struct group *group, struct group_request *request)
