@@ -68,9 +68,12 @@ compat: ## long: Kafka's own tools and tests, the same requests to both, migrati
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(COMPAT_RUN)
 SEQUENCES ?= 10000
+# Programs of at least 3,000 sequences each: `make long` can pause between them, and each still has to reach every version.
+ORACLE_RUN = $(shell awk -v all=$(SEQUENCES) 'BEGIN { for (left = all < 3000 ? 1 : int(all / 3000); left; left--) { \
+  count = int((all - done) / left); printf "\"tests/compat/oracle/sequences.sh --seed %d --count %d\" ", done + 1, count; done += count } }')
 oracle: ## long: random sequences of requests to Skiff and Kafka (SEQUENCES=10000; Java and Maven)
 	@$(call PREPARE,long)
-	@tests/compat/oracle/sequences.sh --count $(SEQUENCES)
+	@tests/run.py --name $@ -t 7200 $(ORACLE_RUN)
 compat-clients: ## long: all clients on Skiff, three on Kafka too (CLIENTS=NAME,...: these on both)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(CLIENTS_RUN)

@@ -3,6 +3,7 @@ COMPAT_RUN += $(patsubst %,tests/compat/%.sh,cleaned_logs config_values coordina
                 request_percentage schemas/beside schemas/values streams_tests tools/beside) $(wildcard tests/compat/java_*.sh tests/compat/wire_*.sh)
 COMPAT_RUN += 'tests/compat/expectations.sh kafka' 'tests/compat/tutorial/run.py --with-java' tests/compat/oracle/sequences.sh
 CHECK_RUN += tests/compat/expectations.sh tests/compat/oracle/regressions.sh tests/compat/partition_txn.sh tests/compat/tutorial/fast.sh
+CHECK_RUN += tests/compat/oracle/test_allowed.py
 
 $(call tool, tests/compat/config_values.c, $(call archives,common/config))
 $(call tool, tests/compat/schema_answers.c, $(call archives,broker/registry/formats))

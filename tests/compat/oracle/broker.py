@@ -15,6 +15,7 @@ from wire_peer import CLOSED, SCHEMA, SILENT, Peer, Unready, header
 Message = dict[str, Any]
 USERS = 32
 USERS_PORT = 200  # above the first listener's
+WAIT_SECONDS = 30
 
 
 def attempts(seconds: float) -> Iterator[None]:
@@ -26,9 +27,9 @@ def attempts(seconds: float) -> Iterator[None]:
         yield
 
 
-def wait_for(what: str, condition: Callable[[], object], seconds: float = 10) -> None:
-    if not any(condition() for _ in attempts(seconds)):
-        raise Unready(f"waited {seconds} s for {what}")
+def wait_for(what: str, condition: Callable[[], object]) -> None:
+    if not any(condition() for _ in attempts(WAIT_SECONDS)):
+        raise Unready(f"waited {WAIT_SECONDS} s for {what}")
 
 
 def encode(api: str, version: int, body: Message, client_id: str = "oracle") -> bytes:

@@ -80,7 +80,7 @@ class Client:
     def response(self, number: int) -> Response:
         """Returns when the request has had all its effects."""
         request, connection = self.in_flight.pop(number)
-        for attempt, _ in enumerate(attempts(2)):
+        for attempt, _ in enumerate(attempts(10)):
             if attempt:
                 connection.sendall(self._encode(request))
             data = receive(connection)
@@ -112,6 +112,10 @@ class Client:
 
     def describe_classic(self, group: str) -> Message:
         return self.call("DescribeGroups", 0, Groups=[group])["Groups"][0]
+
+    def has_empty_group(self, group: str) -> bool:
+        kinds = [kind for kind in ("Consumer", "Streams") if any(request.api == f"{kind}GroupHeartbeat" for request in self.sent)]
+        return any(self.describe(kind, group)["GroupState"] == "Empty" for kind in kinds)
 
     def leave(self, kind: str, group: str, member: str) -> Message:
         return self.call(f"{kind}GroupHeartbeat", int(kind != "Streams"), GroupId=group, MemberId=member, MemberEpoch=-1)
@@ -149,10 +153,12 @@ class Client:
                 self._learn_topics()
         elif api in ("EndTxn", "InitProducerId") and body["TransactionalId"]:
             wait_for(f"{self.broker.name}'s markers", lambda: self._has_ended(body["TransactionalId"]))
+        elif api == "JoinGroup" and not body.get("MemberId"):  # a new group is described only once its record is committed
+            self.call("OffsetFetch", 7, GroupId=body["GroupId"], Topics=[], RequireStable=True)  # queues behind that record
         elif api == "LeaveGroup" and not self.left_during_rebalance:
             wait_for(f"{self.broker.name}'s group to become empty", lambda: not self._is_becoming_empty(body["GroupId"]))
         elif api == "ShareGroupHeartbeat" and not response["ErrorCode"] and body["MemberEpoch"] >= 0:
-            wait_for(f"{self.broker.name}'s share states", lambda: self._has_share_states(body["GroupId"]), 3)
+            wait_for(f"{self.broker.name}'s share states", lambda: self._has_share_states(body["GroupId"]))
         elif body.get("ShareSessionEpoch") == -1:
             self._share_states(body["GroupId"])  # queues behind the release of the session's records
 

@@ -6,15 +6,14 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from allowed import Rule, find_rule
+from allowed import judge
 from client import MAY_BLOCK, Client, Request, Response
 from conditions import Case
-from wire_diff import differences, short
 
 from broker import Message, attempts
 
 READ_ONLY = re.compile(r".*Describe.*|List.*|OffsetFetch")
-STALE_READ_SECONDS = 3
+STALE_READ_SECONDS = 10
 
 
 @dataclass
@@ -24,6 +23,7 @@ class Exchange:
     request: Request
     response: Response | None = None
     answered_after: int | None = None
+    met_empty_group: bool = False  # a JoinGroup with a member id, sent to an empty consumer or streams group
 
 
 class Difference(Exception):
@@ -37,12 +37,6 @@ class Difference(Exception):
 
 class Diverged(Exception):
     """An allowed difference has left the brokers in different states."""
-
-
-def difference_lines(kafka: Response, skiff: Response) -> list[str]:
-    if kafka == skiff:
-        return []
-    return [f"{path or 'the answer'}: Kafka {short(left)}, Skiff {short(right)}" for path, left, right in differences(kafka, skiff)]
 
 
 def differing_part(kafka: Any, skiff: Any, paths: str) -> Any:
@@ -64,7 +58,8 @@ class Comparison:
 
     def send(self, request: Request, on_response: Callable[[Message], None]) -> None:
         number = len(self.history)
-        self.history.append(Exchange(request))
+        is_rejoin = request.api == "JoinGroup" and bool(request.body["MemberId"])
+        self.history.append(Exchange(request, met_empty_group=is_rejoin and self.skiff.has_empty_group(request.body["GroupId"])))
         self.skiff.send(number, request)
         if request.api in MAY_BLOCK and self.kafka.describe_classic(request.body["GroupId"])["Members"]:
             self.kafka.send(number, request)
@@ -89,25 +84,19 @@ class Comparison:
         request = exchange.request
         exchange.answered_after = len(self.history) - 1
         may_lag = READ_ONLY.fullmatch(request.api) or (request.body.get("SubscribedTopicRegex") and request.body["MemberEpoch"] == 0)
-        rules: dict[str, Rule | None] = {}
         for attempt, _ in enumerate(attempts(STALE_READ_SECONDS if may_lag else 0)):
             if attempt:
                 self.kafka.send(number, request)
             exchange.response = self.kafka.response(number)
-            case = Case(request, exchange.response, skiff, self)
-            rules = {line: find_rule(case, line) for line in difference_lines(exchange.response, skiff)}
-            for rule in rules.values():
-                if rule and rule.scope == "sequence":
-                    self.allowed[rule.reason] += 1
-                    raise Diverged
-                if rule and rule.scope == "response":
-                    rules = {"": rule}
-            if all(rules.values()):
+            reasons, has_diverged, left = judge(Case(request, exchange.response, skiff, self))
+            if not left:
                 break
         else:
-            lines = [line for line, rule in rules.items() if not rule]
+            lines = list(map(str, left))
             raise Difference(request.api, lines, number, differing_part(exchange.response, skiff, " ".join(lines)))
-        self.allowed.update({rule.reason for rule in rules.values() if rule})
+        self.allowed.update(reasons)
+        if has_diverged:
+            raise Diverged
         if isinstance(exchange.response, dict):
             on_response(exchange.response)
 
@@ -115,5 +104,5 @@ class Comparison:
 def with_time_to_acquire(request: Request, skiff: Response) -> Request:
     """Kafka loads a share partition during the fetch. If Skiff has found records, Kafka may take longer to find them."""
     if request.api == "ShareFetch" and "FirstOffset" in repr(skiff):
-        return request._replace(body={**request.body, "MaxWaitMs": 3000})
+        return request._replace(body={**request.body, "MaxWaitMs": 8000})
     return request

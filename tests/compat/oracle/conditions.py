@@ -25,11 +25,14 @@ class Case(NamedTuple):
         history = [e for e in self.comparison.history if e.request is not self.request and re.fullmatch(api, e.request.api)]
         return [(e.request.body, e.response) for e in history if isinstance(e.response, dict)]
 
+    def is_about(self, group: str) -> bool:
+        return self.request.api == "ListGroups" or repr(group) in repr(self.request.body)
+
     def groups(self, *kinds: str) -> list[tuple[Message, Message]]:
-        """Kafka's and Skiff's description of each group that both have."""
+        """Kafka's and Skiff's description of each group that both have, and that the request is about."""
         clients = self.comparison.kafka, self.comparison.skiff
         sent = {(request.api, request.body.get("GroupId")) for request in clients[0].sent}
-        names = [(kind, group) for kind in kinds for api, group in sent if api == f"{kind}GroupHeartbeat"]
+        names = [(kind, group) for kind in kinds for api, group in sent if api == f"{kind}GroupHeartbeat" and self.is_about(group)]
         pairs = [tuple(client.describe(*name) for client in clients) for name in names]
         return [(kafka, skiff) for kafka, skiff in pairs if not kafka["ErrorCode"] and not skiff["ErrorCode"]]
 
@@ -109,8 +112,19 @@ def has_wrong_producer_epoch(case: Case) -> bool:
 # ---- classic, consumer and streams groups ----
 
 
+def partitions_told(response: Message) -> set[tuple[str, int]] | None:
+    """The partitions or tasks that a response assigns to its member, if it has an assignment."""
+    if response.get("ActiveTasks") is not None:
+        tasks = response["ActiveTasks"] + response["StandbyTasks"]
+        return {(task["SubtopologyId"], index) for task in tasks for index in task["Partitions"]}
+    if not isinstance(response.get("Assignment"), dict):
+        return None
+    topics = response["Assignment"].get("TopicPartitions") or response["Assignment"].get("AssignedPartitions", [])
+    return {(topic.get("Topic") or topic["TopicId"].partition("#")[0], index) for topic in topics for index in topic["Partitions"]}
+
+
 def assignors_chose_differently(case: Case) -> bool:
-    """Whether both assignors have covered the same partitions in a group of several members, but with other owners."""
+    """Whether both assignors have covered the same partitions, but with other owners, and the responses differ in only those."""
     clients = case.comparison.kafka, case.comparison.skiff
     symbols = {value: symbol for client in clients for symbol, value in client.symbols.values.items()}  # a client may have two members
     for groups in case.groups("Consumer", "Streams"):
@@ -125,7 +139,8 @@ def assignors_chose_differently(case: Case) -> bool:
             for group in groups
         )
         if kafka != skiff and sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff):
-            return True
+            told = partitions_told(case.kafka), partitions_told(case.skiff)
+            return None in told or told[0] ^ told[1] <= {owned[2:] for owned in kafka ^ skiff}
     return False
 
 
@@ -160,9 +175,18 @@ def has_both_protocols(case: Case) -> bool:
     return "JoinGroup" in apis and bool(apis & {"ConsumerGroupHeartbeat", "StreamsGroupHeartbeat"})
 
 
+def took_over_empty_group(case: Case) -> bool:
+    """Whether the request has made the first member of a group that the other protocol has used."""
+    if case.request.api == "JoinGroup":
+        return has_both_protocols(case)
+    is_alone = any(len(kafka["Members"]) == 1 for kafka, _ in case.groups("Consumer", "Streams"))
+    return has_both_protocols(case) and case.request.body["MemberEpoch"] == 0 and is_alone
+
+
 def has_later_epoch(case: Case) -> bool:
-    pairs = case.groups("Consumer", "Streams") if has_both_protocols(case) else []
-    return any(kafka[epoch] < skiff[epoch] for kafka, skiff in pairs for epoch in ("GroupEpoch", "AssignmentEpoch"))
+    """Whether Skiff's consumer group is one epoch ahead, and no more."""
+    pairs = case.groups("Consumer") if has_both_protocols(case) else []
+    return any(max(skiff[epoch] - kafka[epoch] for epoch in ("GroupEpoch", "AssignmentEpoch")) == 1 for kafka, skiff in pairs)
 
 
 def took_consumer_instance(case: Case) -> bool:
@@ -172,14 +196,9 @@ def took_consumer_instance(case: Case) -> bool:
 
 
 def stale_join_met_empty_group(case: Case) -> bool:
-    """Kafka drops the group without a record, so its reads still show it until the next commit. A heartbeat sees the latest state."""
-    refused = {body["GroupId"] for body, response in case.earlier("JoinGroup") if response["ErrorCode"] == 25 and response["MemberId"]}
-    kafka, skiff = case.comparison.kafka, case.comparison.skiff
-    return any(
-        skiff.describe(kind, group)["GroupState"] == "Empty" and kafka.leave(kind, group, "nobody")["ErrorCode"] == 69
-        for group in refused
-        for kind in ("Consumer", "Streams")
-    )
+    """Kafka drops the group without a record, so its reads still show it until the next commit."""
+    joins = [e for e in case.comparison.history if e.met_empty_group and e.request is not case.request]
+    return any(has_error(join.response, 25) and case.is_about(join.request.body["GroupId"]) for join in joins)
 
 
 def regex_may_be_stale(case: Case) -> bool:
@@ -188,34 +207,43 @@ def regex_may_be_stale(case: Case) -> bool:
     return any(request.is_restricted or request.api in ("CreateTopics", "DeleteTopics", "Metadata") for request in since)
 
 
-def refusal_left_group(case: Case) -> bool:
+def refused_commit_left_group(case: Case) -> bool:
     written: set[str] = set()
     for body, response in case.earlier("(Txn)?OffsetCommit|JoinGroup|.+Heartbeat"):
         if has_error(response, 0, 79):
             written.add(body["GroupId"])
-        elif has_error(response, 12) and (body["GroupId"] not in written or case.earlier("DeleteGroups")):
-            return True
-    heartbeats = case.earlier("ConsumerGroupHeartbeat")
-    return has_both_protocols(case) and any(body["MemberEpoch"] == 0 and has_error(response, 81) for body, response in heartbeats)
+        elif has_error(response, 12) and case.is_about(body["GroupId"]):
+            if body["GroupId"] not in written or case.earlier("DeleteGroups"):
+                return True
+    return False
+
+
+def follows_refused_upgrade(case: Case) -> bool:
+    """Whether the latest request, which was sent while this one was blocked, is a join of the consumer protocol to the full group."""
+    last = case.comparison.history[-1]
+    return last.request.api == "ConsumerGroupHeartbeat" and has_error(last.response, 81) and case.is_about(last.request.body["GroupId"])
 
 
 def was_downgraded(case: Case) -> bool:
+    """Whether the last member of the consumer protocol has left classic ones, or was replaced by one."""
     members: set[tuple[str, str]] = set()
     has_classic = False
     for body, response in case.earlier("JoinGroup|ConsumerGroupHeartbeat"):
-        member = body["GroupId"], body.get("InstanceId") or body["MemberId"]
-        if response["ErrorCode"]:
+        if response["ErrorCode"] or not case.is_about(body["GroupId"]):
             continue
-        if "Protocols" in body:
-            has_classic = True
-            members.discard((body["GroupId"], body["GroupInstanceId"]))
-        elif body["MemberEpoch"] == 0:
+        member = body["GroupId"], body.get("InstanceId") or body.get("GroupInstanceId") or body["MemberId"]
+        has_classic |= "Protocols" in body
+        if body.get("MemberEpoch") == 0:
             members.add(member)
-        elif body["MemberEpoch"] == -1:
+        elif body.get("MemberEpoch") == -1 or ("Protocols" in body and member in members):
             members.discard(member)
             if has_classic and body["GroupId"] not in dict(members):
                 return True
     return False
+
+
+def lost_protocols(case: Case) -> bool:
+    return was_downgraded(case) and any(r.api == "JoinGroup" and len(r.body["Protocols"]) > 1 for r in case.comparison.kafka.sent)
 
 
 def has_lost_leader(case: Case) -> bool:
@@ -352,7 +380,40 @@ def acknowledges_finished_record(case: Case) -> bool:
     return any(record not in held or record[2] < greatest_start(case) for record in records(case.request.body, "AcknowledgementBatches"))
 
 
+def hides_only_denied_ids(case: Case) -> bool:
+    hidden = [{**topic, "TopicId": "zero"} if has_error(topic, 29) else topic for topic in case.kafka["Responses"]]
+    return sorted(map(repr, hidden)) == sorted(map(repr, case.skiff["Responses"]))
+
+
+def has_altered_offsets(case: Case) -> bool:
+    return any(has_error(response["Responses"], 0) for _, response in case.earlier("AlterShareGroupOffsets"))
+
+
+def lacks_only_partitions_behind_gap(case: Case) -> bool:
+    """Whether Skiff assigns each topic's partitions from 0 up to the first that Kafka does not assign."""
+    kafka, skiff = (
+        {(topic["TopicId"], index) for topic in (response["Assignment"] or {}).get("TopicPartitions", []) for index in topic["Partitions"]}
+        for response in (case.kafka, case.skiff)
+    )
+    return has_altered_offsets(case) and skiff == {(t, index) for t, index in kafka if all((t, i) in kafka for i in range(index))}
+
+
+def has_same_batches(case: Case) -> bool:
+    """Whether the batches that both brokers return are equal. Each may return others, too."""
+    kafka, skiff = (
+        {
+            (topic["TopicId"], partition["PartitionIndex"], batch["Offsets"][0]): batch
+            for topic in response.get("Responses", [])
+            for partition in topic["Partitions"]
+            for batch in partition.get("Records") or []
+        }
+        for response in (case.kafka, case.skiff)
+    )
+    return all(kafka[key] == skiff[key] for key in kafka.keys() & skiff.keys())
+
+
 def was_reset_after_fetch(case: Case) -> bool:
     history = case.earlier("ShareFetch|(Alter|Delete)ShareGroupOffsets|DeleteGroups")
-    since = dropwhile(lambda exchange: "MemberId" not in exchange[0], history)
-    return any("MemberId" not in body and has_error(response, 0) for body, response in since)
+    own = [(body, response) for body, response in history if any(map(case.is_about, body.get("GroupsNames") or [body["GroupId"]]))]
+    since = dropwhile(lambda exchange: "MemberId" not in exchange[0], own)
+    return any("MemberId" not in body and has_error(response, 0) for body, response in since) and has_same_batches(case)
