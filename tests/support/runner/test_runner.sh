@@ -61,10 +61,11 @@ matches "a line without a reason is refused" 'skips:1: expected .*status 1' "$(I
 
 # ---- features and .ci/run --------------------------------------------------------------------------------------------
 : >skips
-mkdir bin
-program bin/strace '[[ ${CAN_TRACE-} ]] || { echo "not permitted" >&2; exit 1; }'
+# These stand-ins are functions, because the runner puts the folder of Python, which may have the real programs, first in PATH.
+strace() { [[ ${CAN_TRACE-} ]] || { echo "not permitted" >&2; return 1; }; }
+make() { echo "make $*, without: $MISSING_FEATURES"; }
+export -f strace make
 program tracing ". '$root/tests/support/features.sh'" 'require_features ptrace' 'echo ok'
-PATH=$work/bin:$PATH
 same "a test runs where its feature is" "1 passed, 0 failed, 0 skipped, status 0" "$(CAN_TRACE=1 IN_CI=true verdict ./tracing)"
 same "CI=true alone allows no skip for a feature" "2 passed, 1 failed, 0 skipped, status 1" "$(IN_CI=true verdict ./good ./tracing)"
 same "it is allowed once the feature is known to be missing" "2 passed, 0 failed, 1 skipped, status 0" \
@@ -77,7 +78,6 @@ mkdir -p project/{.ci,deploy,tests/support}
 cp "$root/.ci/run" project/.ci
 cp "$root"/tests/support/{features.py,cgroup.sh} project/tests/support
 program project/deploy/deps.sh 'exit "${DEPS_STATUS-0}"'
-program bin/make 'echo "make $*, without: $MISSING_FEATURES"'
 ci() { "$1/.ci/run" 2>&1 | paste -sd '|'; echo "status ${PIPESTATUS[0]}"; } # CHECKOUT
 matches "a source archive gets one line" '^ci: this is not a git clone[^|]*status 1$' "$(ci project)"
 must "a project with two commits" env GIT_CONFIG_GLOBAL=/dev/null bash -ec 'cd project; git init -q; git add .
@@ -88,7 +88,7 @@ matches "a missing tool ends the run before the build" '^.status 1$' "$(DEPS_STA
 matches "a missing feature gets a line, and its name reaches the tests" \
   'skipped, because this machine lacks ptrace: it needs [^|]*\(not permitted\)\|.*check, without: [^|]*ptrace.*status 0' "$(ci project)"
 check "a feature that the machine has gets neither" lacks ptrace env CAN_TRACE=1 project/.ci/run
-rm -r bin
+unset -f strace make
 
 # ---- order -----------------------------------------------------------------------------------------------------------
 mkfifo meeting
