@@ -49,9 +49,10 @@ with_npm() { npm install --prefix "$1" --fetch-retries 1 --ignore-scripts --no-a
 # Debian has no client for conda-forge either, so this uses the conda project's own library from PyPI.
 with_conda() {
   with_pip "$1/client" py-rattler==0.30.0 && "$1/client/bin/python" - "$@" <<'END' && rm -r "$1/client"
-import asyncio, rattler, sys
+import asyncio, os, rattler, sys
 records = asyncio.run(rattler.solve(["conda-forge"], sys.argv[2:], virtual_packages=rattler.VirtualPackage.detect()))
 asyncio.run(rattler.install(records, sys.argv[1], show_progress=False))
+os._exit(0)  # the library's threads can crash the interpreter while it shuts down
 END
 }
 go_on_without() { # PACKAGE...
