@@ -358,6 +358,26 @@ static void on_committed(struct env_op *op, enum err err, int64_t now_us)
 }
 static bool is_committed(void *context) { return ((struct commit_wait *)context)->is_done; }
 
+/* A failed commit keeps a truncation pending, and a direct write leaves the page cache: the bytes that were cut must not come back. */
+START_TEST(disk_a_direct_write_fails_after_a_truncation)
+{
+    struct disk_test test;
+    disk_begin(&test, 9, SIM_DISK_DROP_ALL);
+    struct env_file *file = committed_file(&test, "/a", "hello");
+    const struct env_piece piece = {.buf = buf_create(4), .length = 4};
+    memcpy(piece.buf->data, "heap", 4);
+    ck_assert_int_eq(env_truncate(test.env, file, 2), ERR_OK);
+    env_write_at_commit(test.env, file, &piece, 1, 0);
+    sim_disk_fail_commits(test.node, 1);
+    ck_assert_int_eq(env_commit_wait(test.env, &file, 1, NULL, 0), ERR_IO);
+    uint8_t bytes[ENV_BLOCK];
+    ck_assert_uint_eq(content(&test, "/a", bytes, sizeof bytes), ENV_BLOCK);
+    ck_assert_mem_eq(bytes, "he\0\0\0", 5);
+    buf_unref(piece.buf);
+    sim_destroy(test.sim);
+}
+END_TEST
+
 START_TEST(disk_commit_covers_only_what_came_before_the_call)
 {
     struct disk_test test;
@@ -835,6 +855,7 @@ int main(void)
         TEST(disk_a_failed_commit_is_not_made_good_by_the_next),
         TEST(disk_a_failed_commit_loses_pages_and_a_write_to_one_brings_it_back),
         TEST(disk_a_failed_commit_deceives_the_next_process_until_it_drops_the_cache),
+        TEST(disk_a_direct_write_fails_after_a_truncation),
         TEST(disk_drop_cache_keeps_what_is_dirty_and_tells_when_writing_it_fails),
         TEST(disk_a_failing_read_fails_whoever_waits_for_it),
         TEST(disk_nothing_is_in_memory_after_a_power_cut_until_it_was_read),

@@ -326,10 +326,22 @@ void inode_lose_changes(struct inode *inode, uint64_t up_to)
 
 /* ---- the page cache ------------------------------------------------------------------------------------------------ */
 
-static void take_from_medium(struct inode *file, size_t page)
+/* How many of the medium's bytes a read may see. A truncation that a failed commit has left pending hides those behind it. */
+static size_t visible_on_medium(struct inode *file)
+{
+    size_t size = file->durable.size;
+    LIST_FOR_EACH (&file->changes, node) {
+        const struct change *change = CONTAINER_OF(node, struct change, node);
+        ASSERT(change->type == CHANGE_TRUNCATE);
+        if ((size_t)change->position < size) size = (size_t)change->position;
+    }
+    return size;
+}
+
+static void take_from_medium(struct inode *file, size_t page, size_t visible)
 {
     size_t from = page * DISK_PAGE, to = from + DISK_PAGE < file->live.size ? from + DISK_PAGE : file->live.size;
-    for (size_t i = from; i < to; i++) file->live.p[i] = i < file->durable.size ? file->durable.p[i] : 0;
+    for (size_t i = from; i < to; i++) file->live.p[i] = i < visible ? file->durable.p[i] : 0;
 }
 
 /* The pages that hold these bytes, as far as the file goes: [*first, end). */
@@ -343,10 +355,10 @@ static size_t pages_of(const struct inode *file, size_t position, size_t size, s
 void file_evict(struct inode *file, size_t position, size_t size)
 {
     size_t page = 0, end = pages_of(file, position, size, &page);
-    ASSERT(list_is_empty(&file->changes));
+    const size_t visible = visible_on_medium(file);
     if (file->pages.size < end) bytes_resize(&file->pages, end);
     for (; page < end; page++) {
-        if (file->pages.p[page] & PAGE_LOST) take_from_medium(file, page);
+        if (file->pages.p[page] & PAGE_LOST) take_from_medium(file, page, visible);
         file->pages.p[page] = PAGE_COLD;
     }
 }

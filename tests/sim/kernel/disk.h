@@ -102,7 +102,7 @@ size_t file_charge(const struct inode *file);
 void inode_commit(struct inode *inode, uint64_t up_to);
 void inode_lose_changes(struct inode *inode, uint64_t up_to);
 /* The page cache lets go of these bytes: what a failed commit left there is gone, and reads see the medium. The file must have no
- * uncommitted changes. */
+ * uncommitted writes. */
 void file_evict(struct inode *file, size_t position, size_t size);
 bool file_is_cached(const struct inode *file, size_t position, size_t size);
 void file_load(struct inode *file, size_t position, size_t size);
