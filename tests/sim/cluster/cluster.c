@@ -219,13 +219,13 @@ static void report_run(struct cluster *cluster, struct seed_run *run)
     seed_tell(run, "ended at %lld ms", (long long)now_us / SIM_MS);
     run->verdict = cluster->verdict;
     run->hash = sim_hash(cluster->sim);
-    seed_count(run, "events", sim_event_count(cluster->sim), 1);
+    seed_count_work(run, "events", sim_event_count(cluster->sim), 1);
     seed_count(run, "virtual seconds", (uint64_t)now_us / SIM_SECOND, 1);
-    seed_count(run, "elections", cluster->checker.elections, 1);
+    seed_count_work(run, "elections", cluster->checker.elections, 1);
     if (cluster_has(cluster, WITH(PRODUCERS))) {
         run->is_vacuous |= history->acked < ACKED_MIN;
-        seed_count(run, "records acknowledged", history->acked, 1);
-        seed_count(run, "records read", history->read, 1);
+        seed_count_work(run, "records acknowledged", history->acked, 1);
+        seed_count_work(run, "records read", history->read, 1);
     }
     FEATURE_FOR_EACH (cluster, feature, report) feature->report(cluster, run);
     faults_report(cluster);

@@ -60,6 +60,8 @@ enum fault {
 };
 #define FAULT_BIT(fault) (UINT64_C(1) << (fault))
 const char *fault_name(enum fault fault);
+/* The faults that take away bytes that were not flushed. */
+extern const uint64_t faults_of_media;
 
 /* Nodes are voters of the quorum, brokers, or both: the voters come first, the brokers last. */
 struct cluster_shape {

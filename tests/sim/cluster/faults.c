@@ -27,10 +27,9 @@ int64_t faults_later(struct cluster *cluster, int64_t least_ms, int64_t most_ms)
     return now_us(cluster) + prng_range(&cluster->faults, least_ms, most_ms) * SIM_MS;
 }
 
-/* What takes away bytes that were not flushed. */
-static const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT_POWER_ALL) | FAULT_BIT(FAULT_EIO) |
-                                        FAULT_BIT(FAULT_EIO_READ) | FAULT_BIT(FAULT_EIO_WRITE) | FAULT_BIT(FAULT_WIPE) |
-                                        FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) | FAULT_BIT(FAULT_DEPOSE);
+const uint64_t faults_of_media = FAULT_BIT(FAULT_POWER) | FAULT_BIT(FAULT_POWER_ALL) | FAULT_BIT(FAULT_EIO) | FAULT_BIT(FAULT_EIO_READ) |
+                                 FAULT_BIT(FAULT_EIO_WRITE) | FAULT_BIT(FAULT_WIPE) | FAULT_BIT(FAULT_VOTE) | FAULT_BIT(FAULT_AMNESIA) |
+                                 FAULT_BIT(FAULT_DEPOSE);
 
 /* With log.flush.policy=os nobody can tell a killed node from one that lost power. If all were one or the other, the election is unclean:
  * mistakes.c draws that. */
@@ -83,14 +82,26 @@ void faults_count(enum fault fault, const struct cluster_node *node)
     faults_tell(node->cluster, fault_name(fault), without_target >> fault & 1 ? NULL : node);
 }
 
-/* Each kind that seeds draw must happen. Some need a rare state. */
+/* Some kinds need a rare state, so that only many seeds are sure to have them. */
+static uint64_t seeds_for_fault(enum fault fault)
+{
+    if (fault == FAULT_RESTORE || fault == FAULT_UNCLEAN) return 300;
+    return fault == FAULT_ROT || fault == FAULT_AMNESIA || fault == FAULT_POWER_ALL ? 60 : 20;
+}
+
+/* Each kind that seeds draw must happen. A forced mix may lack the state that a kind needs, but it must have some fault. */
 void faults_report(const struct cluster *cluster)
 {
-    for (int fault = 0; fault < FAULT_COUNT && !cluster->options->is_calm; fault++) {
-        const bool is_rare = fault == FAULT_RESTORE || fault == FAULT_UNCLEAN;
-        if (cluster->is_enabled[fault])
-            seed_count(cluster->run, fault_name((enum fault)fault), cluster->fault_counts[fault], is_rare ? 300 : 20);
+    uint64_t total = 0, total_seeds_min = UINT64_MAX;
+    if (cluster->options->is_calm) return;
+    for (int fault = 0; fault < FAULT_COUNT; fault++) {
+        const uint64_t seeds_min = seeds_for_fault((enum fault)fault);
+        if (!cluster->is_enabled[fault]) continue;
+        seed_count(cluster->run, fault_name((enum fault)fault), cluster->fault_counts[fault], seeds_min);
+        total += cluster->fault_counts[fault];
+        if (seeds_min < total_seeds_min) total_seeds_min = seeds_min;
     }
+    seed_count_work(cluster->run, "faults", total, total_seeds_min);
 }
 
 /* ---- targets ------------------------------------------------------------------------------------------------------- */

@@ -152,7 +152,7 @@ static void report_demotion(struct cluster *cluster, struct seed_run *run)
 {
     if (cluster->options->is_calm) return;
     for (int i = 0; i < AILMENT_COUNT; i++) seed_count(run, ailment_names[i], demotion_run_of(cluster)->timed[i], 200);
-    seed_count(run, "demotions", sim_mark_count(cluster->sim, "a broker was demoted"), 10);
+    seed_count_work(run, "demotions", sim_mark_count(cluster->sim, "a broker was demoted"), 10);
 }
 
 const struct sim_feature with_demotion = {"demotion",

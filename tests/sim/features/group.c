@@ -47,9 +47,9 @@ static void report_group(struct cluster *cluster, struct seed_run *run)
 {
     const struct group_history *history = &cluster->groups;
     run->is_vacuous |= history->acked == 0 || history->rebalances < 2;
-    seed_count(run, "offsets committed", history->acked, 1);
+    seed_count_work(run, "offsets committed", history->acked, 1);
     seed_count(run, "offsets read", history->read, 1);
-    seed_count(run, "rebalances", history->rebalances, 1);
+    seed_count_work(run, "rebalances", history->rebalances, 1);
     if (history->static_clients) seed_count(run, "former static members fenced", history->fencings, 10);
     if (history->protocols != MEMBERS_CLASSIC) seed_count(run, "heartbeats of KIP-848", history->heartbeats, 3);
     if (!cluster_has(cluster, WITH(COMPACTION)))

@@ -426,7 +426,7 @@ static bool are_groups_checked(struct cluster *cluster)
 static void report_admin(struct cluster *cluster, struct seed_run *run)
 {
     const struct group_admin *admin = admin_in(cluster);
-    seed_count(run, "offsets compared with the model", admin->reads, 1);
+    seed_count_work(run, "offsets compared with the model", admin->reads, 1);
     seed_count(run, "offsets and groups deleted", admin->deletions, 3);
     seed_count(run, "changes refused for a member", admin->refusals, 10);
     seed_count(run, "offsets expired", admin->expiries, 20);

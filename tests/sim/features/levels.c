@@ -230,8 +230,8 @@ static bool have_levels_changed(struct cluster *cluster, int64_t since_us) { ret
 static void report_levels(struct cluster *cluster, struct seed_run *run)
 {
     struct levels *state = levels_of(cluster);
-    seed_count(run, "steps of skiff.version", state->raised, 5);
-    seed_count(run, "changes of feature levels", state->history.committed, 3);
+    seed_count(run, "steps of skiff.version", state->raised, 16);
+    seed_count_work(run, "changes of feature levels", state->history.committed, 3);
     metadata_history_deinit(&state->history);
 }
 

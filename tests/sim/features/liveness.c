@@ -254,7 +254,7 @@ static void report_liveness(struct cluster *cluster, struct seed_run *run)
 {
     const struct liveness *liveness = liveness_of(cluster);
     for (int fault = 0; fault < LASTING_COUNT; fault++) seed_count(run, lasting_names[fault], liveness->fault_counts[fault], 200);
-    seed_count(run, "partitions and features that progressed under a lasting fault", liveness->checked, 5);
+    seed_count_work(run, "partitions and features that progressed under a lasting fault", liveness->checked, 5);
     seed_count(run, "that were excused", liveness->excused, 0);
 }
 

@@ -178,7 +178,7 @@ static void begin_lookups(struct cluster *cluster, struct client *client)
 static void report_lookups(struct cluster *cluster, struct seed_run *run)
 {
     const struct lookups *lookups = cluster_state(cluster, SIM_FEATURE_LOOKUPS);
-    seed_count(run, "offsets looked up", lookups->count, 3);
+    seed_count_work(run, "offsets looked up", lookups->count, 3);
     seed_count(run, "records found by their time", lookups->hits, 8);
 }
 

@@ -244,13 +244,15 @@ static void check_copies(struct cluster *cluster) { copies_check(cluster, false)
 static void report_mistakes(struct cluster *cluster, struct seed_run *run)
 {
     const struct mistake_counts *counts = &cluster->mistakes.counts;
+    const uint64_t made = counts->made[MISTAKE_REMOVED_FILES] + counts->made[MISTAKE_OLD_COPY] + counts->made[MISTAKE_OS_POWER];
+    seed_count_work(run, "mistakes made", made, 5);
     seed_count(run, "removals of files", counts->made[MISTAKE_REMOVED_FILES], 20);
     seed_count(run, "old copies put back", counts->made[MISTAKE_OLD_COPY], 20);
     seed_count(run, "kills and power cuts without flushes", counts->made[MISTAKE_OS_POWER], 60);
     seed_count(run, "truncations refused", sim_mark_count(cluster->sim, "a follower refused a truncation"), 60);
     seed_count(run, "tails set aside", sim_mark_count(cluster->sim, "a replica set records aside"), 400);
     seed_count(run, "acknowledged records only set aside", counts->saved, 400);
-    seed_count(run, "acknowledged records taken by a mistake", counts->lost, 200);
+    seed_count(run, "acknowledged records taken by a mistake", counts->lost, 2000);
     seed_count(run, "unconfirmed tails kept", sim_mark_count(cluster->sim, "a replica kept an unconfirmed tail"), 60);
     seed_count(run, "elections by the operator", counts->operator_elections, 0);
     seed_count(run, "disks replaced", counts->replaced_disks, 0);

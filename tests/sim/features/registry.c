@@ -193,9 +193,9 @@ static bool are_dumps_compared(struct cluster *cluster)
 static void report_registry(struct cluster *cluster, struct seed_run *run)
 {
     const struct registries *all = registries_in(cluster);
-    seed_count(run, "versions of schemas", all->model.versions, 1);
+    seed_count_work(run, "versions of schemas", all->model.versions, 1);
     seed_count(run, "deletions of schemas", all->model.deletions, 3);
-    seed_count(run, "schemas looked up", all->model.reads, 1);
+    seed_count_work(run, "schemas looked up", all->model.reads, 1);
     seed_count(run, "conflicts between registries", all->conflicts, 5);
     seed_count(run, "schemas served without the topic", all->stale_answers, 50);
 }

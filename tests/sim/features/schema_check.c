@@ -151,8 +151,8 @@ static void report_schema_checks(struct cluster *cluster, struct seed_run *run)
 {
     const struct schema_checks *checks = schema_checks_in(cluster);
     if (!checks_any_topic(cluster)) return;
-    seed_count(run, "schemas for checked topics", (uint64_t)checks->registered_id, 1);
-    seed_count(run, "bad records refused", checks->refusals, 1);
+    seed_count_work(run, "schemas for checked topics", (uint64_t)checks->registered_id, 1);
+    seed_count_work(run, "bad records refused", checks->refusals, 1);
     seed_count(run, "batches postponed for their schema", checks->postponements, 150);
 }
 

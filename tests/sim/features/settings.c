@@ -36,7 +36,7 @@ static void draw_compaction(struct cluster *cluster, struct prng *prng)
 
 static void report_compaction(struct cluster *cluster, struct seed_run *run)
 {
-    seed_count(run, "logs compacted", sim_mark_count(cluster->sim, "a log was compacted"), 4);
+    seed_count_work(run, "logs compacted", sim_mark_count(cluster->sim, "a log was compacted"), 4);
 }
 const struct sim_feature with_compaction = {"compaction", 33, .draw = draw_compaction, .report = report_compaction};
 
@@ -61,7 +61,7 @@ static void draw_priorities(struct cluster *cluster, struct prng *prng)
 
 static void report_priorities(struct cluster *cluster, struct seed_run *run)
 {
-    if (cluster->fault_counts[FAULT_FULL] > 0) seed_count(run, "logs trimmed for lack of space", cluster->checker.trims, 10);
+    if (cluster->fault_counts[FAULT_FULL] > 0) seed_count(run, "logs trimmed for lack of space", cluster->checker.trims, 50);
 }
 const struct sim_feature with_priorities = {"priorities", 20, .draw = draw_priorities, .report = report_priorities};
 

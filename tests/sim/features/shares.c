@@ -349,8 +349,8 @@ static void report_shares(struct cluster *cluster, struct seed_run *run)
 {
     const struct share_counts *counts = &cluster->shares.counts;
     run->is_vacuous |= counts->accepted < ACCEPTED_MIN;
-    seed_count(run, "deliveries", counts->delivered, 1);
-    seed_count(run, "records accepted", counts->accepted, 1);
+    seed_count_work(run, "deliveries", counts->delivered, 1);
+    seed_count_work(run, "records accepted", counts->accepted, 1);
     seed_count(run, "records released", counts->released, 2);
     seed_count(run, "records rejected", counts->rejected, 2);
     seed_count(run, "locks renewed", counts->renewed, 20);
@@ -358,7 +358,7 @@ static void report_shares(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "dead letters", counts->letters, 20);
     seed_count(run, "dead letters after the last delivery", counts->exhausted, 20);
     seed_count(run, "deliveries of delayed records", counts->delayed, 20);
-    seed_count(run, "markers handed out", counts->markers, 20);
+    if (cluster_has(cluster, WITH(TRANSACTIONS))) seed_count(run, "markers handed out", counts->markers, 12);
     seed_count(run, "deaths of members", counts->deaths, 20);
     seed_count(run, "logs of share states written again", sim_mark_count(cluster->sim, "queues: the log of states was written again"), 20);
     seed_count(run, "deliveries of finished records by a cut-off leader or in a late response", counts->stale, 0);

@@ -241,8 +241,8 @@ static void report_streams(struct cluster *cluster, struct seed_run *run)
 {
     const struct streams *streams = streams_in(cluster);
     const struct streams_app *app = &streams->app;
-    seed_count(run, "heartbeats of streams members", app->heartbeats, 1);
-    seed_count(run, "offsets of tasks committed", app->active[0].acked + app->active[1].acked, 1);
+    seed_count_work(run, "heartbeats of streams members", app->heartbeats, 1);
+    seed_count_work(run, "offsets of tasks committed", app->active[0].acked + app->active[1].acked, 1);
     seed_count(run, "standby tasks taken", app->standbys, 10);
     seed_count(run, "streams members removed", app->removals, 30);
     seed_count(run, "descriptions of the streams group", streams->descriptions, 1);

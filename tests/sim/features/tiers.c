@@ -84,7 +84,7 @@ static void tick_store(struct cluster *cluster)
 
 static void report_tiers(struct cluster *cluster, struct seed_run *run)
 {
-    seed_count(run, "segments copied", sim_mark_count(cluster->sim, "a segment was copied"), 4);
+    seed_count_work(run, "segments copied", sim_mark_count(cluster->sim, "a segment was copied"), 4);
     seed_count(run, "compacted segments copied again", sim_mark_count(cluster->sim, "a compacted segment was copied again"), 20);
     seed_count(run, "reads from the store", sim_mark_count(cluster->sim, "records were read from the object store"), 4);
     seed_count(run, "replicas that began at the store's end", sim_mark_count(cluster->sim, "a replica began where the object store ends"),

@@ -158,11 +158,11 @@ static void report_transactions(struct cluster *cluster, struct seed_run *run)
 {
     const struct txn_counts *counts = &cluster->txns.counts;
     run->is_vacuous |= counts->commits < COMMITS_MIN || counts->aborts == 0;
-    seed_count(run, "transactions committed", counts->commits, 1);
-    seed_count(run, "transactions aborted", counts->aborts, 1);
+    seed_count_work(run, "transactions committed", counts->commits, 1);
+    seed_count_work(run, "transactions aborted", counts->aborts, 1);
     seed_count(run, "refusals of zombies", counts->fencings, 20);
-    seed_count(run, "refusals after a timeout", counts->timeouts, 20);
-    seed_count(run, "changes of the producer id", counts->new_producer_ids, 20);
+    seed_count(run, "refusals after a timeout", counts->timeouts, 40);
+    seed_count(run, "changes of the producer id", counts->new_producer_ids, 40);
     seed_count(run, "committed records read", counts->records_read, 4);
     seed_count(run, "aborted records skipped", counts->records_skipped, 4);
     seed_count(run, "offsets of transactions read", counts->offsets_read, 4);

@@ -63,13 +63,13 @@ static void look_at_deletions(struct cluster *cluster, const struct checker_view
 static void report_undeletes(struct cluster *cluster, struct seed_run *run)
 {
     const struct undelete_counts *counts = &cluster->undeletes.counts;
-    seed_count(run, "topics deleted by mistake", counts->deletions, 5);
-    seed_count(run, "undeletes", counts->undeletes, 5);
+    seed_count_work(run, "topics deleted by mistake", counts->deletions, 5);
+    seed_count_work(run, "undeletes", counts->undeletes, 5);
     seed_count(run, "undeletes refused after drops", counts->refusals, 1000);
     if (cluster->fault_counts[FAULT_FULL] > 3 && counts->deletions > 0)
         seed_count(run, "drops for lack of space", sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic"), 15);
     if (cluster->workload.txns && cluster->workload.topics[0].is_undeletable)
-        seed_count(run, "markers appended after an undelete", sim_mark_count(cluster->sim, "a marker was appended after an undelete"), 4);
+        seed_count(run, "markers appended after an undelete", sim_mark_count(cluster->sim, "a marker was appended after an undelete"), 20);
 }
 
 const struct sim_feature with_undeletes = {

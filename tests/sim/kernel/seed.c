@@ -59,5 +59,11 @@ void seed_tell(struct seed_run *run, const char *format, ...)
 void seed_count(struct seed_run *run, const char *what, uint64_t value, uint64_t seeds_min)
 {
     ASSERT(run->count_count < SEED_COUNTS_MAX);
-    run->counts[run->count_count++] = (struct seed_count){what, value, seeds_min};
+    run->counts[run->count_count++] = (struct seed_count){what, value, seeds_min, false};
+}
+
+void seed_count_work(struct seed_run *run, const char *what, uint64_t value, uint64_t seeds_min)
+{
+    seed_count(run, what, value, seeds_min);
+    run->counts[run->count_count - 1].is_work = true;
 }

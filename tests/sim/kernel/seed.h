@@ -36,6 +36,7 @@ struct seed_count {
     const char *what;
     uint64_t value;
     uint64_t seeds_min; /* so many seeds that report it must have a sum above 0; 0: the sum is only printed */
+    bool is_work;       /* it is demanded in every mix, not only in those of the presets */
 };
 
 struct seed_input {
@@ -64,6 +65,9 @@ struct sim *seed_create_sim(const struct seed_run *run);
 bool seed_allows(struct seed_run *run, const char *name, struct prng *prng);
 /* Adds an item to the story, which is printed if the seed fails. */
 void seed_tell(struct seed_run *run, const char *format, ...) PRINTF_LIKE(2, 3);
+/* For an event that may need certain faults or other features. Choose `seeds_min` so that about ten of so many seeds have the event. */
 void seed_count(struct seed_run *run, const char *what, uint64_t value, uint64_t seeds_min);
+/* The same for the plain work of a feature, which it does in most seeds whatever the faults and the other features are. */
+void seed_count_work(struct seed_run *run, const char *what, uint64_t value, uint64_t seeds_min);
 
 #endif

@@ -1,20 +1,22 @@
 /* The command line of the simulator. tests/sim/README.md says how to use it. */
 #include "common/str.h"
 #include "tests/sim/kernel/shrink.h"
-#include "tests/sim/programs/presets.h"
+#include "tests/sim/programs/forced_mix.h"
 #include "tests/sim/programs/seed_runner.h"
+#include "tests/sim/programs/seed_search.h"
 
 #include <sched.h>
 #include <stdio.h>
+
+#define HANG_SECONDS 300 /* in a search */
 
 struct arguments {
     const struct preset *preset;
     struct seed_batch batch;
     char command[512];
     bool has_seed;
-    /* These override the preset. */
-    uint64_t with, without, faults, nodes;
-    bool is_calm;
+    struct seed_search search;
+    struct forced_mix forced;
 };
 
 static void run_seed(const void *context, struct seed_run *run)
@@ -24,13 +26,7 @@ static void run_seed(const void *context, struct seed_run *run)
         arguments->preset->run(run);
         return;
     }
-    struct cluster_options options = {.feature_percent = 100};
-    arguments->preset->narrow(run->input.seed, &options);
-    options.with = (options.with | arguments->with) & ~arguments->without;
-    options.without = (options.without | arguments->without) & ~arguments->with;
-    options.is_calm |= arguments->is_calm;
-    if (arguments->faults) options.faults = arguments->faults;
-    if (arguments->nodes) options.shape = (struct cluster_shape){(uint32_t)arguments->nodes, (uint32_t)arguments->nodes, 0};
+    const struct cluster_options options = forced_mix_apply(&arguments->forced, arguments->preset, run->input.seed);
     cluster_run(&options, run);
 }
 
@@ -58,6 +54,9 @@ static void print_usage(const char *program)
                   "  --verbose                 print the story of each seed\n"
                   "  --no-shrink               do not shrink the first seed that fails\n"
                   "  --only LIST, --timing N   repeat a run as it was shrunk\n"
+                  "  --search SECONDS          run fresh seeds for so long, in place of --runs; it needs the next two\n"
+                  "  --keep FILE, --commit ID  append each failure of the search to this file, with this commit\n"
+                  "  --hang SECONDS            a seed fails after so much CPU time; 300 in a search\n"
                   "with all presets but store, link and raft:\n"
                   "  --with FEATURE,...        always draw these\n"
                   "  --without FEATURE,...     never draw these\n"
@@ -90,7 +89,7 @@ static bool parse_number(const char *text, int64_t least, int64_t most, uint64_t
     return true;
 }
 
-/* These two return how many arguments they have used, or 0. */
+/* These three return how many arguments they have used, or 0. */
 static int take_batch_option(struct arguments *arguments, const char *name, const char *value)
 {
     struct seed_batch *batch = &arguments->batch;
@@ -102,19 +101,28 @@ static int take_batch_option(struct arguments *arguments, const char *name, cons
     if (strcmp(name, "--runs") == 0) is_valid = parse_number(value, 1, INT32_MAX, &batch->runs);
     if (strcmp(name, "--jobs") == 0) is_valid = parse_number(value, 1, INT32_MAX, &batch->jobs);
     if (strcmp(name, "--timing") == 0) is_valid = parse_number(value, 0, INT32_MAX, &batch->first.timing);
+    if (strcmp(name, "--hang") == 0) is_valid = parse_number(value, 1, 100000, &batch->hang_seconds);
     if (strcmp(name, "--only") == 0) is_valid = batch->first.is_limited = shrink_parse(value, &batch->first.only);
     return is_valid ? 2 : 0;
 }
 
-static int take_cluster_option(struct arguments *arguments, const char *name, const char *value)
+static int take_search_option(struct seed_search *search, const char *name, const char *value)
 {
-    if (strcmp(name, "--calm") == 0) return arguments->is_calm = true, 1;
+    if (!value) return 0;
+    if (strcmp(name, "--keep") == 0) return search->path = value, 2;
+    if (strcmp(name, "--commit") == 0) return search->commit = value, 2;
+    return strcmp(name, "--search") == 0 && parse_number(value, 1, INT32_MAX, &search->seconds) ? 2 : 0;
+}
+
+static int take_cluster_option(struct forced_mix *forced, const char *name, const char *value)
+{
+    if (strcmp(name, "--calm") == 0) return forced->is_calm = true, 1;
     if (!value) return 0;
     bool is_valid = false;
-    if (strcmp(name, "--with") == 0) is_valid = parse_names(value, name_of_feature, &arguments->with);
-    if (strcmp(name, "--without") == 0) is_valid = parse_names(value, name_of_feature, &arguments->without);
-    if (strcmp(name, "--faults") == 0) is_valid = parse_names(value, name_of_fault, &arguments->faults);
-    if (strcmp(name, "--nodes") == 0) is_valid = parse_number(value, 3, 5, &arguments->nodes);
+    if (strcmp(name, "--with") == 0) is_valid = parse_names(value, name_of_feature, &forced->with);
+    if (strcmp(name, "--without") == 0) is_valid = parse_names(value, name_of_feature, &forced->without);
+    if (strcmp(name, "--faults") == 0) is_valid = parse_names(value, name_of_fault, &forced->faults);
+    if (strcmp(name, "--nodes") == 0) is_valid = parse_number(value, 3, 5, &forced->nodes);
     return is_valid ? 2 : 0;
 }
 
@@ -136,14 +144,27 @@ static bool parse_arguments(struct arguments *arguments, int argc, char **argv)
     }
     add_to_command(arguments, argv, at);
     for (int used = 0; at < argc; at += used) {
-        used = arguments->preset->narrow ? take_cluster_option(arguments, argv[at], argv[at + 1]) : 0;
+        used = arguments->preset->narrow ? take_cluster_option(&arguments->forced, argv[at], argv[at + 1]) : 0;
         add_to_command(arguments, argv + at, used);
         if (used == 0) used = take_batch_option(arguments, argv[at], argv[at + 1]);
+        if (used == 0) used = take_search_option(&arguments->search, argv[at], argv[at + 1]);
         if (used > 0) continue;
         if (strcmp(argv[at], "--help") != 0) (void)fprintf(stderr, "%s is unknown here, or lacks a valid value\n", argv[at]);
         return false;
     }
     return true;
+}
+
+static bool check_search_options(const struct arguments *arguments)
+{
+    const struct seed_search *search = &arguments->search;
+    const struct seed_batch *batch = &arguments->batch;
+    const char *error = NULL;
+    if (!search->seconds != !search->path || !search->seconds != !search->commit) error = "--search, --keep and --commit need each other";
+    if (search->seconds && (batch->runs || batch->first.timing || batch->first.is_limited))
+        error = "--search excludes --runs, --timing and --only";
+    if (error) (void)fprintf(stderr, "%s\n", error);
+    return !error;
 }
 
 static uint64_t count_cores(void)
@@ -163,7 +184,14 @@ int main(int argc, char **argv)
         print_usage(argv[0]);
         return 2;
     }
+    if (!check_search_options(&arguments) || !forced_mix_check(&arguments.forced, arguments.preset)) return 2;
     batch->subject = arguments.preset->subject;
+    batch->mix = batch->first.is_limited ? MIX_LIMITED : forced_mix_is_empty(&arguments.forced) ? MIX_OF_PRESET : MIX_FORCED;
+    if (arguments.search.seconds) {
+        if (!arguments.has_seed) batch->first.seed = seed_search_draw();
+        if (!batch->hang_seconds) batch->hang_seconds = HANG_SECONDS;
+        return seed_search_run(batch, &arguments.search) ? 0 : 1;
+    }
     batch->shrinks &= !batch->first.is_limited;
     if (batch->runs == 0) batch->runs = arguments.has_seed ? 1 : arguments.preset->runs;
     return seed_batch_run(batch) ? 0 : 1;

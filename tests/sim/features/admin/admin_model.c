@@ -61,7 +61,7 @@ static bool has_admin_progressed(struct cluster *cluster, int64_t since_us)
 static void report_admin(struct cluster *cluster, struct seed_run *run)
 {
     struct admin_model *model = admin_model_of(cluster);
-    seed_count(run, "changes by admins", model->history.committed, 2);
+    seed_count_work(run, "changes by admins", model->history.committed, 2);
     seed_count(run, "refusals of admins", model->history.refused, 2);
     seed_count(run, "objects described to admins", model->history.described, 2);
     seed_count(run, "placements checked", model->placed_count, 3);

@@ -132,7 +132,7 @@ static void back_up_and_restore(struct cluster *cluster)
 static void report_backups(struct cluster *cluster, struct seed_run *run)
 {
     const struct backups *backups = backups_of(cluster);
-    seed_count(run, "records in backups", backups->saved_records, 5);
+    seed_count_work(run, "records in backups", backups->saved_records, 5);
     seed_count(run, "offsets in backups", backups->saved_offsets, cluster->workload.groups ? 5 : 0);
     seed_count(run, "backups that failed or were killed", backups->failed_backups, 40);
     seed_count(run, "restores", backups->restores, 10);

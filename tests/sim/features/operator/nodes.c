@@ -214,7 +214,7 @@ static void report_nodes(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "brokers refilled", changes->done[FACT_REFILLED], 100);
     seed_count(run, "votes given", changes->done[FACT_VOTER], 20);
     seed_count(run, "votes taken", changes->done[FACT_NO_VOTER], 60);
-    seed_count(run, "rounds of the balancer", changes->balanced, 20);
+    seed_count_work(run, "rounds of the balancer", changes->balanced, 20);
     seed_count(run, "wrong changes refused", changes->refusals, 40);
 }
 

@@ -146,7 +146,7 @@ static void lose_and_recover(struct cluster *cluster)
 
 static void report_recovery(struct cluster *cluster, struct seed_run *run)
 {
-    seed_count(run, "quorums recovered", quorum_loss_of(cluster)->recoveries, 8);
+    seed_count_work(run, "quorums recovered", quorum_loss_of(cluster)->recoveries, 8);
 }
 
 /* With log.flush.policy=os a survivor cannot prove what it holds, and its election is unclean. The faults could hit the last copy. */

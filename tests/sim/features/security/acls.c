@@ -139,9 +139,9 @@ static bool have_acls_progressed(struct cluster *cluster, int64_t since_us)
 static void report_acls(struct cluster *cluster, struct seed_run *run)
 {
     struct acls *acls = acls_of(cluster);
-    seed_count(run, "changes of ACLs and credentials", acls->history.committed, 2);
+    seed_count_work(run, "changes of ACLs and credentials", acls->history.committed, 2);
     seed_count(run, "requests allowed", acls->allowed, 3);
-    seed_count(run, "requests denied", acls->denied, 3);
+    seed_count_work(run, "requests denied", acls->denied, 3);
     seed_count(run, "logins accepted", acls->logins, 6);
     seed_count(run, "logins refused", acls->refused_logins, 6);
     metadata_history_deinit(&acls->history);

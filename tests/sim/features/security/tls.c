@@ -220,7 +220,7 @@ static void look_at_keystores(struct cluster *cluster, const struct checker_view
 static void report_tls(struct cluster *cluster, struct seed_run *run)
 {
     struct tls_feature *tls = tls_of(cluster);
-    seed_count(run, "TLS handshakes", sim_tls_of(cluster->sim)->handshakes, 1);
+    seed_count_work(run, "TLS handshakes", sim_tls_of(cluster->sim)->handshakes, 1);
     seed_count(run, "TLS handshakes that failed", sim_tls_of(cluster->sim)->failures, 3);
     seed_count(run, "CAs replaced", steps_of(tls, CLIENTS) / ROTATION_STEPS, 2);
     seed_count(run, "keystores changed by config", tls->history.committed, 4);
