@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Apache Kafka's own clients and tools, unmodified, on three nodes in racks of their own: a producer and a consumer above their quota (KIP-219), replicas
 # that move under a throttle (KIP-73), and a consumer that reads from the follower in its rack (KIP-392).
+# alone: the times that it checks include the start of a JVM
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
