@@ -23,6 +23,12 @@ WITH_ASSIGNMENTS = f"{HEARTBEATS}|{DESCRIPTIONS}|SyncGroup|DescribeGroups"
 PROTOCOLS = ("range", "sticky")
 MOVING = ("Assigning", "Reconciling", "Stable")
 
+
+def filtered_by_state(kafka: object, skiff: object) -> list[Differs]:
+    """If the states of a group differ, the filter of a ListGroups may pass only one of them."""
+    return [Differs("ListGroups", "Groups", {"GroupState": kafka}, ABSENT), Differs("ListGroups", "Groups", ABSENT, {"GroupState": skiff})]
+
+
 # One difference in a group's state shows in the responses of several APIs.
 OTHER_PARTITIONS = [
     *either_way(WITH_ASSIGNMENTS, LISTS, ABSENT, dict),
@@ -32,7 +38,7 @@ OTHER_PARTITIONS = [
     *either_way(CONSUMER, "Assignment", None, dict),  # a heartbeat has no assignment if that has not changed
     *either_way(STREAMS, TASKS, None, list),
 ]
-OTHER_PROGRESS = [Differs(f"{DESCRIPTIONS}|ListGroups", "GroupState", MOVING, MOVING)]
+OTHER_PROGRESS = [Differs(f"{DESCRIPTIONS}|ListGroups", "GroupState", MOVING, MOVING), *filtered_by_state(MOVING, MOVING)]
 SKIFF_IS_AHEAD = [
     *OTHER_PARTITIONS,
     *OTHER_PROGRESS,
@@ -130,9 +136,13 @@ RULES = [
     Rule("a classic member that replaces a static one gets the group's generation and protocol, and may start a rebalance", "sequence", [
         Differs("JoinGroup", "GenerationId", LOWER, HIGHER),
         Differs("JoinGroup", "ProtocolName", PROTOCOLS, PROTOCOLS),
+        Differs("JoinGroup", "SkipAssignment", True, False),  # a static leader that restarts has to assign during a rebalance
+        Differs("JoinGroup", "Leader", str, str),
+        Differs("JoinGroup", "Members", ABSENT, dict),
         Differs("JoinGroup", WHOLE, {"ErrorCode": 0}, SILENT),
-        Differs("SyncGroup|Heartbeat|(Txn)?OffsetCommit", "ErrorCode", (0, 27), (22, 27)),
+        Differs("SyncGroup|Heartbeat|(Txn)?OffsetCommit", "ErrorCode", (0, 12, 22, 23, 27), (22, 27)),
         Differs("(List|Describe)Groups", "GroupState", "Stable", "PreparingRebalance"),
+        *filtered_by_state("Stable", "PreparingRebalance"),
         Differs("DescribeGroups", "ProtocolData", PROTOCOLS, ""),
         Differs("DescribeGroups", "MemberMetadata", dict, b""),
     ], when.took_consumer_instance),
@@ -149,10 +159,12 @@ RULES = [
          [Differs("JoinGroup|SyncGroup", WHOLE, {"ErrorCode": 27}, SILENT)], when.follows_refused_upgrade),
     Rule("a downgrade keeps a member's partitions, where Kafka gives it its target", "sequence", OTHER_OWNERS, when.was_downgraded),
     Rule("a downgraded group knows only the protocol that it has chosen, as after a failover", "sequence", [
-        Differs("JoinGroup", "ErrorCode", 0, 23),
+        Differs("JoinGroup", "ErrorCode", (0, 25, 79), 23),
         Differs("JoinGroup", WHOLE, SILENT, {"ErrorCode": (0, 23)}),
         Differs("JoinGroup", WHOLE, {"ErrorCode": 0}, SILENT),
     ], when.lost_protocols),
+    Rule("a classic member has to revoke the partitions of a deleted topic, which can be restored", "sequence",
+         [Differs("JoinGroup", "GenerationId", HIGHER, LOWER)], when.owns_deleted_topic),
     Rule("any member may succeed a leader", "sequence",
          [Differs("JoinGroup", "Leader", str, str), *either_way("JoinGroup", "Members", ABSENT, dict)], when.has_lost_leader),
     Rule("a subscription counts from its JoinGroup on", "sequence", either_way("OffsetDelete", "ErrorCode", 0, 86), when.is_rebalancing),
@@ -163,6 +175,7 @@ RULES = [
     Rule("a streams group sees changed topics when a member leaves", "sequence", [
         Differs("StreamsGroup.*", EPOCHS, HIGHER, LOWER),
         *either_way("StreamsGroupDescribe|ListGroups", "GroupState", MOVING, "NotReady"),
+        *filtered_by_state(MOVING, "NotReady"),
         Differs("StreamsGroupDescribe", INTERNAL_TOPICS, int, int),
         *either_way("StreamsGroupDescribe", "Topology.Subtopologies", None, list),
     ], when.left_after_topics_changed),

@@ -138,7 +138,8 @@ def assignors_chose_differently(case: Case) -> bool:
             }
             for group in groups
         )
-        if kafka != skiff and sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff):
+        has_lost_targets = all(group["GroupEpoch"] > group["AssignmentEpoch"] for group in groups)  # with a member that has left
+        if kafka != skiff and (has_lost_targets or sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff)):
             told = partitions_told(case.kafka), partitions_told(case.skiff)
             return None in told or told[0] ^ told[1] <= {owned[2:] for owned in kafka ^ skiff}
     return False
@@ -244,6 +245,11 @@ def was_downgraded(case: Case) -> bool:
 
 def lost_protocols(case: Case) -> bool:
     return was_downgraded(case) and any(r.api == "JoinGroup" and len(r.body["Protocols"]) > 1 for r in case.comparison.kafka.sent)
+
+
+def owns_deleted_topic(case: Case) -> bool:
+    owned = case.request.body["Protocols"][0]["Metadata"]["OwnedPartitions"]
+    return any(topic["Topic"] not in case.comparison.kafka.topics for topic in owned)
 
 
 def has_lost_leader(case: Case) -> bool:
