@@ -16,6 +16,7 @@ static void run_faulty(struct seed_run *run)
     if (seed == 2) verdict_fail(&run->verdict, "Q-LOST", "planted\nin two lines");
     ASSERT(seed != 3);
     for (volatile bool spins = seed == 4; spins;) continue;
+    (void)usleep(20000); /* otherwise a search would spend its whole second of CPU time on forks */
 }
 
 static void run_blocked(struct seed_run *run)

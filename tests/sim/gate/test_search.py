@@ -136,10 +136,11 @@ def test_too_little() -> None:
         ("but not in most seeds", "always-vacuous --faults full", 1, "too little done in 40 of 40 seeds"),
     ]:
         expect(name, f"{PLANTED} {options}", status, pattern)
+    calm = f"{SIM} logs --with tiers --calm --runs 8 --jobs 1"
+    expect("a calm cluster needs no faults of its store", calm, 0, "never happened.* faults of the store")
     # No seed of this preset has the transactions or share groups that an ambush needs.
-    mix = f"{SIM} mistakes --without mistakes,disks,shards --nodes 3 --runs 20 --jobs 1"
-    expect("a cluster may lack one of its forced faults", f"{mix} --faults ambush,power-all", 0, "never happened.*ambush")
-    expect("but not all", f"{mix} --faults ambush", 1, "too little: 0 faults in 20 seeds")
+    idle = f"{SIM} logs --without disks,shards,moves,compaction --nodes 3 --faults ambush --runs 20 --jobs 1"
+    expect("a cluster must have one of its forced faults", idle, 1, "too little: 0 faults in 20 seeds")
 
 
 def test_exclusions() -> None:
@@ -155,6 +156,13 @@ def test_exclusions() -> None:
         "--faults kill --calm": "--calm excludes --faults",
     }.items():
         expect(f"sim {options} is refused", f"{SIM} {options}", 2, rf"\A{error}\n\Z")
+    # The preset gives this seed the faults power and rot.
+    expect(
+        "a forced feature removes the preset's faults that it excludes",
+        f"{SIM} transactions --with recovery --seed 2",
+        0,
+        r"power, \d+ faults$",
+    )
 
 
 def main() -> int:
