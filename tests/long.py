@@ -25,7 +25,7 @@ from support.long.target_run import TargetRun  # noqa: E402
 CHECKOUT = Checkout(Path(__file__).resolve().parent.parent)
 STATUS, RUNS = CHECKOUT.root / STATUS_FILE, CHECKOUT.root / "build/long"
 # The soak cannot pause, so it is shortened to fit into one part.
-ARGUMENTS_OF_A_PART = {"soak": ["SOAK=--minutes 20"]}
+ARGUMENTS_OF_A_PART = {"soak": ["SOAK=--minutes 20 --interval 30"]}
 
 
 def clean_head() -> str:
