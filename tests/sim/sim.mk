@@ -53,10 +53,9 @@ sim-search: ## fresh seeds on all cores, and keep those that fail (MINUTES=10; S
 	    --commit "$(or $(COMMIT),an unknown commit)$${changes:+ with uncommitted changes}"
 .PHONY: sim-search
 
-# With -pthread gcc would count each branch with an atomic instruction, but the simulator has one thread.
 sim-coverage: ## long: the lines and branches that the simulator's fixed seeds reach
 	@deploy/deps.sh tests
-	@$(BUILD) MODE=cov CFLAGS=-fprofile-update=single sim
+	@$(BUILD) MODE=cov sim
 	@$(IS_RESUMED) || find build/cov -name '*.gcda' -delete
 	@$(call SIM_LIST,coverage) && tests/run.py --name $@ -t 3600 "$${seeds[@]}"
 	@tests/sim/coverage.py $(PURE)
