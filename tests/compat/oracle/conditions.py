@@ -123,6 +123,15 @@ def partitions_told(response: Message) -> set[tuple[str, int]] | None:
     return {(topic.get("Topic") or topic["TopicId"].partition("#")[0], index) for topic in topics for index in topic["Partitions"]}
 
 
+def differs_only_in(disputed: set[tuple[str, int]], case: Case) -> bool:
+    """A member gets no new partitions while it revokes one, so the response with the lower epoch may lack others, too."""
+    behind, ahead = sorted((case.kafka, case.skiff), key=lambda response: response.get("MemberEpoch", 0))
+    fewer, more = partitions_told(behind), partitions_told(ahead)
+    if fewer is None or more is None:
+        return True
+    return (fewer ^ more if behind.get("MemberEpoch") == ahead.get("MemberEpoch") else fewer - more) <= disputed
+
+
 def assignors_chose_differently(case: Case) -> bool:
     """Whether both assignors have covered the same partitions, but with other owners, and the responses differ in only those."""
     clients = case.comparison.kafka, case.comparison.skiff
@@ -140,8 +149,7 @@ def assignors_chose_differently(case: Case) -> bool:
         )
         has_lost_targets = all(group["GroupEpoch"] > group["AssignmentEpoch"] for group in groups)  # with a member that has left
         if kafka != skiff and (has_lost_targets or sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff)):
-            told = partitions_told(case.kafka), partitions_told(case.skiff)
-            return None in told or told[0] ^ told[1] <= {owned[2:] for owned in kafka ^ skiff}
+            return differs_only_in({owned[2:] for owned in kafka ^ skiff}, case)
     return False
 
 
