@@ -84,3 +84,11 @@ check "a setting in extraEnv is refused" refuses 'no effect' render --set 'extra
 check "variables that the node reads are not" render --set 'extraEnv[0].name=KAFKA_OPTS,extraEnv[1].name=KAFKA_KEY' \
   --set-json 'config={"ssl.key.password": "${env:KAFKA_KEY}"}'
 check "the manual has the image's tag" grep -F "$(render | grep -om1 'skiff:[0-9]*\.[-0-9a-z.]*')\`" "$root/docs/operate/kubernetes.md"
+
+# shellcheck disable=SC2016 # Markdown
+any_version=$(grep -oP '`\K"[^"]+"(?=` for any)' "$chart/README.md")
+mkdir -p "$work/parent/charts" && cp -r "$chart" "$work/parent/charts"
+echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: skiff, alias: bus, version: $any_version}]}" \
+  >"$work/parent/Chart.yaml"
+check "as a subchart with the README's range of versions, it gets its values" \
+  shows 'name: events$' helm template shop "$work/parent" --set bus.fullnameOverride=events

@@ -4,8 +4,8 @@
 . "$(dirname "$0")/lib.sh"
 
 mkdir -p shop/charts
-echo '{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: skiff, alias: bus, version: "*", condition: bus.enabled}]}' \
-  >shop/Chart.yaml
+echo '{apiVersion: v2, name: shop, version: 1.0.0,
+  dependencies: [{name: skiff, alias: bus, version: ">=0.0.0-0", condition: bus.enabled}]}' >shop/Chart.yaml
 cat >shop/values.yaml <<'END'
 global: {owner: ann}
 bus: {enabled: true, fullnameOverride: events, replicas: 1, persistence: {enabled: false}, topics: [{name: orders, partitions: 2}]}
