@@ -91,4 +91,4 @@ mkdir -p "$work/parent/charts" && cp -r "$chart" "$work/parent/charts"
 echo "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: skiff, alias: bus, version: $any_version}]}" \
   >"$work/parent/Chart.yaml"
 check "as a subchart with the README's range of versions, it gets its values" \
-  shows 'name: events$' helm template shop "$work/parent" --set bus.fullnameOverride=events
+  shows 'name: "events"' helm template shop "$work/parent" --set bus.fullnameOverride=events
