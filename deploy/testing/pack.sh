@@ -33,6 +33,7 @@ pack_wheel() {
   local arch cpu
   for arch in "${!programs[@]}"; do
     cpu=${wheel_arch[$arch]}
+    rm -f "$out"/skiff_kafka-*"_$cpu.whl" # pip would prefer an older release in this folder to a prerelease
     python3 deploy/testing/python/backend.py "${programs[$arch]}" "manylinux2014_$cpu.musllinux_1_1_$cpu" "$out"
   done
 }
