@@ -2,7 +2,7 @@
 # Installs what is missing to build Skiff (deps.sh build), to run the demo (deps.sh demo), `make check` (deps.sh tests)
 # or also the long targets (deps.sh long). `make image` needs deps.sh image, and `make static` deps.sh static.
 # For continuous integration, deps.sh ci is like tests, but fails without an optional tool. deps.sh nightly adds to long the servers that
-# nobody should get unasked; the folder of those from conda-forge, ~/.cache/skiff/servers/bin, belongs into PATH.
+# nobody should get unasked. Those from conda-forge are in ~/.cache/skiff/servers/bin, where `make long` finds them.
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
 build=(gcc make pkg-config protobuf-c-compiler libprotobuf-c-dev libuv1-dev libssl-dev libzstd-dev liblz4-dev zlib1g-dev libmicrohttpd-dev libjansson-dev librdkafka-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev libyaml-dev)

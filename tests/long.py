@@ -49,7 +49,7 @@ def advance(run: TargetRun, arguments: list[str], minutes: float) -> bool:
     """Runs one part, and returns whether all has passed so far."""
     print(f"{run.target} runs on commit {run.commit}. Its output is in {run.log}.", flush=True)
     line = run.run_part(arguments, minutes)
-    failed = [result.program for result in run.journal.results() if result.failed]
+    failed = run.failed_programs()
     for program in failed:
         print(f"FAILED  {program}")
     if line is None:
@@ -64,8 +64,10 @@ def advance(run: TargetRun, arguments: list[str], minutes: float) -> bool:
 def run_part(targets: list[str], minutes: float) -> bool:
     commit, status = clean_head(), read_status(STATUS)
 
-    def urgency(target: str) -> tuple[bool, str]:
-        return not TargetRun(RUNS, target).progress.exists(), status[target].ended if target in status else ""
+    def urgency(target: str) -> tuple[bool, bool, str]:
+        """An unfinished run comes first, and a target that is green on this code last."""
+        line = status.get(target)
+        return not TargetRun(RUNS, target).progress.exists(), not find_objection(target, line), line.ended if line else ""
 
     for target in sorted(targets, key=urgency):
         run = TargetRun(RUNS, target)
@@ -90,7 +92,11 @@ def run_whole(targets: list[str]) -> bool:
     return all(verdicts)
 
 
-def find_objection(line: Line | None) -> str:
+def find_objection(target: str, line: Line | None) -> str:
+    run = TargetRun(RUNS, target)
+    run.load_progress()
+    if run.commit and run.failed_programs() and CHECKOUT.has_in_history(run.commit) and not CHECKOUT.code_changed_since(run.commit):
+        return f"has failed on this code in a run that is not finished: see {run.log}"
     if line is None:
         return "has never run to its end, or its line was edited"
     if line.verdict != "green":
@@ -107,7 +113,7 @@ def check(targets: list[str]) -> bool:
     if CHECKOUT.uncommitted():
         raise RefusedError(f"{STATUS_FILE} has changes. Commit it.")
     status = read_status(STATUS)
-    objections = {target: objection for target in targets if (objection := find_objection(status.get(target)))}
+    objections = {target: objection for target in targets if (objection := find_objection(target, status.get(target)))}
     for target, objection in objections.items():
         print(f"{target} {objection}.")
     advice = " Run `make long` until all have, or `make nightly`." if objections else ""

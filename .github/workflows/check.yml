@@ -38,4 +38,6 @@ jobs:
         if: failure()
         with:
           name: test-output
-          path: build/test-output
+          path: |
+            build/test-output
+            build/integration/*/cluster/*/log

@@ -58,7 +58,6 @@ jobs:
           git config --global --add safe.directory '*'
           apt-get update
           deploy/deps.sh nightly
-          echo ~/.cache/skiff/servers/bin >>"$GITHUB_PATH"
       - name: Fetch the source of Confluent's registry, which some tests compare with
         run: |
           git clone --quiet --filter=blob:none --no-checkout https://github.com/confluentinc/schema-registry "$RUNNER_TEMP/registry"
@@ -76,7 +75,10 @@ jobs:
           path: |
             tests/long.txt
             build/long/${{ matrix.target }}.log
-            build/long/${{ matrix.target }}/build/test-output
+            build/long/${{ matrix.target }}/build/*-output
+            build/long/${{ matrix.target }}/build/long-sim
+            build/long/${{ matrix.target }}/build/integration/*/cluster/*/log
+            build/long/${{ matrix.target }}/build/soak/*/*.log
 
   sim-search:
     runs-on: ubuntu-24.04

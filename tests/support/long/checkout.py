@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 STATUS_FILE = "tests/long.txt"
+EMBEDDED_PAGE = "docs/operate/runbook.md"  # the program contains it
 # A run gets only the variables that find tools and package registries. Others, such as SEQUENCES or CK_RUN_CASE, could make it test less.
 KEPT_VARIABLES = re.compile(
     r"PATH|HOME|USER|LOGNAME|LANG|TMPDIR|PYTHONDONTWRITEBYTECODE|GO[A-Z]+|(?i:\w+_proxy|npm_config_\w+)"
@@ -19,11 +20,13 @@ class RefusedError(Exception):
 
 
 def clean_environment() -> dict[str, str]:
-    return {name: value for name, value in os.environ.items() if KEPT_VARIABLES.fullmatch(name)}
+    kept = {name: value for name, value in os.environ.items() if KEPT_VARIABLES.fullmatch(name)}
+    servers = Path(kept.get("XDG_CACHE_HOME") or Path.home() / ".cache", "skiff/servers/bin")  # from `deploy/deps.sh nightly`
+    return kept | {"PATH": f"{kept.get('PATH', os.defpath)}{os.pathsep}{servers}"}
 
 
 def is_documentation(path: str) -> bool:
-    return path.startswith("docs/") or path.endswith(".md")
+    return (path.startswith("docs/") or path.endswith(".md")) and path != EMBEDDED_PAGE
 
 
 def abridge(paths: list[str]) -> str:

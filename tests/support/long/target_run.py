@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import IO
 
-from support.long.checkout import Checkout, abridge, clean_environment
+from support.long.checkout import Checkout, abridge, clean_environment, is_documentation
 from support.long.status import Line
 from support.runner.journal import Journal
 
@@ -34,10 +34,16 @@ class TargetRun:
             fcntl.flock(self.lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             return False
+        self.load_progress()
+        return True
+
+    def load_progress(self) -> None:
         with contextlib.suppress(OSError, ValueError):
             if self.copy.root.exists():
                 self.commit, self.seconds = json.loads(self.progress.read_text())
-        return True
+
+    def failed_programs(self) -> list[str]:
+        return [result.program for result in self.journal.results() if result.failed]
 
     def save_progress(self) -> None:
         self.progress.write_text(json.dumps([self.commit, self.seconds]))
@@ -59,10 +65,15 @@ class TargetRun:
     def make(self, arguments: list[str], minutes: float) -> int:
         # With CI=true a test that is skipped for lack of a tool fails, so that a green line means that the tests have run.
         variables = {"CI": "true", "TEST_JOURNAL": str(self.journal.path), "TEST_DEADLINE": str(time.time() + minutes * 60)}
+        assert self.lock_file is not None
+        # If this process is killed, make goes on. So a shell keeps the lock until make ends; a service that make starts must not get it.
+        lock = self.lock_file.fileno()
+        shell = ["bash", "-c", f'trap : TERM; make "$@" {lock}>&-; exit', "make"]
         began = time.monotonic()
         with self.log.open("a") as log:
             make = subprocess.Popen(
-                ["make", self.target, *arguments],
+                [*shell, self.target, *arguments],
+                pass_fds=[lock],
                 cwd=self.copy.root,
                 env=clean_environment() | variables,
                 stdin=subprocess.DEVNULL,
@@ -80,16 +91,20 @@ class TargetRun:
             self.seconds += time.monotonic() - began
             self.save_progress()
 
+    def changed_code(self) -> list[str]:
+        """Documentation may change in the copy, because compat-clients writes its results into the manual."""
+        return self.copy.code_changed_since(self.commit) + [path for path in self.copy.uncommitted() if not is_documentation(path)]
+
     def run_part(self, arguments: list[str], minutes: float) -> Line | None:
         """Returns nothing if programs are left for another part."""
         pauses = self.journal.pauses()
         status = self.make(arguments, minutes)
         if status != 0 and self.journal.pauses() > pauses:
             return None
-        if changed := self.copy.uncommitted():
+        if changed := self.changed_code():
             with self.log.open("a") as log:
                 log.write(f"FAILED  The run does not speak for its commit, because these files of the copy differ: {abridge(changed)}\n")
-        verdict = "green" if status == 0 and not changed else "red"
+        verdict = "green" if status == 0 and not changed and not self.failed_programs() else "red"
         return Line(self.target, verdict, self.commit, round(self.seconds / 60), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()))
 
     def end(self, line: Line) -> None:

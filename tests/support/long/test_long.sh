@@ -67,12 +67,31 @@ touch "$work/resumed"
 matches "and resumes" 'first is green' "$(long part)"
 same "with the program that was interrupted" "a b b c" "$(xargs <"$work/steps")"
 
+mkfifo "$work/go-on"
+program step "[[ \$1 != b || -e '$work/killed' ]] || { echo >'$work/began'; cat '$work/go-on'; }" 'echo ok' && commit
+tests/long.py part first >/dev/null &
+runner=$! background+=($!)
+read -r <"$work/began"
+kill -KILL "$runner" && wait "$runner" 2>/dev/null
+touch "$work/killed"
+matches "a run that has outlived its runner keeps the lock" 'already running first' "$(long part first)"
+echo 'not ok' >"$work/go-on"
+check "until it ends" await 60 flock --nonblock build/long/first.lock true
+matches "and its failure counts" 'first is red' "$(long part first)"
+
 # ---- what is not green -----------------------------------------------------------------------------------------------
 program other 'echo ok' 'echo "ok # SKIP no tool"' && commit
 matches "a skip for lack of a tool is red, and stops no other target" 'second is red.*first is green.*status 1' "$(long whole second first)"
 program other 'echo ok' 'echo >>Makefile' && commit
 matches "so is a run that changes its copy" 'second is red' "$(long whole second)"
 check "the log names the file" grep 'differ: Makefile' build/long/second.log
+program other 'echo ok' 'echo >>results.md' && commit
+matches "but it may write documentation" 'second is green' "$(long whole second)"
+matches "a red target goes before one that is green on this code" 'first has paused' "$(long part --minutes 0)"
+git -C build/long/first checkout --quiet HEAD~1
+matches "a copy that was moved to another commit is red" 'first is red' "$(long part)"
+program other 'echo "not ok"' && commit
+matches "and so is a failed test" 'second is red' "$(long whole second)"
 
 # ---- a release -------------------------------------------------------------------------------------------------------
 mkdir "$work/bin" && program "$work/bin/helm" && program "$work/bin/mvn"
@@ -81,11 +100,11 @@ refused() { # NAME EXPRESSION
   matches "$1" "$2" "$(PATH=$work/bin:$PATH TAG='' .ci/release 2>&1 | tr '\n' ' ')"
   check "and nothing is built" test ! -e "$work/packed"
 }
-git checkout --quiet Makefile && commit
+commit
 refused "no release with a red line" 'second was red on commit'
 sed -i 's/ red  / green/' tests/long.txt && commit
 refused "nor with one that was edited" 'second has never run to its end, or its line was edited'
-program other 'echo ok' && commit
+program other 'echo ok' && program step "[[ -e '$work/flaky' ]] && echo 'not ok' || echo ok" && commit
 matches "all targets run to their end" 'first is green.*second is green.*status 0' "$(long whole)"
 refused "no release before the verdicts are committed" 'tests/long.txt has changes'
 echo text | tee README.md >docs/picture.svg && commit
@@ -93,7 +112,10 @@ PATH=$work/bin:$PATH TAG='' .ci/release >"$work/said" 2>&1
 check "a release is built after changes to documentation" test -e "$work/packed"
 git clone --quiet --depth 1 "file://$repository" "$work/shallow"
 matches "a shallow clone is told what to do" 'git fetch --unshallow' "$("$work/shallow/tests/long.py" check 2>&1)"
+touch "$work/flaky"
+matches "a later run fails, and pauses" 'first has paused' "$(long part --minutes 0 first)"
+refused "no release then" 'first has failed on this code'
 echo >>other
 refused "no release with a change that is not committed" 'not committed: other'
 git checkout --quiet other && git mv other docs/other && commit
-refused "nor after code has changed" 'first ran on commit [0-9a-f]+, before changes to other\.'
+refused "nor after code has changed" 'second ran on commit [0-9a-f]+, before changes to other\.'
