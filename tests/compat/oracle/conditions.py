@@ -123,6 +123,17 @@ def partitions_told(response: Message) -> set[tuple[str, int]] | None:
     return {(topic.get("Topic") or topic["TopicId"].partition("#")[0], index) for topic in topics for index in topic["Partitions"]}
 
 
+def epoch_told(response: Any) -> int:
+    return int(response.get("MemberEpoch", response.get("GenerationId", 0))) if isinstance(response, dict) else 0
+
+
+def assigns_existing_partitions(case: Case) -> bool:
+    """Whether each partition that only Skiff assigns exists. A deleted topic, whose size is not known any more, is passed over."""
+    kafka, skiff = (isinstance(response, dict) and partitions_told(response) or set() for response in (case.kafka, case.skiff))
+    topics = case.comparison.kafka.topics
+    return all(name not in topics or index < topics[name].partitions for name, index in skiff - kafka)
+
+
 def differs_only_in(disputed: set[tuple[str, int]], case: Case) -> bool:
     """A member gets no new partitions while it revokes one, so the response with the lower epoch may lack others, too."""
     behind, ahead = sorted((case.kafka, case.skiff), key=lambda response: response.get("MemberEpoch", 0))
@@ -195,7 +206,8 @@ def took_over_empty_group(case: Case) -> bool:
 def has_later_epoch(case: Case) -> bool:
     """Whether Skiff's consumer group is one epoch ahead, and no more."""
     pairs = case.groups("Consumer") if has_both_protocols(case) else []
-    return any(max(skiff[epoch] - kafka[epoch] for epoch in ("GroupEpoch", "AssignmentEpoch")) == 1 for kafka, skiff in pairs)
+    ahead = [skiff for kafka, skiff in pairs if max(skiff[epoch] - kafka[epoch] for epoch in ("GroupEpoch", "AssignmentEpoch")) == 1]
+    return any(epoch_told(case.skiff) <= group["GroupEpoch"] for group in ahead) and assigns_existing_partitions(case)
 
 
 def took_consumer_instance(case: Case) -> bool:
@@ -211,8 +223,10 @@ def stale_join_met_empty_group(case: Case) -> bool:
 
 
 def regex_may_be_stale(case: Case) -> bool:
-    sent = case.comparison.kafka.sent
-    since = list(dropwhile(lambda request: request.body.get("SubscribedTopicRegex", "(") == "(", sent))
+    def has_regex(request: Request) -> bool:
+        return request.body.get("SubscribedTopicRegex") not in (None, "(") and case.is_about(request.body["GroupId"])
+
+    since = list(dropwhile(lambda request: not has_regex(request), case.comparison.kafka.sent))
     return any(request.is_restricted or request.api in ("CreateTopics", "DeleteTopics", "Metadata") for request in since)
 
 
@@ -234,12 +248,16 @@ def follows_refused_upgrade(case: Case) -> bool:
 
 
 def was_downgraded(case: Case) -> bool:
-    """Whether the last member of the consumer protocol has left classic ones, or was replaced by one."""
+    """Whether the last member of the consumer protocol has left classic ones, or was replaced by one, and no leader has assigned since."""
     members: set[tuple[str, str]] = set()
-    has_classic = False
-    for body, response in case.earlier("JoinGroup|ConsumerGroupHeartbeat"):
+    has_classic = is_downgraded = is_assigning = False
+    for body, response in case.earlier("JoinGroup|SyncGroup|ConsumerGroupHeartbeat"):
         if response["ErrorCode"] or not case.is_about(body["GroupId"]):
             continue
+        if "Assignments" in body:
+            is_downgraded &= not (is_assigning and body["Assignments"])
+            continue
+        is_assigning |= is_downgraded and bool(response.get("Members")) and not response.get("SkipAssignment")
         member = body["GroupId"], body.get("InstanceId") or body.get("GroupInstanceId") or body["MemberId"]
         has_classic |= "Protocols" in body
         if body.get("MemberEpoch") == 0:
@@ -247,8 +265,8 @@ def was_downgraded(case: Case) -> bool:
         elif body.get("MemberEpoch") == -1 or ("Protocols" in body and member in members):
             members.discard(member)
             if has_classic and body["GroupId"] not in dict(members):
-                return True
-    return False
+                is_downgraded, is_assigning = True, False
+    return is_downgraded and assigns_existing_partitions(case)
 
 
 def lost_protocols(case: Case) -> bool:
@@ -325,7 +343,8 @@ def had_several_share_members(case: Case) -> bool:
     if case.skiff.get("Assignment") == {"TopicPartitions": []} and case.kafka["Assignment"]:
         return False
     heartbeats = [*case.earlier("ShareGroupHeartbeat"), (case.request.body, case.kafka)]
-    return len({body["MemberId"] for body, response in heartbeats if response.get("MemberEpoch", 0) > 0}) > 1
+    members = {body["MemberId"] for body, response in heartbeats if response.get("MemberEpoch", 0) > 0 and case.is_about(body["GroupId"])}
+    return len(members) > 1 and assigns_existing_partitions(case)
 
 
 def deliveries(response: Message) -> list[tuple[int, int, Message]]:
@@ -341,8 +360,9 @@ def deliveries(response: Message) -> list[tuple[int, int, Message]]:
 
 
 def is_ahead(case: Case) -> bool:
+    """The lags may differ only where the start offsets do."""
     pairs = zip(partitions_of(case.kafka["Groups"][0]), partitions_of(case.skiff["Groups"][0]), strict=True)
-    return bool(case.earlier("ShareFetch")) and all(kafka["StartOffset"] <= skiff["StartOffset"] for kafka, skiff in pairs)
+    return bool(case.earlier("ShareFetch")) and all(kafka["StartOffset"] < skiff["StartOffset"] or kafka == skiff for kafka, skiff in pairs)
 
 
 def starts_added_partition_at_zero(case: Case) -> bool:
@@ -356,7 +376,7 @@ def starts_added_partition_at_zero(case: Case) -> bool:
         for topic in body["Topics"]
         if any(result["Name"] == topic["Name"] and not result["ErrorCode"] for result in response["Topics"])
     }
-    return any(
+    return has_same_batches(case) and any(
         partition["PartitionIndex"] >= max(created.get(name, 1), 1) and (acquired["FirstOffset"], acquired["DeliveryCount"]) == (0, 1)
         for topic in case.skiff["Responses"]
         if (name := topic["TopicId"].partition("#")[0]) in grown

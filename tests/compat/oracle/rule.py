@@ -1,4 +1,4 @@
-"""How a rule names the differences that it allows. There is no way to write "any field" or "any value"."""
+"""How a rule names the differences that it allows. Where it names only the type of a value, its condition has to narrow that."""
 
 import re
 from collections.abc import Callable

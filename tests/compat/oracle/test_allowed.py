@@ -4,6 +4,7 @@
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 sys.dont_write_bytecode = True
@@ -29,6 +30,7 @@ class DescribingClient(Client):
 
     def __init__(self, sent: list[Request], group: Message) -> None:
         self.sent, self.group, self.symbols = sent, group, Symbols()
+        self.topics = {"a": SimpleNamespace(partitions=3)}
 
     def describe(self, kind: str, group: str) -> Message:
         return self.group
@@ -49,7 +51,7 @@ class Example(NamedTuple):
 
 
 def request(api: str, **body: Any) -> Request:
-    return Request(api, 1, {"GroupId": "g", "MemberId": "m", "GroupInstanceId": None, "MemberEpoch": 2, **body})
+    return Request(api, 1, {"GroupId": "g", "MemberId": "m", "GroupInstanceId": None, "InstanceId": None, "MemberEpoch": 2, **body})
 
 
 def errors(api: str, kafka: int, skiff: int, **body: Any) -> Pair:
@@ -97,6 +99,8 @@ EXAMPLES = [
         heartbeats({"epoch": 2}, {"epoch": 3}),
         {
             "a lower epoch": heartbeats({"epoch": 3}, {"epoch": 2}),
+            "an epoch beyond the group's": heartbeats({"epoch": 2}, {"epoch": 4}),
+            "a partition that does not exist": heartbeats({"epoch": 2}, {"epoch": 3, "partitions": (3,)}),
             "another interval beside the epoch": heartbeats({"epoch": 2}, {"epoch": 3, "interval": 1}),
             "a lost member": errors("Heartbeat", 0, 25),
             "a missed rebalance": errors("Heartbeat", 27, 0),
@@ -156,6 +160,12 @@ EXAMPLES = [
             "a refused acknowledgement": errors("ShareAcknowledge", 0, 122),
         },
     ),
+    Example(
+        "Kafka resolves a regex again only after ten seconds",
+        [Exchange(request(HEARTBEAT, SubscribedTopicRegex="a.*"), beat()), Exchange(Request("CreateTopics", 1, {}), OK)],
+        errors("Heartbeat", 0, 27),
+        {"another group": errors("Heartbeat", 0, 27, GroupId="h")},
+    ),
 ]
 VAGUE_RULES: dict[str, Callable[[], object]] = {
     "no difference": lambda: Rule("anything goes", "sequence", []),
@@ -184,6 +194,28 @@ def check(example: Example) -> list[bool]:
     return results
 
 
+def lags(kafka: tuple[int, int], skiff: tuple[int, int]) -> Pair:
+    partitions = ({"StartOffset": start, "Lag": lag} for start, lag in (kafka, skiff))
+    return Pair(request("DescribeShareGroupOffsets"), *({"Groups": [{"Topics": [{"Partitions": [entry]}]}]} for entry in partitions))
+
+
+def check_limits() -> list[bool]:
+    """Each difference is accepted in the first of two cases, and reported in the second."""
+    fetch = [Exchange(SHARE_FETCH, fetched(1))]
+    downgrade = [CLASSIC_JOIN, CONSUMER_JOIN, Exchange(request(HEARTBEAT, MemberEpoch=-1), OK)]
+    rebalance = [Exchange(CLASSIC_JOIN.request, {**OK, "Members": [{}]}), Exchange(request("SyncGroup", Assignments=[{}]), OK)]
+    missed = errors("Heartbeat", 27, 0)
+    limits = {
+        "a share group's lag may differ only with its start offset": ((fetch, lags((2, 5), (3, 4))), (fetch, lags((3, 5), (3, 4)))),
+        "a downgrade excuses nothing after the next assignment": ((downgrade, missed), (downgrade + rebalance, missed)),
+    }
+    results = []
+    for name, cases in limits.items():
+        allowed, other = (judge(case_of(Example("", history, pair, {}), pair)) for history, pair in cases)
+        results.append(report(name, [] if not allowed.left and other.left else [str(allowed), str(other)]))
+    return results
+
+
 def is_refused(make: Callable[[], object]) -> bool:
     try:
         make()
@@ -193,7 +225,7 @@ def is_refused(make: Callable[[], object]) -> bool:
 
 
 def main() -> int:
-    results = [result for example in EXAMPLES for result in check(example)]
+    results = [result for example in EXAMPLES for result in check(example)] + check_limits()
     results += [report(f"a rule with {name} is refused", [] if is_refused(make) else ["it was made"]) for name, make in VAGUE_RULES.items()]
     return 0 if all(results) else 1
 
