@@ -2,7 +2,7 @@
 CHECK_LIBS := $(shell pkg-config --libs check 2>/dev/null || echo -lcheck -lsubunit -lrt -lm)
 wrap = $(foreach function,$1,-Wl,--wrap=$(function))
 # The linker gives every allocation to the simulated node that makes it (tests/sim/kernel/memory.c).
-SIM_WRAP := $(call wrap,$(addprefix mem_,alloc calloc realloc free strndup strdup))
+SIM_WRAP := $(call wrap,$(addprefix mem_,alloc calloc realloc free strndup strdup) decompressor_create)
 SIM_ARCHIVES := $(B)/tests/sim.a $(B)/tests/node/fixture.a
 $(B)/tests/sim.a: $(call objects,$(patsubst %,tests/sim/%/*.c,kernel cluster features features/* workloads checkers))
 $(B)/tests/node/fixture.a: $(call objects,tests/node/fixture/*.c)

@@ -7,9 +7,10 @@
 
 /* In front of each allocation; keeps malloc's alignment. */
 struct block {
-    struct list_node node;
+    _Alignas(16) struct list_node node;
     size_t size;
     struct sim_node *owner; /* NULL: the test program */
+    void (*destroy)(void *pointer);
 };
 _Static_assert(sizeof(struct block) % 16 == 0, "alignment");
 
@@ -23,9 +24,26 @@ struct sim_node *sim_memory_enter(struct sim_node *node)
     return before;
 }
 
+/* The block goes to the front of the list, so that `destroy` runs while the other blocks are still there. */
+void sim_memory_set_destructor(void *pointer, void (*destroy)(void *pointer))
+{
+    struct block *block = (struct block *)pointer - 1;
+    if (!block->owner) return;
+    block->destroy = destroy;
+    list_remove(&block->node);
+    list_push_front(&block->owner->memory, &block->node);
+}
+
 void sim_memory_purge(struct sim_node *node)
 {
-    for (struct list_node *at; (at = list_pop_front(&node->memory));) sim_free(CONTAINER_OF(at, struct block, node));
+    for (struct list_node *at; (at = list_pop_front(&node->memory));) {
+        struct block *block = CONTAINER_OF(at, struct block, node);
+        block->owner = NULL;
+        if (block->destroy)
+            block->destroy(block + 1);
+        else
+            sim_free(block);
+    }
     node->memory_bytes = 0;
 }
 

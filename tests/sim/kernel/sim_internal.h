@@ -145,6 +145,8 @@ void sim_wake_idle_envs(struct sim *sim);
 /* From now on allocations belong to `node` (NULL: to the test program); returns whose they were. */
 struct sim_node *sim_memory_enter(struct sim_node *node);
 void sim_memory_purge(struct sim_node *node);
+/* For an allocation that holds memory of a library. If its node ends first, `destroy` is called, and must free it. */
+void sim_memory_set_destructor(void *pointer, void (*destroy)(void *pointer));
 
 /* ---- net.c --------------------------------------------------------------------------------------------------------- */
 
