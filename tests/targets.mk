@@ -84,7 +84,7 @@ compat-suites: ## long: the own test-suites of six clients (SUITES='NAME ...': o
 compat-all:
 	@$(MAKE_COMMAND) --no-print-directory --keep-going CLIENTS='$(ALL_CLIENTS)' compat compat-clients
 test-readme: ## long: the commands of the README in a fresh clone
-	@deploy/deps.sh tests
+	@$(call PREPARE,tests)
 	@tests/run.py --name $@ -t 3600 tests/system/install/readme.sh
 
 long: ## 40 minutes of the long target that has waited longest, in a copy of the commit (TARGETS='NAME ...': of these)
