@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # A node on file systems that differ from ext4. They are mounted in a namespace of the script's own.
 if [[ ${1:-} != inside ]]; then
-  reason=$(unshare --mount true 2>&1) || { echo "1..0 # SKIP file_systems: needs root: $reason"; exit 0; }
+  . "$(dirname "${BASH_SOURCE[0]}")/../../support/features.sh"
+  require_features mount-namespaces
   exec unshare --mount "$0" inside
 fi
 # shellcheck source=tests/support/lib.sh
