@@ -58,6 +58,8 @@ void log_dir_save_logs(struct log_dir *dir, struct used_logs used)
         if (log->owner && !list_is_linked(&log->to_save) && plog_wants_save(log->log)) list_push_back(&dir->saves.waiting, &log->to_save);
         if (epoch_writes < writes_max) plog_write_epochs(log->log);
         epoch_writes += plog_is_writing_epochs(log->log);
+        /* The other epochs can wait, but an append that finds no descriptor takes the directory offline. */
+        if (plog_epochs_use_reserve(log->log)) writes_max = 0;
     }
     dir->saves.until_us = saturating_add_i64(env_now_us(dir->env), dir->disks->options.checkpoint_interval_ms * SAVE_US_A_CHECKPOINT_MS);
     save_next_log(dir);

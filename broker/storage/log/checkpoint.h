@@ -89,6 +89,7 @@ struct file_replace {
     struct env_op op;
     char *directory, *path, *temporary;
     bool is_renamed;
+    bool is_from_reserve; /* few descriptors were left when it began */
     bool is_cancelled; /* set by the caller when the directory is being deleted: the new file is then not renamed */
 };
 /* If this returns an error, done() does not come. */

@@ -141,6 +141,7 @@ enum err file_replace_start(struct file_replace *replace, struct env *env, const
     replace->path = checkpoint_path_of(directory, name, "");
     replace->temporary = temporary;
     replace->is_renamed = replace->is_cancelled = false;
+    replace->is_from_reserve = file->is_from_reserve;
     env_commit(env, &replace->op, &file, 1, NULL, 0);
     env_file_unref(file);
     return ERR_OK;

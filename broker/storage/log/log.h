@@ -306,6 +306,8 @@ void plog_epoch_end(const struct plog *log, int32_t epoch, int32_t *found_epoch,
  * checkpoint, because the recovery point never passes an epoch that is missing in the file. */
 void plog_write_epochs(struct plog *log);
 bool plog_is_writing_epochs(const struct plog *log);
+/* True while that write holds one of the last file descriptors. */
+bool plog_epochs_use_reserve(const struct plog *log);
 
 /* ---- flush --------------------------------------------------------------------------------------------------------- */
 

@@ -203,6 +203,7 @@ static void on_epochs_written(struct file_replace *replace, enum err err, int64_
 }
 
 bool plog_is_writing_epochs(const struct plog *log) { return log->epochs_write != NULL; }
+bool plog_epochs_use_reserve(const struct plog *log) { return log->epochs_write && log->epochs_write->replace.is_from_reserve; }
 
 void plog_write_epochs(struct plog *log)
 {

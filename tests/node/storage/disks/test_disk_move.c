@@ -416,6 +416,28 @@ START_TEST(epochs_wait_for_a_free_descriptor)
 }
 END_TEST
 
+static enum err open_from_reserve(struct env *env, const char *path, unsigned flags, struct env_file **out)
+{
+    enum err err = fault.real.open(env, path, flags, out);
+    if (!err) (*out)->is_from_reserve = true;
+    return err;
+}
+
+START_TEST(epochs_leave_the_last_descriptors_to_appends)
+{
+    const char *first = BENCH_DIR "/topic-0/leader-epoch-checkpoint", *second = BENCH_DIR "/topic-1/leader-epoch-checkpoint";
+    struct rig *rig = rig_create(8);
+    CHECK(rig_start(rig));
+    set_path_fault(rig, "", ERR_OK);
+    fault.ops.open = open_from_reserve;
+    rig_append(rig, 1, 500);
+    fill_first_log(rig, 1);
+    CHECK(has_rig_file(rig, first) != has_rig_file(rig, second));
+    CHECK(rig_pass(rig, 6 * SIM_SECOND) && has_rig_file(rig, first) && has_rig_file(rig, second));
+    rig_destroy(rig);
+}
+END_TEST
+
 /* ---- starts that never register ---- */
 
 START_TEST(damage_that_no_controller_has_heard_of_outlives_the_process)
@@ -490,6 +512,7 @@ int main(void)
         TEST(an_outdated_inventory_gets_no_new_epoch_and_is_not_removed),
         TEST(checkpoints_wait_for_a_free_descriptor),
         TEST(epochs_wait_for_a_free_descriptor),
+        TEST(epochs_leave_the_last_descriptors_to_appends),
         TEST(damage_that_no_controller_has_heard_of_outlives_the_process),
         TEST_LOOP(a_refused_start_leaves_the_marks_as_it_found_them, 0, 2),
         TEST_LOOP(a_stalled_disk_leaves_no_log_frozen_and_online, 0, 3),
