@@ -138,6 +138,7 @@ static void js_load_array(struct js_loader *l, struct js_node *node)
         if (tree_is(items, TREE_ARRAY)) node->parts = js_load_list(l, items);
         if (!tree_is(items, TREE_ARRAY)) node->only = js_load_keyword(l, node->json, "items");
         js_load_additional(l, node, "additionalItems");
+        if (node->only) node->is_closed = false; /* one schema for all items leaves no additional ones to forbid */
     }
     (void)js_keyword(l, node->json, "uniqueItems", KIND(TREE_BOOLEAN));
     node->counts_contained = l->draft > JS_DRAFT_4 && js_load_keyword(l, node->json, "contains") && l->draft == JS_DRAFT_2019;

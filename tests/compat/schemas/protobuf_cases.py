@@ -106,8 +106,21 @@ def pair(rng):
     return (first, {"ref": LIBRARY}), (changed(rng, first), {"ref": LIBRARY})
 
 
+def differs_by_default(text, ours, theirs):
+    """The registry prints a default as its field's type suggests. So it quotes only that of a string, and cannot read the others again if
+    they need quotes. It normalizes no number that is the default of a boolean or an enum, and it takes that of bytes for a number."""
+    fields = re.findall(r"([\w.]+) (my_f\d+) = \d+ \[default = (.)", text)
+    if theirs[0] == "refused":
+        return "expected a word" in theirs[1][0] and any(kind != "string" and first == '"' for kind, _, first in fields)
+    names = "|".join(name for kind, name, _ in fields if kind in ("bool", "bytes") or kind not in SCALARS)
+    masked = lambda printed: re.sub(rf"( (?:{names}) = [^;]*default = )[^,\]\n]+", r"\1", printed)
+    return bool(names) and all(masked(our) == masked(their) for our, their in zip(ours[1], theirs[1]) if their)
+
+
 def may_differ(question, ours, theirs):
     """We refuse some new schemas that no client could load. An empty oneof leaves an empty line in the registry's normalized text."""
+    if ours[0] == "texts" and differs_by_default(question[0][0], ours, theirs):
+        return True
     if ours[0] == theirs[0] == "texts":
         return ours[1][0] == theirs[1][0] and bool(re.search(r"oneof \w+ \{\}", ours[1][0]))
     return ours[0] == "refused" and bool(re.search("defined twice|two fields named|the same number", ours[1][0]) or

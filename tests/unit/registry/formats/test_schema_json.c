@@ -92,6 +92,8 @@ START_TEST(verdicts_are_those_of_the_registry)
         {"{`dependencies`:{`a`:[`b`,`c`]}}", "{`dependencies`:{`a`:[`b`]}}", "DEPENDENCY_ARRAY_EXTENDED"},
         {"{`items`:[" NUMBER "]}", "{`items`:[" INTEGER "," STRING "]}", NULL},
         {"{`items`:[" NUMBER "," STRING "]}", "{`items`:[" NUMBER "]}", "ITEM_ADDED_TO_OPEN_CONTENT_MODEL', description:'At #/items/1:"},
+        {"{`items`:" NUMBER ",`additionalItems`:false}", "{`items`:" NUMBER "}", NULL},
+        {"{`items`:[" NUMBER "],`additionalItems`:false}", "{`items`:[" NUMBER "]}", "ADDITIONAL_ITEMS_REMOVED"},
         {"{" MODERN "`prefixItems`:[" NUMBER "," STRING "]}", "{" MODERN "`prefixItems`:[" NUMBER "],`items`:false}", NULL},
         {"{" MODERN "`contains`:{},`minContains`:2}", "{" MODERN "`contains`:{}}", "MIN_CONTAINS_INCREASED"},
         {"{`oneOf`:[" NUMBER "," INTEGER "]}", "{`oneOf`:[" INTEGER "," NUMBER "]}", NULL},
