@@ -68,7 +68,9 @@ def main():
     peer, known = Peer(options.address), known_errors()
     peer.set_up()
     by_api = {}
-    for case in wire_generate.generate(peer.versions(), options.seed, options.most, beside_kafka=False):
+    cases = wire_generate.generate(peer.versions(), options.seed, options.most, beside_kafka=False)
+    # Produce comes first, because AlterClientQuotas leaves a quota behind that would mute its connections.
+    for case in sorted(cases, key=lambda case: case.api != "Produce"):
         by_api.setdefault(case.api, []).append(case)
     alone = [check(peer, api, cases, known) for api, cases in by_api.items() if api not in GROUPS]
     peer.await_groups()

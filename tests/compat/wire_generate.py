@@ -128,6 +128,7 @@ NOT_ASKED = [
     ("ReadShareGroupState", ".* 100 times", 99, "each answer is a whole state, so Skiff ends a connection that asks for so many"),
 ]
 NOT_ASKED_OF_KAFKA = [
+    (".*", r"(.*\.)?Skiff[A-Z].*", 99, "Kafka skips the tagged fields that only Skiff has; wire_alone.py asks for them"),
     ("LeaveGroup", "Members.GroupInstanceId length -2", 99, "Kafka takes it for null, and the member leaves: from then on groups differ"),
     ("Produce", "TopicData.PartitionData.Records (null|length -2)", 99, "Kafka 4.3.1 never answers"),
     ("AlterConfigs", "Resources (doubled|100 times)", 99, "the same"),
@@ -139,7 +140,7 @@ NOT_ASKED_OF_KAFKA = [
 
 
 def is_asked(api, version, name, not_asked):
-    return not any(api == a and re.fullmatch(n, name) and version <= last for a, n, last, _ in not_asked)
+    return not any(re.fullmatch(a, api) and re.fullmatch(n, name) and version <= last for a, n, last, _ in not_asked)
 
 
 # ---- values ----------------------------------------------------------------------------------------------------------
@@ -189,7 +190,7 @@ def values_of(field, compact):
         return [Value("zero", uuid.UUID(int=0)), Value("unknown", w.UNKNOWN_ID), Value("all ones", uuid.UUID(int=2 ** 128 - 1))]
     if field.type == "string":
         return texts(compact)
-    return [Value("empty", b""), Value("a byte", b"\xff"), Value("doubled", lambda now: now * 2), Value("100 KB", b"z" * 100000)] + lengths(compact, ">i")
+    return [Value("empty", b""), Value("a byte", b"\xff"), Value("doubled", lambda now: (now or b"") * 2), Value("100 KB", b"z" * 100000)] + lengths(compact, ">i")
 
 
 def null_of(field, version, inside_array=False):

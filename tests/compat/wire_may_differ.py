@@ -11,8 +11,6 @@ MAY_DIFFER = [
     (".*", r".*(doubled|100 times)", r"length: Kafka 1, Skiff (2|100)", "one answer for each entry; Kafka keeps the last"),
     ("Produce|Fetch|ListOffsets|DeleteRecords|OffsetCommit|OffsetDelete", r".*(Topics|TopicData) a default|.*(PartitionData|Partitions) empty", r"Kafka 'absent', Skiff {.*: \[\]}",
      "a topic of which nothing is asked is answered with nothing"),
-    # ---- tagged fields that only Skiff has ----
-    ("DeleteTopics|WriteShareGroupState", r".*Skiff(Action|CreatedMs) .*", "", "Kafka skips the tag"),
     # ---- time ----
     (".*", r".*TimeoutMs (0|1|-1|-2|the least)", "", "it is done, or refused, at once; Kafka's clock runs out first"),
     # ---- one API each ----
