@@ -71,6 +71,10 @@ judge() { # SYSTEM CLIENT: the driver's lines on stdin
   local line name reason
   while IFS= read -r line; do
     case $line in
+      'ok - '*' # SKIP '*)
+        name=${line#ok - }
+        skip "$1, $2: ${name%% # SKIP *}" "the case does not apply: ${line#* # SKIP }"
+        ;;
       'ok - '*) echo "ok - $1, $2: ${line#ok - }" ;;
       'not ok - '*)
         name=${line#not ok - }

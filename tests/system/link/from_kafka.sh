@@ -6,6 +6,6 @@
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
-missing=$(KAFKA_RELEASE='' "$root/tests/compat/clients/kafka-streams/setup") || skip_all "$missing"
+missing=$(KAFKA_RELEASE='' "$root/tests/compat/clients/set_up.sh" kafka-streams) || skip_all "$missing"
 export KAFKA_NODE_OPTS="-XX:TieredStopAtLevel=1 -Xms64M -Xmx400M"
 SKIFF_SERVER=$skiff run_python_test "$root" "$kafka_version"
