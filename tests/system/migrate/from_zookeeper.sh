@@ -33,6 +33,7 @@ cp "$(config_of 0)" "$work/controller.properties"
 cp "$(config_of 1)" "$work/broker.properties"
 sed -i -E '/^(process.roles|controller\.)/d; s/^node.id=/broker.id=/' "$(config_of 1)"
 set_line 1 "zookeeper.connect=$zookeeper"
+set_line 1 zookeeper.connection.timeout.ms=120000 # both start at once, and by default Kafka waits only 18 s for ZooKeeper
 set_line 1 inter.broker.protocol.version=2.8
 printf '%s\n' "dataDir=$work/zookeeper" "clientPort=${zookeeper#*:}" clientPortAddress=127.0.0.1 admin.enableServer=false >"$work/zookeeper.cfg"
 kafka_prefix=exec kafka_java -Xmx128M -XX:TieredStopAtLevel=1 org.apache.zookeeper.server.ZooKeeperServerMain "$work/zookeeper.cfg" >"$work/zookeeper.log" 2>&1 &
