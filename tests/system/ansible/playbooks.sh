@@ -91,7 +91,7 @@ judge_clients() {
   local acked
   must "no send failed; nothing is lost, doubled or reordered" client_finish
   sed 's/^/#/' "$work/output"
-  acked=$(sed -n '$s/.* \([0-9]*\) acked.*/\1/p' "$work/output")
+  acked=$(sed -n 's/.* sent, \([0-9]*\) acked,.*/\1/p' "$work/output")
   check "the group has committed all $acked records" await 120 has_committed "$acked"
   kill "${members[@]}" && wait "${members[@]}"
   same "and has handled each ($(sort "$work"/member.? | uniq -d | wc -l) of them again)" "$acked" "$(sort -u "$work"/member.? | wc -l)"
