@@ -31,6 +31,13 @@ void mem_keep_freed(void)
 #endif
 }
 
+void mem_use_one_arena(void)
+{
+#ifdef __GLIBC__
+    (void)mallopt(M_ARENA_MAX, 1);
+#endif
+}
+
 _Thread_local struct mem_cache mem_cache;
 
 void mem_cache_switch(bool is_on)

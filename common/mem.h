@@ -20,6 +20,9 @@ char *mem_strdup(const char *text);
 /* For a process that moves messages: keeps freed memory for the next message, up to a limit, instead of giving it back to the system, which
  * clears each page before it gives it out again. To be called once, before there are threads. */
 void mem_keep_freed(void);
+/* For a process whose threads come and go. Otherwise glibc spreads them over eight arenas for each core, and mem_give_back() cannot
+ * shorten those. To be called once, before there are threads. */
+void mem_use_one_arena(void);
 /* Gives the free memory of all threads back to the system. To be called after work that took much more memory than usual. Takes a
  * millisecond or two. */
 void mem_give_back(void);

@@ -127,7 +127,7 @@ static void read_history_once(struct verifier *v)
     }
     v->history_passes += is_complete;
     v->rd->destroy(consumer);
-    mem_give_back(); /* each new client may use other arenas of malloc, and each arena would stay at its peak */
+    mem_give_back(); /* the reader's buffers, which malloc would keep */
 }
 
 void workload_read_history(struct verifier *v, int32_t index)

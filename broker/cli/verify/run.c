@@ -6,6 +6,7 @@
 #include "broker/cli/verify/report.h"
 #include "broker/cli/verify/workloads.h"
 #include "common/checked.h"
+#include "common/mem.h"
 #include "common/os/os.h"
 
 #include <inttypes.h>
@@ -267,6 +268,7 @@ static int check_local_cluster(struct verify_run *run)
 int verify_run(struct verifier *v)
 {
     struct verify_run run = {.v = v};
+    mem_use_one_arena();
     int status = v->options.is_chaos ? check_local_cluster(&run) : check_cluster(&run);
     if (run.thread_count > 0) _exit(status);
     return status;
