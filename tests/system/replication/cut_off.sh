@@ -19,7 +19,10 @@ all_lead() { # and every node knows
 controller() { grep -h 'is the active controller, term' "$work"/[012]/log | sed 's/.*node \([0-9]*\) is the active controller, term \([0-9]*\).*/\2 \1/' | sort -n | awk 'END { print $2 }'; }
 now_ms() { date +%s%3N; }
 
-for i in 0 1 2; do must "machine $i starts" start_machine $i; done
+# A broker that is cut off is also demoted, and each time for twice as long. So only a single round leaves demotion on.
+rounds=${CUT_OFF_ROUNDS:-1} demotes=true
+((rounds == 1)) || demotes=false
+for i in 0 1 2; do must "machine $i starts" start_machine $i broker.demotion.enable=$demotes; done
 must "all are unfenced" await 30 "$probe" ready 3 "$subnet".{1,2,3}:9092
 must "the cluster takes records" await 30 takes_records ""
 must "each node leads a partition" await 30 all_lead
@@ -40,7 +43,7 @@ cut_and_measure() { # NODE WHAT
   mend "$node"
   must "$what: it is back and leads again" await 40 all_lead
 }
-for ((round = 0; round < ${CUT_OFF_ROUNDS:-1}; round++)); do
+for ((round = 0; round < rounds; round++)); do
   active=$(controller)
   cut_and_measure $(((active + 1) % 3)) "a broker"
   cut_and_measure "$(controller)" "the active controller"
@@ -61,6 +64,7 @@ neighbour delete
 must "mended, it leads again" await 60 all_lead
 
 # The kernel of a stopped process goes on accepting connections, so that is a case for demotion.sh.
+$demotes || exit "$failures"
 verdicts() { cat "$work"/[012]/log | grep -cE 'broker [0-9]+ is (cut off|fenced)'; }
 before=$(verdicts)
 stopped=$((($(controller) + 1) % 3))

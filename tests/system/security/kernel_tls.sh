@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # TLS that the kernel encrypts. Where the running kernel cannot, the test runs on Debian's own in QEMU, which emulates a machine without a
 # network and shows it this file system read-only.
+# alone: in the emulated machine the tools reach their time limits if other tests take its core
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 if [[ -e /proc/net/tls_stat ]]; then
   scenario=tls run_python_test kernel
