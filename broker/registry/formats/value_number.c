@@ -106,7 +106,7 @@ void value_put_real(struct value_codec *codec, uint64_t bits, size_t size)
         value_put_word(codec, isnan(real) ? "\"NaN\"" : real > 0 ? "\"Infinity\"" : "\"-Infinity\"");
         return;
     }
-    char text[32];
+    char text[40];
     int digits = is_float ? FLT_DIG : DBL_DIG;
     do {
         work_spend(&codec->work, REAL_STEPS);
