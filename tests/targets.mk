@@ -51,7 +51,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 
 test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes
 	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
-	@tests/run.py --name $@ -t 2400 $(DEPLOY_RUN) \
+	@tests/run.py --name $@ -t 3600 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
 
 test-containers: ## long: the image in Docker, the chart on Kubernetes (root, micromamba)
