@@ -3,6 +3,7 @@
 #ifndef SKIFF_COMMON_ARENA_H
 #define SKIFF_COMMON_ARENA_H
 
+#include "common/limits.h"
 #include "common/slice.h"
 
 struct arena_chunk;
@@ -37,5 +38,7 @@ struct slice arena_printf(struct arena *arena, const char *format, ...) __attrib
 #define ARENA_TEXT(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)
 /* The same for an explanation that a client gets. It may quote a long request, so it is cut at EXPLANATION_MAX. */
 struct slice arena_explain(struct arena *arena, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* SLICE_ARG for an explanation. It leaves out what would be cut, because printf is slowest on the bytes that it drops. */
+#define QUOTE_ARG(s) (int)((s).n < EXPLANATION_MAX ? (s).n : EXPLANATION_MAX), (s).p ? (const char *)(s).p : ""
 
 #endif

@@ -112,10 +112,10 @@ static enum request_progress refuse_topology_topic(struct call *call, struct sli
     if (is_internal_topic(name))
         return refuse_streams_heartbeat(
             call, KAFKA_STREAMS_INVALID_TOPOLOGY,
-            arena_explain(&call->arena, "Use of Kafka internal topics %.*s in a Kafka Streams topology is prohibited.", SLICE_ARG(name)));
+            arena_explain(&call->arena, "Use of Kafka internal topics %.*s in a Kafka Streams topology is prohibited.", QUOTE_ARG(name)));
     if (is_valid_topic_name(name)) return refuse_streams_heartbeat(call, KAFKA_TOPIC_AUTHORIZATION_FAILED, SLICE_NULL);
     return refuse_streams_heartbeat(call, KAFKA_STREAMS_INVALID_TOPOLOGY,
-                                    arena_explain(&call->arena, "Topic names %.*s are not valid topic names.", SLICE_ARG(name)));
+                                    arena_explain(&call->arena, "Topic names %.*s are not valid topic names.", QUOTE_ARG(name)));
 }
 
 enum request_progress handle_streams_group_heartbeat(struct call *call, const void *message)

@@ -163,7 +163,7 @@ static void watch_ended_topics(struct link_job *job) { link_job_list_offsets(job
 
 static void note_copy_error(struct link_job *job, const char *what, int16_t error, struct slice message)
 {
-    if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), SLICE_ARG(message)));
+    if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), QUOTE_ARG(message)));
 }
 
 static void on_acls_created(struct link_job *job, void *context, const void *message)

@@ -41,7 +41,7 @@ static void note_sync_error(struct topic_sync *sync, struct slice topic, int16_t
 {
     if (!error) return;
     sync->refusal.error = (enum kafka_error)error;
-    sync->refusal.message = arena_explain(sync->control->arena, "topic %.*s: %.*s", SLICE_ARG(topic), SLICE_ARG(message));
+    sync->refusal.message = arena_explain(sync->control->arena, "topic %.*s: %.*s", QUOTE_ARG(topic), QUOTE_ARG(message));
 }
 
 static int16_t replicas_of_link(const struct control *control, const Skiff__Link *link)

@@ -191,7 +191,7 @@ static struct slice check_cordoned_dirs(const struct asked_node *node, struct sl
     if (resource_name.n == 0) return SLICE_LITERAL("cordoned.log.dirs can only be set for one broker (--entity-name).");
     if (node->is_controller || slice_is_null(unknown)) return SLICE_NULL; /* controllers have a rule of their own (config_control.c) */
     return arena_explain(node->arena, "cordoned.log.dirs must be * or name directories of log.dirs: %.*s is not among %.*s.",
-                         SLICE_ARG(quotable(unknown)), SLICE_ARG(log_dirs));
+                         QUOTE_ARG(quotable(unknown)), QUOTE_ARG(log_dirs));
 }
 
 /* Returns why the change is refused, or null. `value` is null if the setting is to be removed. */

@@ -40,7 +40,7 @@ const char *link_choose_settings(struct arena *arena, const Skiff__Link *link, c
             add_link_setting(arena, change, known->name, setting_canonical(known, config->value, arena));
         else
             remark = arena_text(arena, arena_explain(arena, "%s %.*s=%.*s", remark ? remark : "unknown or invalid here, and not copied:",
-                                                     SLICE_ARG(config->name), SLICE_ARG(config->value)));
+                                                     QUOTE_ARG(config->name), QUOTE_ARG(config->value)));
     }
     add_link_setting(arena, change, "cleanup.policy", SLICE_LITERAL("delete"));
     add_link_setting(arena, change, "retention.ms", SLICE_LITERAL("-1"));

@@ -74,7 +74,7 @@ static bool next_reserved_name(struct slice *rest, struct slice *name)
 static void report_reserved_name(const struct reservation *reservation, struct slice name, const char *what)
 {
     if (doc_size(reservation->conflicts) >= CONFLICTS_MAX) return;
-    doc_append(reservation->conflicts, doc_string(arena_explain(&reservation->call->arena, "The field '%.*s' %s.", SLICE_ARG(name), what)));
+    doc_append(reservation->conflicts, doc_string(arena_explain(&reservation->call->arena, "The field '%.*s' %s.", QUOTE_ARG(name), what)));
 }
 
 static void check_field_is_free(void *user, struct slice name)

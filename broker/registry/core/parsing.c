@@ -38,7 +38,7 @@ static struct slice explain_missing_reference(struct rest_call *call, const json
     (void)doc_number(reference, "version", &number);
     return arena_explain(&call->arena,
                          "The reference '%.*s' names version %d of subject '%.*s', which does not exist: register that first.",
-                         SLICE_ARG(slice_str(doc_text(reference, "name"))), number, SLICE_ARG(slice_str(doc_text(reference, "subject"))));
+                         QUOTE_ARG(slice_str(doc_text(reference, "name"))), number, QUOTE_ARG(slice_str(doc_text(reference, "subject"))));
 }
 
 /* Depth first, so that each comes behind those that it refers to. Each level adds a name, which bounds the depth and ends cycles. */
@@ -228,7 +228,7 @@ static bool check_against_version(struct comparison *comparison, const struct su
     }
     struct schema *old = parse_schema_body(call, version->subject->name, version->body, false, &error);
     if (!old) {
-        add_conflict(comparison, arena_explain(&call->arena, "The old schema cannot be read: %.*s", SLICE_ARG(error)));
+        add_conflict(comparison, arena_explain(&call->arena, "The old schema cannot be read: %.*s", QUOTE_ARG(error)));
         return false;
     }
     bool is_good = !comparison->is_backward || check_one_direction(comparison, old, true);

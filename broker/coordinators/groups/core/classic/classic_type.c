@@ -149,7 +149,7 @@ static void describe_missing(struct slice group_id, const char *why, int16_t ver
     out->group_state = slice_str(group_state_name(GROUP_DEAD));
     if (version < 6) return;
     out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-    out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), why);
+    out->error_message = arena_explain(arena, "Group %.*s %s.", QUOTE_ARG(group_id), why);
 }
 
 void group_shard_describe(const struct group_shard *shard, struct slice group_id, int16_t version, struct arena *arena,

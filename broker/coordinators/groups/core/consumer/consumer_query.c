@@ -87,7 +87,7 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
     out->group_id = group_id;
     if (!group_is_of_kind(group, GROUP_KIND_CONSUMER)) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-        out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), group ? "is not a consumer group" : "not found");
+        out->error_message = arena_explain(arena, "Group %.*s %s.", QUOTE_ARG(group_id), group ? "is not a consumer group" : "not found");
         return;
     }
     const struct consumer_group *consumer = group->consumer;

@@ -378,7 +378,7 @@ void on_share_erase(struct group_shard *shard, struct group_request *request)
     struct group *group = group_get(shard, request->group_id);
     if (share_turns_away(shard, group, request, &request->out.share_erase.error_message)) return;
     if (!group) {
-        request->out.share_erase.error_message = arena_explain(&request->arena, "Group %.*s not found.", SLICE_ARG(request->group_id));
+        request->out.share_erase.error_message = arena_explain(&request->arena, "Group %.*s not found.", QUOTE_ARG(request->group_id));
         request_fail(shard, request, KAFKA_GROUP_ID_NOT_FOUND);
         return;
     }

@@ -31,7 +31,7 @@ bool share_turns_away(struct group_shard *shard, struct group *group, struct gro
 {
     if (group_is_of_kind(group, GROUP_KIND_SHARE)) return consumer_defers(shard, group, request);
     if (!group && !request->is_unsure) return false;
-    if (!request->is_unsure) *message = arena_explain(&request->arena, "Group %.*s is not a share group.", SLICE_ARG(request->group_id));
+    if (!request->is_unsure) *message = arena_explain(&request->arena, "Group %.*s is not a share group.", QUOTE_ARG(request->group_id));
     request_fail(shard, request, KAFKA_GROUP_ID_NOT_FOUND);
     return true;
 }
@@ -229,7 +229,7 @@ void group_shard_describe_share(const struct group_shard *shard, struct slice gr
     out->group_id = group_id;
     if (!group_is_of_kind(group, GROUP_KIND_SHARE)) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-        out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), group ? "is not a share group" : "not found");
+        out->error_message = arena_explain(arena, "Group %.*s %s.", QUOTE_ARG(group_id), group ? "is not a share group" : "not found");
         return;
     }
     out->group_state = slice_str(consumer_group_state_name(consumer_group_state(group->consumer)));

@@ -217,7 +217,7 @@ void group_shard_describe_streams(const struct group_shard *shard, struct slice 
     out->group_id = group_id;
     if (!group_is_of_kind(group, GROUP_KIND_STREAMS)) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-        out->error_message = arena_explain(arena, "Group %.*s %s.", SLICE_ARG(group_id), group ? "is not a streams group" : "not found");
+        out->error_message = arena_explain(arena, "Group %.*s %s.", QUOTE_ARG(group_id), group ? "is not a streams group" : "not found");
         return;
     }
     out->group_state = slice_str(consumer_group_state_name(consumer_group_state(group->consumer)));
