@@ -20,6 +20,8 @@ public final class CountOnce {
         settings.put("commit.interval.ms", 500);
         settings.put("group.protocol", System.getProperty("group.protocol", "classic"));
         if (settings.get("group.protocol").equals("classic")) settings.put("session.timeout.ms", 10000); // else the group's setting
+        // A client that loses all connections would forget its metadata. In a rebalance, Streams then misses its input and ends.
+        settings.put("metadata.recovery.strategy", "none");
         settings.put("statestore.cache.max.bytes", 0); // every count is written
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
