@@ -1,13 +1,23 @@
 #!/bin/bash
 # Static analysis of one file: what a tool finds is an error.
 #   analyze.sh FILE STAMP TOOL...      gcc always runs, and lists in STAMP.d the headers that it read
-set -u
+#
+# `make long` works in a fresh copy, which has no stamps. So the user's cache also remembers each clean result, under a checksum of the
+# file, its headers, the rules and the tools' versions.
+set -u -o pipefail
 file=$1 stamp=$2 bad=0
 folder=${file%/*}
 flags=(-std=c17 -D_GNU_SOURCE "-Ibuild/inc/${folder//\//.}" -Ibuild/gen)
+cache=${XDG_CACHE_HOME:-~/.cache}/skiff/analyzed
 
-gcc "${flags[@]}" -O1 -fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value -Werror \
-  -MMD -MP -MT "$stamp" -MF "$stamp.d" -c -o /dev/null "$file" || bad=1
+gcc "${flags[@]}" -O1 -M -MP -MT "$stamp" -MF "$stamp.d" "$file" || exit 1
+mapfile -t headers < <(sed -n 's/:$//p' "$stamp.d" | grep -vxF "$stamp")
+checksum=$({ sha256sum "$file" "${headers[@]}" .clang-tidy tests/lint/analyze.sh && for tool in gcc "${@:3}"; do "$tool" --version; done; } |
+  sha256sum) || exit 1
+clean=$cache/${checksum%% *}
+[[ ! -e $clean ]] || exit 0
+
+gcc "${flags[@]}" -O1 -fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value -Werror -c -o /dev/null "$file" || bad=1
 for tool in "${@:3}"; do
   case $tool in
     clang-tidy) clang-tidy --quiet "$file" -- "${flags[@]}" 2>/dev/null ;;
@@ -17,4 +27,5 @@ for tool in "${@:3}"; do
       ;;
   esac || bad=1
 done
+((bad)) || { mkdir -p "$cache" && : >"$clean"; }
 exit "$bad"
