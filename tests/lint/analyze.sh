@@ -12,13 +12,14 @@ cache=${XDG_CACHE_HOME:-~/.cache}/skiff/analyzed
 
 gcc "${flags[@]}" -O1 -M -MP -MT "$stamp" -MF "$stamp.d" "$file" || exit 1
 mapfile -t headers < <(sed -n 's/:$//p' "$stamp.d" | grep -vxF "$stamp")
-checksum=$({ sha256sum "$file" "${headers[@]}" .clang-tidy tests/lint/analyze.sh && for tool in gcc "${@:3}"; do "$tool" --version; done; } |
-  sha256sum) || exit 1
-clean=$cache/${checksum%% *}
+tools=("${@:3}")
+checksum() { { sha256sum "$file" "${headers[@]}" .clang-tidy "$0" && for tool in gcc "${tools[@]}"; do "$tool" --version; done; } | sha256sum; }
+before=$(checksum) || exit 1
+clean=$cache/${before%% *}
 [[ ! -e $clean ]] || exit 0
 
 gcc "${flags[@]}" -O1 -fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value -Werror -c -o /dev/null "$file" || bad=1
-for tool in "${@:3}"; do
+for tool in "${tools[@]}"; do
   case $tool in
     clang-tidy) clang-tidy --quiet "$file" -- "${flags[@]}" 2>/dev/null ;;
     cppcheck)
@@ -27,5 +28,6 @@ for tool in "${@:3}"; do
       ;;
   esac || bad=1
 done
-((bad)) || { mkdir -p "$cache" && : >"$clean"; }
+# If the file was edited meanwhile, the tools may have seen another version.
+if ((!bad)) && [[ $(checksum) == "$before" ]]; then mkdir -p "$cache" && : >"$clean"; fi
 exit "$bad"
