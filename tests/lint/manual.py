@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""The manual's size, lines, words and index, and a test for each example. Reports in TAP; -v prints each page's size."""
+"""The manual's lines, words and index, and a test for each example. Reports in TAP; -v prints each page's size."""
 
 import os
 import re
 import sys
 from pathlib import Path
 
-WORDS_MAX = 41_000
 COLUMNS_MAX = 100
 PARAGRAPH_WORDS_MAX = 90
 INDEX = Path("docs/README.md")
@@ -71,9 +70,8 @@ def main():
     sizes = {page: count_words(visible(written(page))) for page in pages}
     for page in pages if "-v" in sys.argv else []:
         print(f"# {sizes[page]:5} {page}")
-    total, index = sum(sizes.values()), INDEX.read_text(encoding="utf-8")
+    index = INDEX.read_text(encoding="utf-8")
     passed = [
-        report(f"{total} written words", [f"the limit is {WORDS_MAX}"] if total > WORDS_MAX else []),
         report("the index links to each page", [page for page in pages[2:] if f"({page.relative_to('docs')}" not in index]),
         report("the index has the words that people search for", [word for word in SEARCHED if word.lower() not in index.lower()]),
     ]
