@@ -141,6 +141,7 @@ enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t pos
     return MUTANT("page_cache_believed") ? env_commit_wait(env, &file, 1, NULL, 0) : env->ops->drop_cache(env, file, position);
 }
 enum err env_rename(struct env *env, const char *from, const char *to) { return env->ops->rename(env, from, to); }
+enum err env_link(struct env *env, const char *from, const char *to) { return env->ops->link(env, from, to); }
 enum err env_unlink(struct env *env, const char *path) { return env->ops->unlink(env, path); }
 enum err env_mkdir(struct env *env, const char *path) { return env->ops->mkdir(env, path); }
 enum err env_mkdir_durable(struct env *env, const char *path)

@@ -123,6 +123,7 @@ NODISCARD enum err env_drop_cache(struct env *env, struct env_file *file);
 NODISCARD enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t position);
 
 NODISCARD enum err env_rename(struct env *env, const char *from, const char *to);
+NODISCARD enum err env_link(struct env *env, const char *from, const char *to); /* gives a file a second name */
 NODISCARD enum err env_unlink(struct env *env, const char *path);
 NODISCARD enum err env_mkdir(struct env *env, const char *path); /* with missing parents; an existing directory is ok */
 /* The same, and makes its name and those of its parents durable. Waits for the disk: for start-up only. */
@@ -329,6 +330,7 @@ struct env_ops {
     enum err (*pread_wait)(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
     enum err (*drop_cache)(struct env *env, struct env_file *file, int64_t position);
     enum err (*rename)(struct env *env, const char *from, const char *to);
+    enum err (*link)(struct env *env, const char *from, const char *to);
     enum err (*unlink)(struct env *env, const char *path);
     enum err (*mkdir)(struct env *env, const char *path);
     enum err (*rmdir)(struct env *env, const char *path);

@@ -38,6 +38,7 @@ enum err err_of_errno(int error_number)
     case EISDIR:
     case ENOTDIR:
     case ENAMETOOLONG: return ERR_INVALID;
+    case EXDEV: return ERR_CROSS_DEVICE;
     case EADDRINUSE: return ERR_IN_USE;
     case ECONNREFUSED: return ERR_REFUSED;
     case ECONNRESET:

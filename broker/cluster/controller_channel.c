@@ -272,6 +272,7 @@ static void send_registration(struct controller_channel *cc)
     request.n_directories = claims.directory_count;
     request.flush_policy = claims.is_flushing ? SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC : SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
     request.clean_shutdown = claims.was_clean;
+    cc->ignores_case = claims.ignores_case;
     request.lists_replicas = true;
     request.has_offline_directory = claims.has_offline;
     if (!cc->is_damage_told) request.damaged = list_damaged_and_lost(&arena, &claims, &request.n_damaged);
@@ -406,6 +407,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     request.broker_epoch = cc->broker_epoch;
     request.applied_index = cc->image->index;
     request.is_cordoned = cordon_has_all(cordon_list(cc->image, cc->options.node_id, cc->options.cordoned_dirs), cc->options.log_dirs);
+    request.ignores_case = cc->ignores_case;
     request.want_fence = cc->phase != PHASE_STARTED;
     request.want_shutdown = cc->is_leaving;
     request.offline = controller_partition_lists(&arena, cc->offline, cc->offline_count, &request.n_offline);

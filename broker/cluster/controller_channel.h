@@ -143,8 +143,9 @@ void controller_channel_cancel_tier(struct alter_tier *item);
 struct replica_log_report {
     struct topic_id_partition target;
     int32_t leader_epoch, last_epoch;
-    int64_t end_offset;
-    bool refuses_truncation, lacks_only_oldest;
+    int64_t start_offset, end_offset;
+    struct log_epochs epochs;
+    bool refuses_truncation, lacks_only_oldest, has_crashed, is_complete;
 };
 /* Takes over the array, and sends each report once, in place of those that have not left yet. There is no answer: the caller repeats them
  * until the metadata shows an election. */

@@ -62,6 +62,7 @@ struct controller_channel {
     uint32_t refusal_count; /* ... and how often in a row */
     bool is_refused;
     bool is_active;
+    bool ignores_case;   /* as the last registration found it */
     bool is_gathering;   /* the claims for the next registration */
     bool is_damage_told; /* damaged replicas are named once: when this process registers again, they may be whole again */
     struct controller_rpc registration, heartbeat, alteration, allocation, tiering, reporting, log_reporting;

@@ -2,6 +2,7 @@
 #include "broker/cluster/controller_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "controller/metadata/features.h"
 
 #define LOG_REPORTS_PER_REQUEST 1000
 
@@ -36,6 +37,13 @@ void controller_send_log_reports(struct controller_channel *cc)
         log->end_offset = report->end_offset;
         log->refuses_truncation = report->refuses_truncation;
         log->lacks_only_oldest = report->lacks_only_oldest;
+        if (image_feature_level(cc->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) continue;
+        log->has_crashed = report->has_crashed;
+        log->is_complete = report->is_complete;
+        log->start_offset = report->start_offset;
+        log->epochs = report->epochs.epochs;
+        log->epoch_ends = report->epochs.ends;
+        log->n_epochs = log->n_epoch_ends = report->epochs.count;
     }
     controller_send(cc, &cc->log_reporting, PRIVATE_API_REPORT_LOGS, &request.base, &skiff__report_logs_response__descriptor,
                     on_log_reports_answer);

@@ -304,6 +304,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     into->skiff_bytes_out += from->skiff_bytes_out;
     into->skiff_store_failing_seconds = max_i32(into->skiff_store_failing_seconds, from->skiff_store_failing_seconds);
     into->skiff_store_access = max_i32(into->skiff_store_access, from->skiff_store_access);
+    into->skiff_stalled_log_dirs = max_i32(into->skiff_stalled_log_dirs, from->skiff_stalled_log_dirs);
     into->skiff_damaged_replicas += from->skiff_damaged_replicas;
     into->skiff_set_aside_logs += from->skiff_set_aside_logs;
     into->skiff_unconfirmed_tails += from->skiff_unconfirmed_tails;

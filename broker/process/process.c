@@ -259,7 +259,6 @@ static struct controller_node_config *controller_config(struct process *process)
     const struct config *config = &process->config;
     struct controller_node_config *c = mem_alloc(sizeof *c);
     controller_node_configure(c, config, &process->listeners);
-    c->settings.ignores_case = OS_IGNORES_CASE;
     c->limits = broker_server_limits(config);
     c->audit = process->audit;
     c->defaults.cluster_name = process->dirs.given_cluster_name;

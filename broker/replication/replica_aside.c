@@ -126,7 +126,7 @@ static void tell_set_aside(const struct replica_aside *aside, const char *path)
     struct env *env = replica->manager->env;
     if (aside->is_unconfirmed) {
         env_mark(env, "a replica kept an unconfirmed tail");
-        log_line(env_logger(env), LOG_INFO, "replica",
+        log_line(env_logger(env), LOG_WARN, "replica",
                  "%s: the leader lacks offsets %lld to %lld. They were not acknowledged, unless it was started from an old copy of its "
                  "disk. A copy stays in %s",
                  REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);

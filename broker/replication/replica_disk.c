@@ -7,6 +7,7 @@
 #include "broker/replication/replica_tier_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #include <stdio.h>
 
@@ -136,6 +137,40 @@ void replica_on_read_error(struct replica_manager *m, struct topic_id_partition 
     if (err == ERR_IO) disk_log_on_error(replica->disk, "a read", err);
 }
 
+/* ---- late flushes ---- */
+
+void replica_update_lateness(const struct replica *replica)
+{
+    bool is_late = replica->manager->are_flushes_late || disk_log_is_stalled(replica->disk);
+    if (is_late == replica->partition.is_disk_late) return;
+    struct partition_event event = {.type = PARTITION_DISK_LATE, .now_us = env_now_us(replica->manager->env), .is_disk_late = is_late};
+    replica_feed(replica, &event);
+}
+
+void replica_manager_set_flushes_late(struct replica_manager *m, bool are_late)
+{
+    if (m->are_flushes_late == are_late) return;
+    m->are_flushes_late = are_late;
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) replica_update_lateness(replica);
+}
+
+static void on_stall(void *manager, const struct log_dir *dir)
+{
+    struct replica_manager *m = manager;
+    (void)dir; /* a log that is moving there stalls, too */
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+        replica_update_lateness(replica);
+        replica_fetcher_on_space(replica);
+    }
+    replica_tell_full_soon(m);
+}
+
+static bool gives_way_for_stall(const struct replica *replica)
+{
+    if (!disk_log_is_stalled(replica->disk)) return false;
+    return !partition_has_unreplicated_acks(&replica->partition) || MUTANT("stall_ignores_leader_acks");
+}
+
 /* ---- space ---- */
 
 static bool is_in_full_dir(const struct replica *replica) { return log_dir_is_online(replica->dir) && replica_lacks_space(replica); }
@@ -145,7 +180,7 @@ void replica_tell_full(struct replica_manager *m)
     struct topic_id_partition *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
-        if (is_in_full_dir(replica) || replica_is_resigning(replica)) targets[count++] = replica->target;
+        if (is_in_full_dir(replica) || replica_is_resigning(replica) || gives_way_for_stall(replica)) targets[count++] = replica->target;
     if (m->channel) controller_channel_set_full(m->channel, targets, count);
     mem_free(targets);
 }
@@ -185,6 +220,7 @@ static const struct disk_events disk_events = {
     .on_moved = replica_on_moved,
     .on_stranded = on_log_stranded,
     .on_failed = on_dir_failed,
+    .on_stall = on_stall,
     .on_space = on_space,
     .on_space_wanted = replica_retain_dir,
     .on_scarcity = replica_on_scarcity,

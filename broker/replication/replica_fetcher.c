@@ -212,6 +212,9 @@ static struct fetch_call *free_fetcher_call(struct replica_fetcher *f)
     UNREACHABLE();
 }
 
+/* The leader must not propose such a follower for the ISR: the controller would refuse that again and again. */
+static bool takes_no_records(const struct replica *replica) { return replica_lacks_space(replica) || disk_log_is_stalled(replica->disk); }
+
 static void name_replica(const struct replica *replica, uint64_t serial, struct fetch_request_partitions *out)
 {
     const struct partition *p = &replica->partition;
@@ -225,7 +228,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
         .fetch_offset = p->log_end,
         .last_fetched_epoch = plog_last_epoch(replica->log),
         .log_start_offset = replica_missing_told_start(replica, replica_tier_told_start(replica, fetcher_part(replica)->leader_start)),
-        .partition_max_bytes = replica_lacks_space(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
+        .partition_max_bytes = takes_no_records(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
     fetcher_part(replica)->asked_leader_epoch = p->leader_epoch;
@@ -561,7 +564,7 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
         return;
     else if (has_unconfirmed_end(replica, part->log_start_offset))
         start_over(replica, part->log_start_offset);
-    else if (replica_lacks_space(replica))
+    else if (takes_no_records(replica))
         wait_for_space_to_fetch(replica, part, now_us);
     else if (part->records.n > 0)
         on_fetcher_records(replica, frame, part, now_us);

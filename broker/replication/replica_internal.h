@@ -71,6 +71,8 @@ struct replica_manager {
     struct peer_network network;
     int64_t broker_epoch;
     bool is_closing;
+    enum leader_acks_rule acks_rule; /* replica_metadata.c */
+    bool are_flushes_late;           /* replica_disk.c */
     struct env_turn_end turn_end;
     struct replica_counters counters; /* each file updates its own counters */
 
@@ -220,7 +222,9 @@ void replica_on_read_error(struct replica_manager *manager, struct topic_id_part
 void replica_truncate(const struct replica *replica, int64_t offset);
 /* The same, but empties the log, which then starts at `offset`. */
 void replica_restart_log(const struct replica *replica, int64_t offset);
-/* Tells the controller which replicas have no space. */
+/* Tells the partition whether its disk is late, if that has changed. */
+void replica_update_lateness(const struct replica *replica);
+/* Tells the controller which replicas have no space, or give way for another reason. */
 void replica_tell_full(struct replica_manager *manager);
 /* Writes a reason for too few replicas in sync: the log directories of some brokers are full. Returns false if none is full. */
 bool replica_explain_full_followers(const struct replica *replica, char reason[static REPLICA_REASON_MAX]);
@@ -253,6 +257,7 @@ void log_reporter_stop(struct log_reporter *reporter);
 void log_reporter_destroy(struct log_reporter *reporter);
 /* To be called when a partition has lost its leader. */
 void replica_report_soon(struct replica_manager *manager);
+void replica_report_on_assigned(const struct replica *replica, const struct image_partition *now);
 /* To be asked when the leader lacks this follower's records from `offset` on. True: the log stays as it is for this leader epoch. */
 NODISCARD bool replica_refuses_truncation(const struct replica *replica, int64_t offset, int64_t leader_high_watermark);
 /* The same when the leader lacks its oldest segments, with these offsets. It refuses only while it may be elected. */

@@ -90,6 +90,8 @@ bool replica_awaits_schemas_handover(const struct replica_manager *m)
     return !MUTANT("registry_skips_handover");
 }
 
+uint64_t replica_manager_replicated_commits(const struct replica_manager *m) { return m->counters.replicated_commits; }
+
 bool replica_may_be_replaced(const struct replica *replica)
 {
     return replica->partition.replica_count > 1 && !controller_channel_is_in_touch(replica->manager->channel);
@@ -189,6 +191,7 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     }
     log_changes(replica, actions.changed);
     if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, isr_count(old_isr));
+    if (actions.changed & PARTITION_WATERMARK_MOVED && event->type == PARTITION_FETCHED_BY) replica->manager->counters.replicated_commits++;
     if (actions.propose) send_proposal(replica, &actions.proposal);
     if (actions.changed && replica_used_log(replica)) plog_note_watermark(replica_used_log(replica), replica->partition.high_watermark);
     /* A smaller ISR by itself is no news to any fetch, and a failover shrinks the ISRs of all partitions. */

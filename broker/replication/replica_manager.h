@@ -64,6 +64,7 @@ struct replica_manager_options {
     bool counts_unflushed;                   /* log.flush.policy=os */
     bool trusts_producers;                   /* produce.records.check=headers */
     int64_t flush_stall_ms;                  /* log.flush.stall.ms */
+    int64_t demotion_timeout_ms;             /* demotion_configured_ms() */
     int64_t replica_lag_max_ms;              /* replica.lag.time.max.ms */
     int64_t fetch_wait_max_ms;               /* replica.fetch.wait.max.ms */
     int32_t fetch_partition_bytes;           /* replica.fetch.max.bytes */
@@ -110,6 +111,10 @@ void replica_manager_set_channel(struct replica_manager *manager, struct control
 const struct peer_network *replica_manager_network(const struct replica_manager *manager);
 /* How long acknowledgements have been waiting for a disk. Always 0 with log.flush.policy=os, where long flushes are normal. */
 int64_t replica_manager_flush_wait_us(const struct replica_manager *manager);
+/* While they are late, this broker may soon be demoted. Its leaders then let their followers catch up with acks=1. */
+void replica_manager_set_flushes_late(struct replica_manager *manager, bool are_late);
+/* Grows whenever records are committed with the help of another broker. */
+uint64_t replica_manager_replicated_commits(const struct replica_manager *manager);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
 /* For other users of that store: a failed call shows in the metrics and in the node's health. */
@@ -417,7 +422,7 @@ void replica_manager_measure(const struct replica_manager *manager, struct metri
 struct replica_activity {
     int64_t records_in, bytes_in, bytes_out, median_flush_us;
     uint32_t damaged_replicas;
-    int32_t set_aside_logs, unconfirmed_tails;
+    int32_t set_aside_logs, unconfirmed_tails, stalled_dirs;
     int32_t store_failing_s; /* for how long calls to the object store have kept failing */
     enum store_access store_access;
 };

@@ -9,6 +9,7 @@
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/demotion.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/offline_notes.h"
 
 #define PREFETCHED_REPLICAS 16
@@ -41,20 +42,23 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
                      .members = members,
                      .member_count = replicas.count,
                      .isr = isr.ids,
-                     .isr_count = isr.count},
+                     .isr_count = isr.count,
+                     .leader_acks = (enum leader_acks)now->leader_acks,
+                     .acks_rule = m->acks_rule},
     };
     /* Without this a batch that waits for a move or a flush could be appended in a later leadership than the one that took it. */
     bool is_led_elsewhere = now->leader != replica->manager->options.node_id;
     if ((plog_is_frozen(replica->log) || is_led_elsewhere) && now->leader_epoch != replica->partition.leader_epoch)
         replica_refuse_queued(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    replica_update_lateness(replica);
     replica_feed(replica, &event);
     replica_fetcher_assign(replica);
-    if (now->leader == NO_LEADER) replica_report_soon(m);
 }
 
 static void assign(const struct replica *replica, const struct image_partition *now)
 {
     bool takes_office = now->leader == replica->manager->options.node_id && now->leader_epoch > replica->partition.leader_epoch;
+    replica_report_on_assigned(replica, now);
     if (replica_owes_link_cut(replica)) {
         replica_stand_by(replica);
         return;
@@ -234,6 +238,18 @@ static void apply_broker_configs(struct replica_manager *m)
     }
 }
 
+static void choose_acks_rule(struct replica_manager *m)
+{
+    int32_t neighbours[NEIGHBOURS_MAX];
+    if (image_feature_level(m->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LEADER_ACKS)
+        m->acks_rule = LEADER_ACKS_WITH_CONSENT;
+    else if (demotion_timeout_us(m->image, m->options.demotion_timeout_ms) > 0 &&
+             demotion_neighbours(m->image, m->options.node_id, neighbours))
+        m->acks_rule = LEADER_ACKS_IF_NEEDED;
+    else
+        m->acks_rule = LEADER_ACKS_ALWAYS;
+}
+
 /* To be called when brokers or their notes have changed: other replicas may now join an ISR, and leaders may have other addresses. */
 static void apply_brokers(struct replica_manager *m, const struct broker_list *brokers)
 {
@@ -260,6 +276,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
     note_schemas_handover(m, delta);
+    if (delta->brokers.count || delta->features_changed) choose_acks_rule(m);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
     if (delta->deleted_changed || delta->broker_configs.count) deleted_logs_apply(m);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
@@ -268,7 +285,7 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     apply_changed_partitions(m, delta);
     for (uint32_t i = 0; m->options.share.count > 1 && i < delta->topics_configured.count; i++)
         create_returned_replicas(m, delta->topics_configured.items[i]);
-    if (delta->brokers.count || delta->broker_configs.count) apply_brokers(m, &delta->brokers);
+    if (delta->brokers.count || delta->broker_configs.count || delta->features_changed) apply_brokers(m, &delta->brokers);
     replica_discard_refilled(m);
 }
 
@@ -285,6 +302,7 @@ void replica_manager_apply_all(struct replica_manager *m)
     if (!is_started(m) || m->is_closing) return;
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
+    choose_acks_rule(m);
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);

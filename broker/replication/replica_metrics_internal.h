@@ -29,6 +29,7 @@ struct replica_counters {
     uint64_t produce_batches, produce_failed, fetch_partitions, fetch_failed;
     uint64_t schema_refused_records, schema_postponed_batches;
     uint64_t isr_shrinks, isr_expands;
+    uint64_t replicated_commits;
     uint64_t trimmed_bytes;
 };
 

@@ -82,8 +82,11 @@ struct flush_part {
 };
 
 struct report_part {
-    bool has_refused, is_about_start;
-    int32_t refused_epoch;
+    struct log_refusal {
+        bool has_refused, is_about_start;
+        int32_t refused_epoch;
+    } refusal;
+    bool has_been_in_sync; /* since this process began */
 };
 
 struct missing_part {

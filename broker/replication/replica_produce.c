@@ -17,6 +17,7 @@
 
 #include <stdio.h>
 
+#define ACKS_ONE_TIMEOUT_MIN_MS 10000                       /* in Kafka acks=1 never waits, so a producer may send any timeout with it */
 #define APPEND_BATCHES_MAX   64                          /* of one partition in one append call */
 #define APPENDS_NS           (4 * (int64_t)TURN_TIME_NS) /* then the loop reads its sockets; a first append makes a directory and files */
 #define DESCRIPTORS_AGAIN_US 1000
@@ -383,7 +384,8 @@ static void on_produce_timeout(struct env_timer *timer, int64_t now_us)
 static void start_produce_timeout(struct replica_produce *request, int64_t now_us)
 {
     if (heap_is_linked(&request->timer.node)) return;
-    env_timer_set(request->manager->env, &request->timer, saturating_add_i64(now_us, max_i64(request->timeout_ms, 0) * 1000 + 1));
+    int64_t timeout_ms = max_i64(request->timeout_ms, request->acks == 1 ? ACKS_ONE_TIMEOUT_MIN_MS : 0);
+    env_timer_set(request->manager->env, &request->timer, saturating_add_i64(now_us, timeout_ms * 1000 + 1));
 }
 
 static void begin_produce(struct replica_manager *m, struct replica_produce *request)
@@ -482,11 +484,14 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
     part->waiter.is_local = part->request->acks == 1;
     int64_t ack_end = part->waiter.is_local ? partition_local_ack_end(&replica->partition) : replica->partition.high_watermark;
-    if (part->request->acks == 0 || part->waiter.required_offset <= ack_end) {
+    bool is_done = part->waiter.required_offset <= ack_end;
+    bool needs_leader_acks =
+        part->waiter.is_local && replica->partition.replica_count > 1; /* the partition must see that they are in use */
+    if (part->request->acks == 0 || (is_done && !needs_leader_acks)) {
         settle_produce(part);
         return;
     }
-    if (!part->waiter.is_local) start_produce_timeout(part->request, now_us);
+    if (!is_done && (!part->waiter.is_local || needs_leader_acks)) start_produce_timeout(part->request, now_us);
     part->waiter.sender = part->request->sender;
     part->waiter.leader_epoch = replica->partition.leader_epoch;
     struct partition_event event = {.type = PARTITION_WAITING, .now_us = now_us, .waiting = &part->waiter};

@@ -24,15 +24,49 @@ static bool has_reports(const struct replica_manager *m)
 bool replica_is_refusing(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    if (report_part(replica)->is_about_start && !partition_is_vouched_for(p)) return false;
-    return report_part(replica)->has_refused && report_part(replica)->refused_epoch == p->leader_epoch && p->role == PARTITION_FOLLOWER;
+    const struct log_refusal *refusal = &report_part(replica)->refusal;
+    if (refusal->is_about_start && !partition_is_vouched_for(p)) return false;
+    return refusal->has_refused && refusal->refused_epoch == p->leader_epoch && p->role == PARTITION_FOLLOWER;
 }
 
-static bool is_leaderless(const struct replica *replica)
+/* A replica that stands by has not taken the newest leader epoch, so that comes from the metadata. Returns -1 if there is nothing to
+ * report. */
+static int32_t epoch_to_report(const struct replica *replica)
 {
     const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
-    return now && now->leader == NO_LEADER && now->leader_epoch == replica->partition.leader_epoch &&
-           replica->partition.role == PARTITION_IDLE;
+    if (replica_is_refusing(replica)) return replica->partition.leader_epoch;
+    return now && now->leader == NO_LEADER && replica->partition.role == PARTITION_IDLE ? now->leader_epoch : -1;
+}
+
+static struct log_epochs list_newest_epochs(const struct plog *log)
+{
+    struct log_epochs list = {0};
+    for (int32_t epoch = plog_last_epoch(log); epoch >= 0 && list.count < LOG_EPOCHS_MAX; epoch--) {
+        plog_epoch_end(log, epoch, &epoch, &list.ends[list.count]);
+        if (list.ends[list.count] <= plog_start(log)) break;
+        list.epochs[list.count++] = epoch;
+    }
+    return list;
+}
+
+static struct replica_log_report describe_log(const struct replica *replica, int32_t leader_epoch)
+{
+    return (struct replica_log_report){.target = replica->target,
+                                       .leader_epoch = leader_epoch,
+                                       .last_epoch = plog_last_epoch(replica->log),
+                                       .start_offset = replica->partition.log_start,
+                                       .end_offset = replica->partition.log_end,
+                                       .epochs = list_newest_epochs(replica->log),
+                                       .refuses_truncation = replica_is_refusing(replica),
+                                       .lacks_only_oldest = report_part(replica)->refusal.is_about_start,
+                                       .has_crashed = !log_dir_was_clean(replica->dir) && !report_part(replica)->has_been_in_sync,
+                                       .is_complete = replica_missing_from(replica) < 0 && !replica_is_linked(replica)};
+}
+
+void replica_report_on_assigned(const struct replica *replica, const struct image_partition *now)
+{
+    report_part(replica)->has_been_in_sync |= node_ids_contain(image_isr(now), replica->manager->options.node_id);
+    if (now->leader == NO_LEADER) replica_report_soon(replica->manager);
 }
 
 static void on_report_due(struct env_timer *timer, int64_t now_us)
@@ -43,13 +77,8 @@ static void on_report_due(struct env_timer *timer, int64_t now_us)
     size_t count = 0;
     reporter->is_due_soon = false;
     for (const struct replica *replica = replica_next(m, NULL); replica; replica = replica_next(m, replica)) {
-        if (!replica_is_refusing(replica) && !is_leaderless(replica)) continue;
-        reports[count++] = (struct replica_log_report){.target = replica->target,
-                                                       .leader_epoch = replica->partition.leader_epoch,
-                                                       .last_epoch = plog_last_epoch(replica->log),
-                                                       .end_offset = replica->partition.log_end,
-                                                       .refuses_truncation = replica_is_refusing(replica),
-                                                       .lacks_only_oldest = report_part(replica)->is_about_start};
+        int32_t leader_epoch = epoch_to_report(replica);
+        if (leader_epoch >= 0) reports[count++] = describe_log(replica, leader_epoch);
     }
     /* The timer goes on below the level, too, because raising the level changes no partition. */
     if (count > 0) env_timer_set(m->env, timer, now_us + REPORT_AGAIN_US);
@@ -76,7 +105,7 @@ bool replica_refuses_truncation(const struct replica *replica, int64_t offset, i
     if (replica_is_linked(replica) && p->high_watermark == p->log_start) return false; /* it has only begun at the source's start */
     /* The leader has committed at least as many records of its own since. Then fewer are set aside if its history stays. */
     if (leader_high_watermark >= p->high_watermark || MUTANT("follower_never_refuses")) return false;
-    *report_part(replica) = (struct report_part){.has_refused = true, .refused_epoch = p->leader_epoch};
+    report_part(replica)->refusal = (struct log_refusal){.has_refused = true, .refused_epoch = p->leader_epoch};
     env_mark(m->env, "a follower refused a truncation");
     log_line(env_logger(m->env), LOG_ERROR, "replica",
              "%s: leader %d lacks offsets %lld to %lld, which were committed. This replica keeps them, and asks the controller for another "
@@ -91,7 +120,7 @@ void replica_refuse_start(const struct replica *replica, int64_t from, int64_t e
     const struct partition *p = &replica->partition;
     struct replica_manager *m = replica->manager;
     if (!has_reports(m) || !partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
-    *report_part(replica) = (struct report_part){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
+    report_part(replica)->refusal = (struct log_refusal){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
     env_mark(m->env, "a follower refused a log start");
     log_line(
         env_logger(m->env), LOG_ERROR, "replica",

@@ -109,6 +109,8 @@ static enum request_progress on_broker_request(void *user, struct request *reque
     if (shard->state == BROKER_STOPPED || is_unanswerable || fence_check_is_outdated(&shard->fence)) {
         if (request->stand_in) {
             request_close(request, "the broker stops, or is fenced");
+        } else if (is_unanswerable && !is_ping && shard->makes_progress) {
+            request_end_connection(request);
         } else {
             connection_close(request->connection);
             request_finish(request);

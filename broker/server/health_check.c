@@ -5,6 +5,7 @@
 #include "broker/server/server_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/security/authorizer.h"
 #include "gen/replica_rpc.pb-c.h"
 #include "proto/pb.h"
@@ -44,7 +45,7 @@ struct health_check {
     /* During a round each shard writes its own flush_waits_us, and the rest does not change. */
     struct errand *errand; /* NULL: no round is under way */
     struct {
-        int64_t trusted_until_us;
+        int64_t trusted_until_us, timeout_us, late_flush_us;
         bool is_stale, disconnects;
         int64_t flush_waits_us[SHARDS_MAX];
     } round;
@@ -172,6 +173,16 @@ static void send_ping(const struct health_check *check, struct ping_link *link, 
 
 /* ---- this broker's own health ---- */
 
+/* A shard that commits records with its followers is still their leader, and can answer what it has. */
+static void note_shard_progress(struct broker_shard *shard)
+{
+    int64_t now_us = env_now_us(shard->env);
+    uint64_t commits = replica_manager_replicated_commits(shard->replicas);
+    if (commits != shard->progress.commits) shard->progress.until_us = now_us + shard->node->health->round.timeout_us;
+    shard->progress.commits = commits;
+    shard->makes_progress = commits > 0 && now_us < shard->progress.until_us && !MUTANT("slow_broker_drops_requests");
+}
+
 static void check_shard_health(struct broker_shard *shard, struct shard_turn *turn)
 {
     struct health_check *check = shard->node->health;
@@ -179,7 +190,11 @@ static void check_shard_health(struct broker_shard *shard, struct shard_turn *tu
     check->round.flush_waits_us[shard->index] = is_running ? replica_manager_flush_wait_us(shard->replicas) : 0;
     controller_channel_set_trusted(shard->controller, check->round.trusted_until_us);
     shard->has_stale_metadata = check->round.is_stale;
-    if (is_running && check->round.disconnects) server_close_connections(&shard->server);
+    if (is_running) {
+        note_shard_progress(shard);
+        replica_manager_set_flushes_late(shard->replicas, check->round.flush_waits_us[shard->index] > check->round.late_flush_us);
+    }
+    if (is_running && check->round.disconnects) (shard->makes_progress ? server_end_connections : server_close_connections)(&shard->server);
     shard_turn_end(turn, true);
 }
 
@@ -228,6 +243,8 @@ static void plan_untrusted_round(struct health_check *check, int64_t now_us)
 static void begin_health_round(struct health_check *check, int64_t now_us)
 {
     check->round.trusted_until_us = neighbours_trusted_until_us(&check->neighbours);
+    check->round.timeout_us = check->neighbours.timeout_us;
+    check->round.late_flush_us = check->neighbours.count > 0 ? check->neighbours.timeout_us / 2 : INT64_MAX;
     if (now_us < check->round.trusted_until_us) {
         check->untrusted_us = INT64_MAX;
         check->behind_index = -1;

@@ -46,7 +46,11 @@ struct broker_shard {
     struct server server;
     struct local_calls local;
     struct fence_check fence;
-    bool has_stale_metadata; /* health_check.h */
+    bool has_stale_metadata, makes_progress; /* health_check.h */
+    struct {
+        uint64_t commits;
+        int64_t until_us; /* the last of them counts as progress for so long */
+    } progress;
     struct list early;       /* struct early_request */
     struct env_timer calm;   /* gives memory back after a change of many partitions */
 };

@@ -205,6 +205,12 @@ enum err io_file_rename(struct env *env, const char *from, const char *to)
     return rename(from, to) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
+enum err io_file_link(struct env *env, const char *from, const char *to)
+{
+    (void)env;
+    return link(from, to) == 0 ? ERR_OK : err_of_errno(errno);
+}
+
 enum err io_file_unlink(struct env *env, const char *path)
 {
     (void)env;

@@ -260,6 +260,7 @@ static const struct env_ops ops = {
     .pread_wait = io_file_pread_wait,
     .drop_cache = io_file_drop_cache,
     .rename = io_file_rename,
+    .link = io_file_link,
     .unlink = io_file_unlink,
     .mkdir = io_file_mkdir,
     .rmdir = io_file_rmdir,

@@ -118,6 +118,7 @@ enum err io_file_pread_now(struct env *env, struct env_file *file, void *into, s
 enum err io_file_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t position);
 enum err io_file_rename(struct env *env, const char *from, const char *to);
+enum err io_file_link(struct env *env, const char *from, const char *to);
 enum err io_file_unlink(struct env *env, const char *path);
 enum err io_file_mkdir(struct env *env, const char *path);
 enum err io_file_rmdir(struct env *env, const char *path);

@@ -17,7 +17,6 @@
 #include <time.h>
 
 #ifdef __APPLE__
-#define OS_IGNORES_CASE       true            /* in the names of files */
 #define OS_DSYNC_IS_DURABLE   false           /* O_DSYNC leaves the bytes in the disk's cache */
 #define OS_CLOCK_WITH_SUSPEND CLOCK_MONOTONIC /* goes on while the machine sleeps */
 #define OS_MSG_MORE           0
@@ -26,7 +25,6 @@
 #define OS_BEGIN_CONSTANT     ".pushsection __TEXT,__const\n_"
 extern char **environ;
 #else
-#define OS_IGNORES_CASE       false
 #define OS_DSYNC_IS_DURABLE   true
 #define OS_CLOCK_WITH_SUSPEND CLOCK_BOOTTIME
 #define OS_MSG_MORE           MSG_MORE

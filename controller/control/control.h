@@ -20,7 +20,7 @@ struct control_settings {
     int32_t default_partitions;         /* num.partitions */
     int16_t default_replication_factor; /* default.replication.factor */
     bool is_topic_deletion_enabled;     /* delete.topic.enable */
-    bool ignores_case;                  /* the file system does, as on macOS */
+    bool ignores_case;                  /* the file system of some broker does, as on macOS */
     uint32_t internal_replicas;         /* offsets.topic.replication.factor: what internal topics grow to as brokers join */
     int64_t unclean_recovery_ms;        /* unclean.recovery.timeout.ms */
 };

@@ -1,6 +1,7 @@
 #include "controller/control/demotion_control.h"
 
 #include "common/backoff.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/control/partition_edit.h"
@@ -8,7 +9,6 @@
 
 #define DELAY_TIMEOUTS  ((struct backoff){4, 256})
 #define FORGET_TIMEOUTS 1024
-#define ISR_DELAY_SHARE 8 /* a missing replica is a risk, while a missing leader is only an imbalance */
 
 struct broker_evidence {
     int32_t id;
@@ -76,16 +76,6 @@ static enum demotion_level tally_reports(const struct demotions *demotions, cons
     return demotion_is_majority(verdict->witness_count, verdict->neighbour_count) ? DEMOTION_CLOCK : DEMOTION_NONE;
 }
 
-static bool is_any_stalling(const struct demotions *demotions, const struct image *image, int64_t now_us)
-{
-    const struct image_broker *broker = NULL;
-    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
-        if (demotion_is_stalled(image, broker->id) &&
-            tally_reports(demotions, image, broker, &(struct demotion_verdict){0}, now_us) == DEMOTION_STALLED)
-            return true;
-    return false;
-}
-
 struct demotion_verdict demotions_judge(struct demotions *demotions, const struct image *image, const struct image_broker *broker,
                                         int64_t now_us)
 {
@@ -103,12 +93,12 @@ struct demotion_verdict demotions_judge(struct demotions *demotions, const struc
 
     struct broker_evidence *evidence = ensure_evidence(demotions, broker->id);
     bool is_reported = verdict.witness_count > 0 && 2 * verdict.witness_count >= verdict.neighbour_count;
-    if (is_reported || !image_broker_is_active(broker)) evidence->unhealthy_us = now_us;
+    bool is_healthy = !is_reported && image_broker_is_active(broker);
+    if (!is_healthy) evidence->unhealthy_us = now_us;
     int64_t healthy_us = now_us - evidence->unhealthy_us;
     verdict.delay_us = backoff_after(DELAY_TIMEOUTS, after->count - 1) * timeout_us;
-    /* A broker that stalls now may be unable to leave its ISRs until this one has joined them. */
-    if (after->level > DEMOTION_RECOVERING && healthy_us >= timeout_us / 2 &&
-        (healthy_us >= verdict.delay_us / ISR_DELAY_SHARE || is_any_stalling(demotions, image, now_us)))
+    /* Only the leaderships wait for the delay, because a missing replica is a risk. A new controller must first have had the reports. */
+    if (after->level > DEMOTION_RECOVERING && is_healthy && now_us - demotions->since_us >= timeout_us / 2)
         after->level = DEMOTION_RECOVERING;
     if (healthy_us >= verdict.delay_us) after->level = DEMOTION_NONE;
     if (healthy_us >= FORGET_TIMEOUTS * timeout_us) after->count = 0;
@@ -132,19 +122,22 @@ static void demote_in_partition(struct control *control, const struct image_topi
 {
     const struct image_partition *partition = &topic->partitions[index];
     struct node_ids isr = image_isr(partition);
+    /* E9. A leader that stalls could not hear a request to end its acks, and when it has recovered there is no reason to move. */
+    bool keeps_leader = partition->leader_acks != LEADER_ACKS_OFF &&
+                        demotion_of(control->image, partition->leader).level != DEMOTION_CLOCK && !MUTANT("demotion_ignores_leader_acks");
     int32_t staying[REPLICAS_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < isr.count; i++)
-        if (!node_ids_contain(stalled, isr.ids[i])) staying[count++] = isr.ids[i];
-    if (count == isr.count && !node_ids_contain(demoted, partition->leader)) return;
+        if (!node_ids_contain(stalled, isr.ids[i]) || (keeps_leader && isr.ids[i] == partition->leader)) staying[count++] = isr.ids[i];
+    if (count == isr.count && (keeps_leader || !node_ids_contain(demoted, partition->leader))) return;
     /* Replicas that are full, cut off or offline are about to leave the ISR. That change brings another pass. */
     for (uint32_t i = 0; i < count; i++)
         if (!replication_can_take_over(control, staying[i], topic, index)) return;
     struct partition_edit edit;
     partition_edit_begin(&edit, control, topic, index);
-    if (count >= min_i64(edit.min_isr, partition->replica_count) && !MUTANT("stalled_follower_stays_in_sync"))
+    if ((int32_t)count >= demotion_isr_floor(min_i32(edit.min_isr, partition->replica_count)) && !MUTANT("stalled_follower_stays_in_sync"))
         partition_edit_set_isr(&edit, (struct node_ids){staying, count});
-    edit.replaces_demoted = true;
+    edit.replaces_demoted = !keeps_leader;
     partition_edit_commit(&edit, control->records);
     records_cut(control->records);
 }

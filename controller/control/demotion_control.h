@@ -1,6 +1,6 @@
 /* Decides which brokers are demoted (controller/metadata/demotion.h), from what their neighbours report in heartbeats.
  *
- *            a majority reports it                   healthy for D/8                 healthy for D
+ *            a majority reports it                       healthy                     healthy for D
  *   NONE  --------------------------->  STALLED  --------------------->  RECOVERING  --------------->  NONE
  *                                       or CLOCK  <---------------------
  *                                                  a majority reports it
@@ -8,8 +8,8 @@
  * The delay D is four timeouts, and doubles with each further demotion, up to 256. After 1,024 timeouts of health it starts over. A broker
  * counts as healthy while it is active and fewer than half of its neighbours report it. A new controller begins the current wait anew.
  *
- * A wrong verdict costs no committed record, and no lease relies on a verdict: steps 1 to 4 of reach.h hold here, too. Nor does it take a
- * partition offline, since no ISR shrinks below min.insync.replicas, and a leader without a better in-sync replica stays.
+ * A wrong verdict costs no acknowledged record, and no lease relies on a verdict: steps 1 to 4 of reach.h hold here, too. Nor does it take
+ * a partition offline, since no ISR shrinks below two or min.insync.replicas, and a leader without a better in-sync replica stays.
  *
  * Pure: the caller tells the time. One owner thread: the controller's. */
 #ifndef SKIFF_CONTROLLER_CONTROL_DEMOTION_CONTROL_H

@@ -44,6 +44,8 @@ static void add_log_report(struct partition_reports *partition, const struct ima
     partition->waited_us = now_us - partition->since_us;
     uint32_t at = 0;
     while (at < partition->count && partition->logs[at].broker_id != report.broker_id) at++;
+    bool is_repeated = at < partition->count && partition->logs[at].broker_epoch == report.broker_epoch;
+    report.first_us = is_repeated ? partition->logs[at].first_us : now_us;
     if (at == partition->count) partition->logs = mem_realloc(partition->logs, ++partition->count, sizeof *partition->logs);
     partition->logs[at] = report;
 }
@@ -61,9 +63,16 @@ void log_reports_add(struct log_reports *reports, const struct image *image, con
         struct log_report report = {.broker_id = broker->id,
                                     .last_epoch = log->last_epoch,
                                     .broker_epoch = broker->epoch,
+                                    .has_crashed = log->has_crashed,
+                                    .is_complete = log->is_complete,
+                                    .start_offset = log->start_offset,
                                     .end_offset = log->end_offset,
                                     .refuses_truncation = log->refuses_truncation,
                                     .lacks_only_oldest = log->lacks_only_oldest};
+        for (size_t e = 0; e < LOG_EPOCHS_MAX && e < log->n_epochs && e < log->n_epoch_ends; e++) {
+            report.epochs.epochs[e] = log->epochs[e];
+            report.epochs.ends[report.epochs.count++] = log->epoch_ends[e];
+        }
         add_log_report(find_or_create_reports(reports, key), now, report, now_us);
     }
 }
@@ -102,4 +111,12 @@ const struct log_report *log_report_of(const struct partition_reports *reports, 
 bool log_report_is_ahead(const struct log_report *a, const struct log_report *b)
 {
     return a->last_epoch != b->last_epoch ? a->last_epoch > b->last_epoch : a->end_offset > b->end_offset;
+}
+
+bool log_report_contains(const struct log_report *log, const struct log_report *other)
+{
+    if (!log->is_complete || log->start_offset < other->start_offset) return false;
+    for (uint32_t i = 0; i < log->epochs.count; i++)
+        if (log->epochs.epochs[i] == other->last_epoch && log->epochs.ends[i] >= other->end_offset) return true;
+    return log->start_offset >= other->end_offset;
 }

@@ -1,16 +1,19 @@
 /* Where the logs of a partition end, as brokers report it while the partition has no leader, or while they refuse to follow its leader
- * (Q-REFUSE). Elections use this (rules E4 and E8 of partition_edit.h). Brokers repeat their reports, so they are kept only in the memory
- * of the active controller. Pure; one owner thread: the controller's. */
+ * (Q-REFUSE). Elections use this (rules E4, E8 and E10 of partition_edit.h). Brokers repeat their reports, so they are kept only in the
+ * memory of the active controller. Pure; one owner thread: the controller's. */
 #ifndef SKIFF_CONTROLLER_CONTROL_LOG_REPORTS_H
 #define SKIFF_CONTROLLER_CONTROL_LOG_REPORTS_H
 
 #include "controller/metadata/image.h"
 #include "gen/controller_rpc.pb-c.h"
+#include "proto/partition_ids.h"
 
 struct log_report {
     int32_t broker_id, last_epoch;
-    int64_t broker_epoch, end_offset;
-    bool refuses_truncation, lacks_only_oldest;
+    int64_t broker_epoch, start_offset, end_offset;
+    struct log_epochs epochs;
+    int64_t first_us;                                                     /* when the broker first reported in its present registration */
+    bool refuses_truncation, lacks_only_oldest, has_crashed, is_complete; /* as in LogReport of proto/controller_rpc.proto */
 };
 
 struct log_reports_key {
@@ -45,5 +48,7 @@ const struct partition_reports *log_reports_get(const struct log_reports *report
 const struct log_report *log_report_of(const struct partition_reports *reports, const struct image *image, int32_t broker_id);
 /* Whether `a` has a newer last epoch than `b`, or the same one and more records. */
 bool log_report_is_ahead(const struct log_report *a, const struct log_report *b);
+/* Whether `log` is shown to have every record of `other` that was not deleted on purpose. */
+bool log_report_contains(const struct log_report *log, const struct log_report *other);
 
 #endif

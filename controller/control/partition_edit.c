@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #define REFUSAL_WAIT_US 1000000 /* all running followers learn at about the same time that the leader lacks records */
+#define CRASHED_WAIT_US 5000000
 
 void partition_edit_begin(struct partition_edit *edit, const struct control *control, const struct image_topic *topic, int32_t partition)
 {
@@ -200,23 +201,57 @@ static int32_t unclean_candidate(const struct partition_edit *edit)
     return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
 }
 
-/* E3, E4. */
+static bool waits_for_logs(const struct partition_edit *edit)
+{
+    return !edit->elects_at_once && edit->after.replica_count > 1 && !MUTANT("first_of_elr_leads") &&
+           image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG;
+}
+
+/* E10. NO_LEADER: not yet. */
+static int32_t longest_of_elr(const struct partition_edit *edit)
+{
+    struct node_ids replicas = state_replicas(&edit->after), elr = state_elr(&edit->after);
+    uint32_t count = 0;
+    const struct log_report *best = longest_log(edit, elr, &count), *longest = best;
+    bool have_all_reported = true, has_waited = false;
+    if (!best) return NO_LEADER;
+    int64_t reported_us = edit->logs->since_us + edit->logs->waited_us;
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        const struct log_report *log = candidate_log(edit, replicas.ids[i]);
+        have_all_reported &= log != NULL;
+        if (!log) continue;
+        if (node_ids_contain(elr, log->broker_id)) has_waited |= !log->has_crashed || reported_us - log->first_us >= CRASHED_WAIT_US;
+        if (log->end_offset > best->end_offset && log_report_contains(log, best) && log_report_is_ahead(log, longest)) longest = log;
+    }
+    return have_all_reported || has_waited ? longest->broker_id : NO_LEADER;
+}
+
+/* For a leader that could stay. */
+static bool has_better_leader(const struct partition_edit *edit)
+{
+    if (!edit->wants_preferred && !edit->replaces_demoted) return false;
+    int32_t best = first_of(edit, state_isr(&edit->after)), leader = edit->after.leader;
+    return (edit->wants_preferred && best == edit->after.replicas[0] && best != leader) ||
+           (edit->replaces_demoted && is_less_demoted(edit, best, leader));
+}
+
+/* E3, E4, E9. */
 static void elect(struct partition_edit *edit)
 {
     struct partition_state *after = &edit->after;
-    int32_t preferred = after->replicas[0];
     bool can_keep = may_lead(edit, after->leader) && node_ids_contain(state_isr(after), after->leader);
-    if (edit->wants_preferred && first_of(edit, state_isr(after)) == preferred) {
-        after->leader = preferred;
+    if (can_keep && !has_better_leader(edit)) return;
+    if (can_keep && after->leader_acks != LEADER_ACKS_OFF && !edit->elects_at_once && !MUTANT("handover_ignores_leader_acks")) {
+        after->leader_acks = LEADER_ACKS_ENDING;
         return;
     }
-    if (can_keep && edit->replaces_demoted) can_keep = !is_less_demoted(edit, first_of(edit, state_isr(after)), after->leader);
-    if (can_keep) return;
     after->leader = first_of(edit, state_isr(after));
     if (after->leader != NO_LEADER) return;
     int32_t eligible = first_of(edit, state_elr(after));
     if (eligible != NO_LEADER) {
-        become_whole_isr(edit, eligible, false);
+        if (waits_for_logs(edit)) eligible = longest_of_elr(edit);
+        edit->is_from_elr = eligible != NO_LEADER;
+        if (edit->is_from_elr) become_whole_isr(edit, eligible, false);
         return;
     }
     int32_t unclean = unclean_candidate(edit);
@@ -393,8 +428,9 @@ static bool is_changed(const struct partition_edit *edit)
     const struct image_partition *before = edit->before;
     const struct partition_state *after = &edit->after;
     return edit->moves_on || after->leader != before->leader || after->recovering != before->recovering ||
-           after->last_known_leader != before->last_known_leader || !node_ids_equal(state_isr(after), image_isr(before)) ||
-           !node_ids_equal(state_elr(after), image_elr(before)) || is_reassignment_changed(edit);
+           after->leader_acks != before->leader_acks || after->last_known_leader != before->last_known_leader ||
+           !node_ids_equal(state_isr(after), image_isr(before)) || !node_ids_equal(state_elr(after), image_elr(before)) ||
+           is_reassignment_changed(edit);
 }
 
 static bool loses_replica(const struct partition_edit *edit)
@@ -421,7 +457,8 @@ bool partition_edit_finish(struct partition_edit *edit)
     complete_reassignment(edit);
     derive_elr(edit);
     elect(edit);
-    if (after->leader == NO_LEADER && has_running_replica(edit)) partition_edit_explain(edit);
+    bool is_stuck = after->leader == NO_LEADER && first_of(edit, state_elr(after)) == NO_LEADER; /* E10 only waits */
+    if (is_stuck && has_running_replica(edit)) partition_edit_explain(edit);
     if (after->leader == NO_LEADER && after->isr_count > 0) { /* late fetches brought in only replicas whose directory is offline */
         after->isr_count = 0;
         derive_elr(edit);
@@ -432,11 +469,13 @@ bool partition_edit_finish(struct partition_edit *edit)
     else if (before->leader != NO_LEADER)
         after->last_known_leader = before->leader;
     if (edit->is_isr_dropped || (edit->is_dropped_empty && after->last_known_leader == edit->dropped)) after->last_known_leader = NO_BROKER;
+    if (after->leader != before->leader) after->leader_acks = LEADER_ACKS_OFF;
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
     if (edit->is_unclean && has_log_reports(edit)) after->unclean_epoch = after->leader_epoch;
-    if (node_ids_contain(image_elr(before), after->leader) && has_log_reports(edit)) after->elr_epoch = after->leader_epoch;
+    bool is_from_elr = edit->is_from_elr || node_ids_contain(image_elr(before), after->leader);
+    if (is_from_elr && has_log_reports(edit)) after->elr_epoch = after->leader_epoch;
     ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
     ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
     return true;

@@ -31,7 +31,16 @@
  *  E8  A follower that refuses to truncate committed records proves that the leader has lost them. The ISR has followed that leader, so
  *      all its members leave it. If the follower is in ISR or ELR, it leads. Otherwise the ELR has them, unless it is empty. In that case
  *      the follower with the longest log leads, after a short wait for the others, and the election counts as unclean. A follower whose
- *      leader lacks only its oldest segments counts only if it is in ISR or ELR. */
+ *      leader lacks only its oldest segments counts only if it is in ISR or ELR.
+ *
+ *  E9  A leader with leader_acks (proto/partition_ids.h) may hold the only copy of acknowledged records. It is replaced when Kafka would
+ *      replace it, too: after a fence, a failed or full directory, a reassignment, or an operator's election. If another replica is merely
+ *      preferred or less demoted, the leader is asked to let its followers catch up, and is replaced when it has proposed OFF.
+ *
+ *  E10 A member of the ELR that has crashed may run on an old copy of its disk, which only a longer log shows. So an election from the ELR
+ *      takes the reported log with the highest last epoch, and then the highest end. If all candidates have crashed, it waits until each
+ *      replica has reported, or for five seconds from the first candidate's report. A replica outside the ELR wins if it is longer, and
+ *      its epochs show that it contains the best log. A higher last epoch alone would not. From SKIFF_LEVEL_LONGEST_LOG on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
@@ -56,6 +65,8 @@ struct partition_edit {
     bool is_unclean_allowed; /* unclean.leader.election.enable: the topic's, else that of all brokers, else this controller's file */
     bool wants_preferred;    /* prefer the first replica to the current leader */
     bool replaces_demoted;   /* prefer a replica that is less demoted to the current leader */
+    bool elects_at_once;     /* waits neither for the leader (E9) nor for reports (E10) */
+    bool is_from_elr;        /* out: E10 has chosen the leader */
     bool is_isr_dropped;     /* the members of the ISR before lack committed records (E8) */
     bool is_unclean;         /* out: the election is unclean */
     bool moves_on;           /* the partition epoch grows even if nothing else changes */

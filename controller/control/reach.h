@@ -25,7 +25,8 @@
  *  1. Only the active controller moves it, by records that a majority of the controllers commits. A controller that is itself cut off
  *     commits nothing.
  *
- *  2. The new leader was in the ISR, so it holds every acknowledged record (broker/replication/core/README.md).
+ *  2. The new leader was in the ISR, so it holds every acknowledged record (broker/replication/core/README.md). A leader that
+ *     acknowledges acks=1 alone is not replaced (E9 in partition_edit.h).
  *
  *  3. The old leader acknowledges nothing more with acks=all. For that it needs the ISR, which follows the new leader.
  *

@@ -234,6 +234,7 @@ static struct refusal elect_one(struct control *control, const struct image_topi
     struct partition_edit edit;
     partition_edit_begin(&edit, control, topic, partition);
     if (type == ELECTION_PREFERRED) edit.wants_preferred = true;
+    edit.elects_at_once = true;
     if (type == ELECTION_UNCLEAN) edit.is_unclean_allowed = true;
     bool is_elected = partition_edit_commit(&edit, control->records);
     records_cut(control->records);

@@ -6,6 +6,7 @@
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/demotion.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "proto/pb.h"
@@ -133,15 +134,35 @@ bool replication_can_take_over(const struct control *control, int32_t broker_id,
            !told_replicas_has(control->offline, broker_id, topic->id, partition);
 }
 
-/* The in-sync replicas that can take records; returns how many. */
+/* The in-sync replicas that can take records; returns how many. A leader that is only cut off counts while it may have the only copy of
+ * acknowledged records (E9). */
 static uint32_t able_isr(const struct control *control, const struct image_topic *topic, int32_t partition,
                          int32_t out[static REPLICAS_MAX])
 {
-    struct node_ids isr = image_isr(&topic->partitions[partition]);
+    const struct image_partition *now = &topic->partitions[partition];
+    struct node_ids isr = image_isr(now);
+    bool keeps_leader = now->leader_acks != LEADER_ACKS_OFF && !told_replicas_has(control->full, now->leader, topic->id, partition) &&
+                        !MUTANT("cut_off_ignores_leader_acks");
     uint32_t count = 0;
     for (uint32_t i = 0; i < isr.count; i++)
-        if (can_take_records(control, isr.ids[i], topic, partition)) out[count++] = isr.ids[i];
+        if (can_take_records(control, isr.ids[i], topic, partition) || (keeps_leader && isr.ids[i] == now->leader))
+            out[count++] = isr.ids[i];
     return count;
+}
+
+/* A sole member of the ISR would acknowledge acks=all with one copy. So one that is only cut off stays beside it until it is fenced, as in
+ * Kafka, and does not lead. */
+static void keep_second_copy(struct partition_edit *edit, const struct control *control, int32_t staying[static 2])
+{
+    struct node_ids isr = image_isr(edit->before);
+    for (uint32_t i = 0; i < isr.count; i++) {
+        if (isr.ids[i] == staying[0] || told_replicas_has(control->full, isr.ids[i], edit->topic->id, edit->partition)) continue;
+        staying[1] = isr.ids[i];
+        if (isr.count > 2) partition_edit_set_isr(edit, (struct node_ids){staying, 2});
+        edit->barred = (struct node_ids){&staying[1], 1};
+        return;
+    }
+    partition_edit_set_isr(edit, (struct node_ids){staying, 1});
 }
 
 void replication_set_aside(struct control *control)
@@ -155,11 +176,23 @@ void replication_set_aside(struct control *control)
             if (count == 0 || count == topic->partitions[i].isr_count) continue;
             struct partition_edit edit;
             partition_edit_begin(&edit, control, topic, i);
-            partition_edit_set_isr(&edit, (struct node_ids){staying, count});
+            if (count == 1 && edit.min_isr == 1)
+                keep_second_copy(&edit, control, staying);
+            else
+                partition_edit_set_isr(&edit, (struct node_ids){staying, count});
             partition_edit_commit(&edit, control->records);
             records_cut(control->records);
         }
     }
+}
+
+bool replication_has_leader_acks(const struct image *image, int32_t broker_id)
+{
+    const struct image_topic *topic = NULL;
+    for (uint32_t at = 0; (topic = image_next_topic(image, &at));)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (topic->partitions[i].leader == broker_id && topic->partitions[i].leader_acks != LEADER_ACKS_OFF) return true;
+    return false;
 }
 
 static bool replace_stuck_leader(struct control *control, const struct heartbeats *heartbeats, const struct image_topic *topic,
@@ -175,6 +208,7 @@ static bool replace_stuck_leader(struct control *control, const struct heartbeat
             barred[edit.barred.count++] = replicas.ids[i];
     edit.refusals = &(struct refusal_log){0};
     edit.is_unclean_allowed = false;
+    edit.elects_at_once = true;
     partition_edit_leave(&edit, topic->partitions[index].leader);
     struct partition_edit trial = edit;
     if (!partition_edit_finish(&trial) || trial.after.leader == NO_LEADER) return false;
@@ -191,6 +225,8 @@ struct stuck_leaderships replication_replace_stuck_leader(struct control *contro
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct image_partition *partition = &topic->partitions[i];
             if (partition->leader != broker_id || partition->isr_count + partition->elr_count < 2) continue;
+            /* E9. It would never hear of its successor, and go on acknowledging. */
+            if (partition->leader_acks != LEADER_ACKS_OFF && !MUTANT("stuck_ignores_leader_acks")) continue;
             found.movable++;
             found.moved += replace_stuck_leader(control, heartbeats, topic, i);
         }
@@ -304,7 +340,7 @@ static const char *why_ineligible(const struct control *control, const struct im
     if (member->broker_epoch != broker->epoch) return "has registered again since the leader heard from it";
     /* A replica that cannot take records would be taken out of the ISR again at once. */
     if (node_ids_contain(image_isr(&topic->partitions[partition]), id) || can_take_records(control, id, topic, partition)) return NULL;
-    return reach_is_cut_off(control->reach, id) ? "is cut off" : "has no disk space";
+    return reach_is_cut_off(control->reach, id) ? "is cut off" : "has no disk space, or its disk hangs";
 }
 
 static enum kafka_error check_isr(const struct control *control, const struct image_topic *topic, const Skiff__AlterPartitionItem *item,
@@ -319,6 +355,8 @@ static enum kafka_error check_isr(const struct control *control, const struct im
     }
     if (!node_ids_contain((struct node_ids){isr, (uint32_t)item->n_isr}, partition->leader)) return KAFKA_INVALID_REQUEST;
     if (item->recovering && (item->n_isr > 1 || !partition->recovering)) return KAFKA_INVALID_REQUEST;
+    if (item->wants_leader_acks && image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LEADER_ACKS)
+        return KAFKA_INVALID_REQUEST;
     for (uint32_t i = 0; i < item->n_isr; i++) {
         const char *why = why_ineligible(control, topic, item->partition, item->isr[i]);
         if (!why) continue;
@@ -340,6 +378,18 @@ static void make_copies_stale(struct control *control, const struct image_topic 
     records_cut(control->records);
 }
 
+/* E9. The election that the leader was asked for is in the same change as its answer. Otherwise its next batch would come first. */
+static void take_leader_acks(struct partition_edit *edit, const struct control *control, bool is_wanted)
+{
+    enum leader_acks *acks = &edit->after.leader_acks;
+    if (!is_wanted && *acks == LEADER_ACKS_ENDING) {
+        edit->wants_preferred = wants_another_leader(control, edit->topic, edit->partition, true);
+        edit->replaces_demoted = true;
+    }
+    if (!is_wanted) *acks = LEADER_ACKS_OFF;
+    if (is_wanted && *acks == LEADER_ACKS_OFF) *acks = LEADER_ACKS_ON;
+}
+
 static enum kafka_error alter_one_replication(struct control *control, int32_t broker_id, const Skiff__AlterPartitionItem *item)
 {
     struct uuid id;
@@ -356,6 +406,7 @@ static enum kafka_error alter_one_replication(struct control *control, int32_t b
     partition_edit_begin(&edit, control, topic, item->partition);
     partition_edit_set_isr(&edit, (struct node_ids){isr, (uint32_t)item->n_isr});
     edit.after.recovering = item->recovering;
+    take_leader_acks(&edit, control, item->wants_leader_acks);
     partition_edit_commit(&edit, control->records);
     records_cut(control->records);
     return KAFKA_NONE;

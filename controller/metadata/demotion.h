@@ -26,7 +26,7 @@ enum demotion_level {
     DEMOTION_NONE = 0,
     DEMOTION_RECOVERING = 1, /* healthy, but not yet for long enough */
     DEMOTION_CLOCK = 2,      /* as a leader it would refuse records, but it can follow */
-    DEMOTION_STALLED = 3,    /* it also stays out of each ISR that has min.insync.replicas without it */
+    DEMOTION_STALLED = 3,    /* it also stays out of each ISR that has two members and min.insync.replicas without it */
 };
 
 /* A note of the broker, so it outlives the controller. It holds for one registration: a restart ends it. */

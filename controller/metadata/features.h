@@ -16,7 +16,9 @@
 #define SKIFF_LEVEL_DEMOTION      8 /* brokers ping each other, and unhealthy ones are demoted */
 #define SKIFF_LEVEL_LINKS         8 /* links to other clusters, and the batch at which a log forgets its producers */
 #define SKIFF_LEVEL_SCHEMA_CHECK  8 /* leaders check records against their schemas */
-#define SKIFF_LEVEL_MAX           8
+#define SKIFF_LEVEL_LEADER_ACKS   9 /* the metadata says which leaders acknowledge acks=1 alone */
+#define SKIFF_LEVEL_LONGEST_LOG   9 /* elections from the ELR wait for the logs of crashed replicas */
+#define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */
 #define FEATURE_METADATA    "metadata.version"

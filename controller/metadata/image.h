@@ -38,7 +38,8 @@ struct image_partition {
     int32_t elr_epoch;         /* the same for the last election from the ELR */
     uint32_t touched;          /* serial of the last delta (delta.h) with a row for this partition */
     uint8_t replica_count, isr_count, elr_count;
-    bool recovering; /* the leader was elected uncleanly, and has not confirmed that yet */
+    bool recovering : 1;      /* the leader was elected uncleanly, and has not confirmed that yet */
+    unsigned leader_acks : 2; /* enum leader_acks. Both are bits, because a further byte would cost each partition eight */
     union {
         int32_t near[INLINE_NODES];
         int32_t *far; /* more than three replicas; room for 2 * replica_count ids: ISR and ELR are disjoint subsets of the replicas */

@@ -30,6 +30,7 @@ enum {
     TAG_REMOVING = BYTES_TAG(9),
     TAG_UNCLEAN_EPOCH = NUMBER_TAG(10),
     TAG_ELR_EPOCH = NUMBER_TAG(11),
+    TAG_LEADER_ACKS = NUMBER_TAG(12),
 };
 
 /* ---- writing: from the end to the front, so that each length is known in time. Each function returns the new front. ---- */
@@ -67,7 +68,8 @@ static uint32_t to_zigzag(int32_t number) { return (uint32_t)number << 1 ^ (numb
 
 static uint8_t *prepend_state(uint8_t *end, uint8_t tag, const struct partition_state *state)
 {
-    uint8_t *at = prepend_number(end, TAG_ELR_EPOCH, state->elr_epoch);
+    uint8_t *at = prepend_number(end, TAG_LEADER_ACKS, state->leader_acks);
+    at = prepend_number(at, TAG_ELR_EPOCH, state->elr_epoch);
     at = prepend_number(at, TAG_UNCLEAN_EPOCH, state->unclean_epoch);
     at = prepend_ids(at, TAG_REMOVING, state->removing, state->removing_count);
     at = prepend_ids(at, TAG_ADDING, state->adding, state->adding_count);
@@ -184,6 +186,7 @@ static ALWAYS_INLINED void take_state(struct field_reader *r, struct decoded_cha
     state->n_removing = take_ids(r, TAG_REMOVING, state->removing = out->removing);
     state->unclean_epoch = take_tagged(r, TAG_UNCLEAN_EPOCH);
     state->elr_epoch = take_tagged(r, TAG_ELR_EPOCH);
+    state->leader_acks = (uint32_t)take_tagged(r, TAG_LEADER_ACKS);
     leave_field(r, outer_end);
 }
 

@@ -107,6 +107,7 @@ void partition_state_of(const struct image *image, const struct image_topic *top
     out->unclean_epoch = partition->unclean_epoch;
     out->elr_epoch = partition->elr_epoch;
     out->recovering = partition->recovering;
+    out->leader_acks = (enum leader_acks)partition->leader_acks;
     out->has_new_replicas = false;
     out->isr_count = copy_record_ids(out->isr, image_isr(partition));
     out->elr_count = copy_record_ids(out->elr, image_elr(partition));

@@ -10,6 +10,7 @@
 #include "common/writer.h"
 #include "controller/metadata/image.h"
 #include "gen/metadata.pb-c.h"
+#include "proto/partition_ids.h"
 
 #define STORE_GENERATION_MAX (INT64_MAX / 2)
 
@@ -30,6 +31,7 @@ struct records {
 struct partition_state {
     int32_t leader, leader_epoch, partition_epoch, last_known_leader, unclean_epoch, elr_epoch;
     bool recovering;
+    enum leader_acks leader_acks;
     uint32_t replica_count, isr_count, elr_count, adding_count, removing_count;
     int32_t replicas[REPLICAS_MAX], isr[REPLICAS_MAX], elr[REPLICAS_MAX], adding[REPLICAS_MAX], removing[REPLICAS_MAX];
     bool has_new_replicas; /* the record of a change says the replicas, too */

@@ -53,6 +53,7 @@ static const char *check_replay_state(const Skiff__PartitionState *state, struct
         return "a reassignment beyond the replicas";
     if (!has_no_duplicates(adding) || !has_no_duplicates(removing)) return "a broker twice in a reassignment";
     if (state->leader != NO_LEADER && !node_ids_contain(isr, state->leader)) return "a leader out of the ISR";
+    if (state->leader_acks > LEADER_ACKS_ENDING) return "an unknown state of acks=1";
     return NULL;
 }
 
@@ -65,6 +66,7 @@ static void set_replay_state(struct image_partition *partition, const Skiff__Par
     partition->unclean_epoch = state->unclean_epoch;
     partition->elr_epoch = state->elr_epoch;
     partition->recovering = state->recovering;
+    partition->leader_acks = state->leader_acks & 3;
     image_partition_set_isr(partition, ids_of(state->isr, state->n_isr), ids_of(state->elr, state->n_elr));
 }
 

@@ -214,7 +214,7 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 {
     return a->partition_epoch == b->partition_epoch && a->leader_epoch == b->leader_epoch && a->leader == b->leader &&
            a->last_known_leader == b->last_known_leader && a->unclean_epoch == b->unclean_epoch && a->elr_epoch == b->elr_epoch &&
-           a->recovering == b->recovering && node_ids_equal(image_replicas(a), image_replicas(b)) &&
+           a->recovering == b->recovering && a->leader_acks == b->leader_acks && node_ids_equal(image_replicas(a), image_replicas(b)) &&
            node_ids_equal(image_isr(a), image_isr(b)) && node_ids_equal(image_elr(a), image_elr(b));
 }
 

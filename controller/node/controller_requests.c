@@ -229,6 +229,7 @@ static void on_request_heartbeat(struct operation *operation)
     if (broker && broker->epoch == request->broker_epoch && operation->connection != NO_CONNECTION) {
         heartbeats_on_contact(&node->heartbeats, request->broker_id, operation->connection, request->applied_index, now_us);
         watch_on_word(node, request->broker_id, false, now_us);
+        node->config.settings.ignores_case |= request->ignores_case;
         sessions_on_returning(node, request);
         sessions_on_applied(node, request, now_us);
         sessions_on_full(node, request);

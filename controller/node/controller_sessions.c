@@ -289,7 +289,12 @@ static void decide_return(struct operation *operation)
 static void decide_step_out(struct operation *operation)
 {
     struct control control = operation_control(operation);
-    cluster_fence_broker(&control, (int32_t)operation->broker_id);
+    int32_t id = (int32_t)operation->broker_id;
+    /* The fence would take those leaderships, and acknowledged records with them. Without it, idle replicas only rejoin later. */
+    if (replication_has_leader_acks(control.image, id) && !MUTANT("return_ignores_leader_acks"))
+        reach_on_returned(&operation->controller->reach, id);
+    else
+        cluster_fence_broker(&control, id);
 }
 
 static const struct operation_kind RETURN = {"unfence a broker that was cut off", operation_lock_all_brokers, decide_return, NULL, false};
@@ -335,10 +340,11 @@ void sessions_on_full(struct controller_node *node, const Skiff__BrokerHeartbeat
     if (!told_replicas_tell(&node->full, heartbeat->broker_id, heartbeat->full, heartbeat->n_full)) return;
     uint32_t now = told_replicas_count(&node->full, heartbeat->broker_id);
     if (before == 0)
-        log_line(env_logger(node->env), LOG_WARN, "controller",
-                 "broker %d has no disk space left for %u replicas, or resigns as their damaged leader: they leave the ISR where another "
-                 "in-sync replica has space",
-                 heartbeat->broker_id, now);
+        log_line(
+            env_logger(node->env), LOG_WARN, "controller",
+            "broker %d has no disk space left for %u replicas, or their disk hangs, or it resigns as their damaged leader: they leave the "
+            "ISR where another in-sync replica can take records",
+            heartbeat->broker_id, now);
     if (now == 0)
         log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d can take records for all its replicas again",
                  heartbeat->broker_id);

@@ -12,10 +12,10 @@ groups:
           runbook: docs/operate/runbook.md#skiffnoactivecontroller
 
       - alert: SkiffDiskFailed
-        expr: skiff_offline_log_dirs > 0
+        expr: skiff_offline_log_dirs > 0 or skiff_stalled_log_dirs > 0
         labels: {severity: critical}
         annotations:
-          summary: "A log directory of {{ $labels.instance }} has failed."
+          summary: "A log directory of {{ $labels.instance }} has failed, or hangs."
           runbook: docs/operate/runbook.md#skiffdiskfailed
 
       - alert: SkiffDiskFull
@@ -58,7 +58,7 @@ groups:
           runbook: docs/operate/runbook.md#skiffreplicadamaged
 
       - alert: SkiffRecordsSetAside
-        expr: skiff_set_aside_logs > 0
+        expr: skiff_set_aside_logs > 0 or skiff_set_aside_unconfirmed_tails > 0
         labels: {severity: critical}
         annotations:
           summary: "Directories on {{ $labels.instance }} with records that their partition has lost: {{ $value }}."

@@ -82,6 +82,19 @@ void connection_close(struct connection *connection)
     end_connection(connection);
 }
 
+void connection_end_in_order(struct connection *connection)
+{
+    struct list_node *last = list_last(&connection->requests);
+    if (!connection->stream || connection->is_ending) return;
+    connection->is_ending = true;
+    if (last) {
+        CONTAINER_OF(last, struct request, node)->ends_connection = true;
+        return;
+    }
+    env_stream_finish(connection->server->env, connection->stream);
+    end_connection(connection);
+}
+
 static void log_closing(struct connection *connection, enum server_cause cause, const char *reason)
 {
     struct server *server = connection->server;
@@ -268,6 +281,8 @@ void request_respond_last(struct request *request, struct buf *body)
     request->ends_connection = true;
     finish_connection(request, &piece, body != NULL);
 }
+
+void request_end_connection(struct request *request) { request_respond_last(request, NULL); }
 
 void request_unblock(struct request *request)
 {

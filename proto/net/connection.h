@@ -78,6 +78,8 @@ void request_respond_with_room(struct request *request, struct env_piece *pieces
 size_t request_header_room(const struct request *request);
 /* Ends the request without an answer (Produce with acks=0). */
 void request_finish(struct request *request);
+/* Gives no answer, and closes the connection when the earlier ones have left. */
+void request_end_connection(struct request *request);
 /* Logs the reason, and closes the connection after the answers to earlier requests have left. */
 void request_close(struct request *request, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Serves SaslHandshake and SaslAuthenticate. A handler passes them on as soon as it can look users up. */
@@ -227,6 +229,8 @@ void server_add_colleague(struct server *server, struct server *colleague);
 /* Accepts no new connections any more. The others go on. */
 void server_stop_listening(struct server *server);
 void server_close_connections(struct server *server);
+/* Starts no further request on the present connections, and closes each when those that it has are answered. */
+void server_end_connections(struct server *server);
 /* For /metrics. */
 struct server_traffic {
     struct {

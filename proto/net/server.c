@@ -272,6 +272,11 @@ void server_close_connections(struct server *server)
     for (struct list_node *node; (node = list_first(&server->connections));) connection_close(CONTAINER_OF(node, struct connection, node));
 }
 
+void server_end_connections(struct server *server)
+{
+    LIST_FOR_EACH (&server->connections, node) connection_end_in_order(CONTAINER_OF(node, struct connection, node));
+}
+
 void server_deinit(struct server *server)
 {
     server_stop_listening(server);

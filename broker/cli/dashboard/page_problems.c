@@ -172,6 +172,7 @@ static void put_disk_failures(struct json *json, const struct view_node *node, c
     for (int32_t i = 0; i < node->log_dirs->results_count; i++)
         if (node->log_dirs->results[i].error_code)
             put_problem(json, &DISK_FAILED, "%.*s on node %d has failed.", SLICE_ARG(node->log_dirs->results[i].log_dir), node->id);
+    if (vitals->skiff_stalled_log_dirs > 0) put_problem(json, &DISK_FAILED, "A log directory of node %d hangs.", node->id);
     if (vitals->skiff_full_log_dirs_count > 0)
         put_problem(json, &DISK_FULL, "A log directory of node %d is full and takes no records.", node->id);
 }
@@ -196,9 +197,9 @@ static void put_shortages(struct json *json, const struct view_node *node, const
         put_problem(json, &OUT_OF_FILES, "Node %d uses %lld of its %lld file descriptors.", node->id, files, files_max);
     if (vitals->skiff_damaged_replicas > 0)
         put_problem(json, &DAMAGED, "Replicas on node %d with damaged records: %d.", node->id, vitals->skiff_damaged_replicas);
-    if (vitals->skiff_set_aside_logs > 0)
-        put_problem(json, &SET_ASIDE, "Directories on node %d with records that their partition has lost: %d.", node->id,
-                    vitals->skiff_set_aside_logs);
+    long long asides = (long long)vitals->skiff_set_aside_logs + vitals->skiff_unconfirmed_tails;
+    if (asides > 0)
+        put_problem(json, &SET_ASIDE, "Directories on node %d with records that their partition has lost: %lld.", node->id, asides);
     if (vitals->skiff_stuck_transactions > 0)
         put_problem(json, &TRANSACTION_HANGS, "Transactions on node %d that do not end: %d.", node->id, vitals->skiff_stuck_transactions);
     if (vitals->skiff_store_failing_seconds >= STORE_FAILING_S)

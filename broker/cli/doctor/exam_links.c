@@ -14,6 +14,7 @@ static const struct {
     {"clock", "docs/operate/troubleshooting.md#the-clock-of-a-node-is-ahead-or-behind"},
     {"upgrade", "docs/operate/upgrade.md#feature-levels"},
     {"ignored-setting", "docs/operate/upgrade.md#settings-that-stop-a-node"},
+    {"disk-hangs", "docs/operate/disks.md#a-disk-hangs"},
     {"unconfirmed-tails", "docs/operate/corruption.md#unconfirmed-tails"},
     {"port", "docs/operate/security.md#set-up-a-secure-node"},
     {"faults", "docs/use/faults.md#access"},

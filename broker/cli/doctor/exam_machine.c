@@ -108,6 +108,10 @@ static void examine_disks(struct exam *exam, int32_t node, const struct api_vers
                           const struct describe_log_dirs_response *answer)
 {
     if (!answer) add_silent_node(exam, node);
+    if (facts->skiff_stalled_log_dirs > 0)
+        exam_add(exam, FINDING_DEGRADED, "disk-hangs", node,
+                 EXAM_TEXT(exam, "node %d has log directories whose flushes hang (%d)", node, facts->skiff_stalled_log_dirs),
+                 "its log names them. Check their storage: they come back by themselves when it works again");
     for (int32_t dir = 0; answer && dir < answer->results_count; dir++) {
         bool is_full = false;
         for (int32_t i = 0; i < facts->skiff_full_log_dirs_count; i++) is_full |= facts->skiff_full_log_dirs[i] == dir;
@@ -135,13 +139,11 @@ static void examine_records(struct exam *exam, int32_t id, const struct api_vers
             "they are in the directories LOG_DIR/{,shard*/}*-stray with a file skiff.set-aside. `skiff set-aside restore DIR` produces "
             "them again, and `print` shows them; remove the directory when they are dealt with");
     if (facts->skiff_unconfirmed_tails > 0)
-        exam_add(
-            exam, FINDING_OK, "unconfirmed-tails", id,
-            EXAM_TEXT(exam,
-                      "node %d keeps %d tails of logs that were cut after an outage, in LOG_DIR/{,shard*/}*-stray. If a broker was started "
-                      "from an old copy of its disk, they may have been acknowledged: run `skiff set-aside restore DIR`",
-                      id, facts->skiff_unconfirmed_tails),
-            NULL);
+        exam_add(exam, FINDING_WARNING, "unconfirmed-tails", id,
+                 EXAM_TEXT(exam, "node %d came back after an outage with more records than the new leader has (%d logs)", id,
+                           facts->skiff_unconfirmed_tails),
+                 "they are in LOG_DIR/{,shard*/}*-stray. If a broker was started from an old copy of its disk, they may have been "
+                 "acknowledged: run `skiff set-aside restore DIR`. Otherwise remove the directory");
     if (facts->skiff_store_failing_seconds > 0)
         exam_add(exam, FINDING_WARNING, "store", id,
                  EXAM_TEXT(exam, "node %d has had errors of the object store for %d s, and keeps the records that it does not find there",

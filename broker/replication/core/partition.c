@@ -13,6 +13,8 @@
  *  P6  A follower's fetch counts as progress only if its log matches ours up to there, if it comes from the registered
  *      incarnation of the broker, and if it names our leader epoch (Q-MATCH).
  *  P7  A follower fetches only when its appends and truncations are durable (Q-TRUNC).
+ *  P8  While the committed or the proposed leader_acks is OFF, every member of the maximal ISR holds all that this leader has
+ *      acknowledged, if the cluster has LEADER_ACKS_WITH_CONSENT (Q-ACKS1).
  *
  *                    leader is another            leader is this node
  *        +--------+ ------------------> +----------+ ------------> +--------+
@@ -34,6 +36,7 @@
  *   WAITING         asserts         asserts                  wait, or complete at once         on_waiting
  *   ISR_ANSWERED    -               -                        await metadata                     on_isr_answered
  *   TICK            -               -                        ISR shrinks, ISR joins            on_tick
+ *   DISK_LATE       remember        remember                 gives up its leader acks          on_disk_late
  *   REMOVED         role IDLE; waiters fail                                                    on_removed
  *   FAILED          role OFFLINE; waiters fail                                                 on_failed
  *
@@ -46,6 +49,7 @@
 #include "common/mutant.h"
 
 #define PROPOSE_AGAIN_US 500000 /* pause after a refusal: longer than our metadata needs to catch up, far shorter than lag_max_us */
+#define ACKS_IDLE_LAGS   10     /* leader acks are given up after so many times lag_max_us without acks=1: five minutes by default */
 
 const char *partition_role_name(enum partition_role role)
 {
@@ -74,10 +78,47 @@ int64_t partition_held_end(const struct partition *p)
     return p->settings->counts_unflushed ? p->allowed_end : p->durable_end;
 }
 
+static bool can_commit(const struct partition *p) { return isr_count(p->isr) >= isr_effective_minimum(p->min_insync, p->replica_count); }
+
+/* Whether this leader is about to be replaced, so that acks=1 must wait for the followers. Without enough of them it would wait in vain. */
+static bool is_giving_way(const struct partition *p)
+{
+    return (p->leader_acks == LEADER_ACKS_ENDING || p->is_disk_late) && can_commit(p) && isr_count(p->isr) > 1;
+}
+
+static bool acks_alone(const struct partition *p)
+{
+    if (p->replica_count == 1 || MUTANT("leader_acks_without_consent")) return true;
+    if (is_giving_way(p)) return false;
+    if (p->acks_rule != LEADER_ACKS_WITH_CONSENT) return p->acks_rule == LEADER_ACKS_ALWAYS || !can_commit(p);
+    return p->leader_acks != LEADER_ACKS_OFF && (p->proposal_state == PROPOSAL_NONE || p->proposal.wants_leader_acks);
+}
+
+/* How far all other members of the maximal ISR hold the log; INT64_MAX if there are none. */
+static int64_t followers_end(const struct partition *p)
+{
+    int64_t end = INT64_MAX;
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (i != p->local && isr_has(partition_maximal_isr(p), i)) end = min_i64(end, p->replicas[i].end_offset);
+    return end;
+}
+
+/* Records below it are on each other replica that could be elected. Below min.insync.replicas that includes the ELR. */
+static int64_t replicated_end(const struct partition *p)
+{
+    return can_commit(p) && isr_count(p->isr) > 1 ? max_i64(p->high_watermark, followers_end(p)) : p->high_watermark;
+}
+
 int64_t partition_local_ack_end(const struct partition *p)
 {
+    if (!acks_alone(p)) return min_i64(replicated_end(p), p->allowed_end);
     bool commits_alone = isr_count(p->isr) == 1 && isr_effective_minimum(p->min_insync, p->replica_count) == 1;
     return commits_alone ? partition_held_end(p) : p->allowed_end;
+}
+
+bool partition_has_unreplicated_acks(const struct partition *p)
+{
+    return p->role == PARTITION_LEADER && (p->acked_end > replicated_end(p) || (p->leader_acks != LEADER_ACKS_OFF && acks_alone(p)));
 }
 
 int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
@@ -165,6 +206,18 @@ static void collect_ends(const struct partition *p, int64_t ends[static REPLICAS
     for (size_t i = 0; i < p->replica_count; i++) ends[i] = i == p->local ? partition_held_end(p) : p->replicas[i].end_offset;
 }
 
+/* To be called whenever partition_local_ack_end() may have grown. */
+static void complete_local_waiters(struct partition *p, struct partition_actions *actions)
+{
+    if (purgatory_is_empty(&p->flushes)) return;
+    int64_t end = partition_local_ack_end(p);
+    if (!acks_alone(p))
+        p->acked_end = max_i64(p->acked_end, end);
+    else if (p->leader_acks != LEADER_ACKS_OFF)
+        p->acked_end = p->allowed_end; /* not `end`, which purgatory_complete_previous() passes */
+    purgatory_complete(&p->flushes, end, &actions->completed);
+}
+
 /* Leader: moves the high watermark up if it may. To be called whenever a replica has made progress or the ISR has changed. */
 static void advance_watermark(struct partition *p, struct partition_actions *actions)
 {
@@ -186,6 +239,7 @@ static void advance_watermark(struct partition *p, struct partition_actions *act
     p->high_watermark = watermark;
     actions->changed |= PARTITION_WATERMARK_MOVED;
     purgatory_complete(&p->produce, watermark, &actions->completed);
+    complete_local_waiters(p, actions);
 }
 
 /* With fewer than min.insync.replicas members in the ISR the high watermark stands still. So waiting requests fail now, not by timeout. */
@@ -197,11 +251,12 @@ static void fail_waiters_below_minimum(struct partition *p, struct partition_act
 
 /* ---- the in-sync set ---- */
 
-static void propose_partition(struct partition *p, isr_set isr, struct partition_actions *actions)
+static void propose_partition(struct partition *p, isr_set isr, bool wants_leader_acks, struct partition_actions *actions)
 {
     ASSERT(p->proposal_state == PROPOSAL_NONE);
     ASSERT(isr_has(isr, p->local));
-    p->proposal = (struct isr_proposal){.leader_epoch = p->leader_epoch, .partition_epoch = p->partition_epoch, .isr = isr};
+    p->proposal = (struct isr_proposal){
+        .leader_epoch = p->leader_epoch, .partition_epoch = p->partition_epoch, .isr = isr, .wants_leader_acks = wants_leader_acks};
     p->proposal_state = PROPOSAL_SENT;
     if (isr_contains(p->isr, isr) && MUTANT("isr_shrink_without_cas")) p->isr = isr;
     actions->propose = true;
@@ -213,7 +268,8 @@ static bool may_join(const struct partition *p, size_t i)
     const struct partition_replica *replica = &p->replicas[i];
     if (isr_has(p->isr, i) || i == p->local) return false;
     if (!replica->is_eligible || replica->is_ousted || replica->is_full) return false;
-    if (replica->is_stalled && isr_count(p->isr) >= effective_partition_minimum(p)) return false;
+    if (replica->is_stalled && isr_count(p->isr) >= demotion_isr_floor(effective_partition_minimum(p))) return false;
+    if (p->leader_acks == LEADER_ACKS_OFF && replica->end_offset < p->acked_end) return false; /* P8 */
     if (replica->fetched_epoch != replica->broker_epoch && !MUTANT("join_of_old_incarnation")) return false;
     /* As leader it would bring back records that DeleteRecords has called deleted. */
     if (replica->log_start < p->log_start && !MUTANT("join_below_log_start")) return false;
@@ -228,7 +284,7 @@ static void propose_joins(struct partition *p, int64_t now_us, struct partition_
     isr_set isr = p->isr;
     for (size_t i = 0; i < p->replica_count; i++)
         if (may_join(p, i)) isr |= isr_of(i);
-    if (isr != p->isr) propose_partition(p, isr, actions);
+    if (isr != p->isr) propose_partition(p, isr, p->leader_acks != LEADER_ACKS_OFF, actions);
 }
 
 static bool is_lagging(const struct partition *p, size_t i, int64_t now_us)
@@ -245,7 +301,20 @@ static void propose_leaves(struct partition *p, int64_t now_us, struct partition
     isr_set isr = p->isr;
     for (size_t i = 0; i < p->replica_count; i++)
         if (isr_has(isr, i) && is_lagging(p, i, now_us)) isr &= ~isr_of(i);
-    if (isr != p->isr) propose_partition(p, isr, actions);
+    if (isr != p->isr) propose_partition(p, isr, p->leader_acks != LEADER_ACKS_OFF, actions);
+}
+
+/* Leader: asks for the consent when a batch waits for it, and gives it up when it is in the way or unused (P8). */
+static void propose_leader_acks(struct partition *p, int64_t now_us, struct partition_actions *actions)
+{
+    if (p->acks_rule != LEADER_ACKS_WITH_CONSENT || p->proposal_state != PROPOSAL_NONE) return;
+    if (p->leader_acks == LEADER_ACKS_OFF) {
+        if (!purgatory_is_empty(&p->flushes) && p->replica_count > 1 && !is_giving_way(p)) propose_partition(p, p->isr, true, actions);
+        return;
+    }
+    bool is_unused = (now_us - p->acks_wanted_us) / ACKS_IDLE_LAGS > p->settings->lag_max_us;
+    if (!is_unused && !is_giving_way(p)) return;
+    if (p->acked_end <= replicated_end(p) || MUTANT("leader_acks_end_early")) propose_partition(p, p->isr, false, actions);
 }
 
 /* Takes a committed ISR from the metadata, which ends any proposal. */
@@ -266,7 +335,7 @@ static void leave_partition_office(struct partition *p, enum kafka_error error, 
     purgatory_fail(&p->produce, error, &actions->completed);
     purgatory_fail(&p->flushes, error, &actions->completed);
     p->proposal_state = PROPOSAL_NONE;
-    p->propose_after_us = 0;
+    p->propose_after_us = p->acked_end = 0;
     actions->changed |= PARTITION_ROLE_CHANGED;
 }
 
@@ -287,6 +356,7 @@ static void become_leader(struct partition *p, int64_t now_us, struct partition_
 {
     p->role = PARTITION_LEADER;
     p->epoch_start = p->log_end;
+    if (p->leader_acks != LEADER_ACKS_OFF) p->acked_end = p->allowed_end;
     forget_progress(p, now_us);
     advance_watermark(p, actions);
 }
@@ -412,7 +482,7 @@ static void move_allowed_end(struct partition *p, struct partition_actions *acti
 {
     bool is_met = p->flush_messages == 0 || p->log_end - p->durable_end < p->flush_messages || MUTANT("flush_messages_is_ignored");
     p->allowed_end = is_met ? p->log_end : max_i64(min_i64(p->allowed_end, p->log_end), p->durable_end);
-    purgatory_complete(&p->flushes, partition_local_ack_end(p), &actions->completed);
+    complete_local_waiters(p, actions);
 }
 
 static void on_assigned(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -425,11 +495,15 @@ static void on_assigned(struct partition *p, const struct partition_event *event
     ASSERT_IMPLIES(is_new_role, is_newer);
     ASSERT_IMPLIES(!is_newer, a->member_count == p->replica_count);
     take_replicas(p, a, event->now_us);
+    p->leader_acks = a->leader_acks;
+    p->acks_rule = a->acks_rule;
     if (is_newer) commit_isr(p, isr_of_ids(p, a->isr, a->isr_count), a->partition_epoch, actions);
     if (is_new_role) take_role(p, a, event->now_us, actions);
     if (p->role != PARTITION_LEADER) return;
     advance_watermark(p, actions);
+    complete_local_waiters(p, actions);
     fail_waiters_below_minimum(p, actions);
+    propose_leader_acks(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
 }
 
@@ -535,8 +609,10 @@ static void on_fetched_by(struct partition *p, const struct partition_event *eve
     if (!is_registered_as(replica, event->fetched_by.broker_epoch) && !MUTANT("join_of_old_incarnation")) return;
     note_partition_progress(p, replica, event);
     if (isr_has(partition_maximal_isr(p), (size_t)at)) advance_watermark(p, actions);
+    complete_local_waiters(p, actions);
     if (!isr_has(p->isr, (size_t)at)) propose_joins(p, event->now_us, actions);
     if (replica->is_full) propose_leaves(p, event->now_us, actions);
+    if (p->leader_acks != LEADER_ACKS_OFF) propose_leader_acks(p, event->now_us, actions);
 }
 
 static void on_partition_fetched(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -555,16 +631,19 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
     ASSERT(waiter->leader_epoch == p->leader_epoch);
     ASSERT(waiter->required_offset <= p->log_end);
     purgatory_add(waiter->is_local ? &p->flushes : &p->produce, waiter);
+    if (waiter->is_local) p->acks_wanted_us = event->now_us;
     /* Only a sender's last batch waits until it can be read. Otherwise five requests in flight would mean five batches a flush. */
-    if (waiter->is_local) purgatory_complete_previous(&p->flushes, waiter, p->allowed_end, &actions->completed);
-    purgatory_complete(&p->flushes, partition_local_ack_end(p), &actions->completed);
+    if (waiter->is_local && acks_alone(p)) purgatory_complete_previous(&p->flushes, waiter, p->allowed_end, &actions->completed);
+    complete_local_waiters(p, actions);
     purgatory_complete(&p->produce, p->high_watermark, &actions->completed);
     fail_waiters_below_minimum(p, actions);
+    if (waiter->is_local) propose_leader_acks(p, event->now_us, actions);
 }
 
 static bool is_same_proposal(const struct isr_proposal *a, const struct isr_proposal *b)
 {
-    return a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch && a->isr == b->isr;
+    return a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch && a->isr == b->isr &&
+           a->wants_leader_acks == b->wants_leader_acks;
 }
 
 static void on_isr_answered(struct partition *p, const struct partition_event *event)
@@ -588,6 +667,15 @@ static void on_partition_tick(struct partition *p, const struct partition_event 
     if (p->role != PARTITION_LEADER) return;
     propose_leaves(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
+    propose_leader_acks(p, event->now_us, actions);
+}
+
+static void on_disk_late(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
+{
+    p->is_disk_late = event->is_disk_late;
+    if (p->role != PARTITION_LEADER) return;
+    complete_local_waiters(p, actions);
+    propose_leader_acks(p, event->now_us, actions);
 }
 
 static void on_partition_removed(struct partition *p, struct partition_actions *actions)
@@ -650,6 +738,7 @@ static void dispatch_partition(struct partition *p, const struct partition_event
     case PARTITION_WAITING: on_waiting(p, event, actions); break;
     case PARTITION_ISR_ANSWERED: on_isr_answered(p, event); break;
     case PARTITION_TICK: on_partition_tick(p, event, actions); break;
+    case PARTITION_DISK_LATE: on_disk_late(p, event, actions); break;
     case PARTITION_REMOVED: on_partition_removed(p, actions); break;
     case PARTITION_FAILED: on_failed(p, actions); break;
     }

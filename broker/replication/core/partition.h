@@ -25,6 +25,9 @@
  *
  *   electable    The replica is in the ELR: it may be elected without having fetched from anybody.
  *
+ *   leader acks  The leader acknowledges acks=1 before its followers have the records. It needs the controller's consent for that, which
+ *                it proposes and gives up like an ISR. Without the consent such a batch waits for the followers.
+ *
  * Which fields may be trusted, by role
  *
  *   all but OFFLINE  log_start, log_end, durable_end, min_insync, and the two epochs: an older assignment is ignored.
@@ -60,7 +63,7 @@ struct partition_replica {
     bool is_eligible;
     bool is_ousted; /* the controller took it out of the ISR though it is eligible: its disk has failed, unless it fetches again */
     bool is_electable;
-    bool is_stalled;      /* its broker is demoted: it joins only an ISR below min.insync.replicas */
+    bool is_stalled;      /* its broker is demoted: it joins only an ISR below demotion_isr_floor() */
     bool is_full;         /* it takes no records, because its log directory is full, as its last counted fetch said */
     int64_t broker_epoch; /* of the broker's registration; -1: the broker is not registered */
     /* Progress: what the last fetch said that counted (on_fetched_by() decides). */
@@ -70,6 +73,13 @@ struct partition_replica {
     int64_t fetched_us;      /* when the fetch came ... */
     int64_t leader_end_then; /* ... and where the leader's log ended then */
     int64_t log_start;       /* the replica's log starts here, durably; -1 before the first fetch */
+};
+
+/* When leader acks are safe in this cluster. */
+enum leader_acks_rule {
+    LEADER_ACKS_ALWAYS,       /* nobody is demoted */
+    LEADER_ACKS_WITH_CONSENT, /* from SKIFF_LEVEL_LEADER_ACKS on */
+    LEADER_ACKS_IF_NEEDED,    /* brokers are demoted, and no consent can be stored: only while the ISR is too small to commit */
 };
 
 struct partition_settings {
@@ -108,6 +118,12 @@ struct partition {
     int64_t high_watermark;
     int64_t epoch_start; /* leader: log_end when this leader epoch began */
 
+    enum leader_acks_rule acks_rule;
+    enum leader_acks leader_acks; /* the committed state */
+    bool is_disk_late;            /* this node may soon be replaced for its disk, so it lets its followers catch up */
+    int64_t acked_end;            /* leader: records below it may have been acknowledged with acks=1 */
+    int64_t acks_wanted_us;       /* leader: when the last batch with acks=1 came */
+
     struct purgatory produce; /* leader: produce requests that wait for the high watermark */
     struct purgatory flushes; /* leader: those with acks=1 that wait for partition_local_ack_end() */
 };
@@ -125,6 +141,7 @@ enum partition_event_type {
     PARTITION_WAITING,      /* leader: a produce was appended, and waits for the high watermark or a flush */
     PARTITION_ISR_ANSWERED, /* leader: the controller has answered a proposal */
     PARTITION_TICK,         /* leader: look for lagging followers. To be fed several times in lag_max_us. */
+    PARTITION_DISK_LATE,    /* this node's flushes have become late, or are in time again */
     PARTITION_REMOVED,      /* this node no longer has the replica, or has no role until the next assignment: waiters fail */
     PARTITION_FAILED,       /* the log directory has failed */
 };
@@ -133,7 +150,7 @@ struct partition_member {
     int32_t id;
     bool is_eligible;
     bool is_electable;
-    bool is_stalled; /* its broker is demoted: it joins only an ISR below min.insync.replicas */
+    bool is_stalled; /* as in struct partition_replica */
     int64_t broker_epoch;
 };
 struct partition_assignment {
@@ -142,6 +159,8 @@ struct partition_assignment {
     size_t member_count;
     const int32_t *isr;
     size_t isr_count;
+    enum leader_acks leader_acks;
+    enum leader_acks_rule acks_rule;
 };
 
 struct partition_event {
@@ -168,6 +187,7 @@ struct partition_event {
         struct {
             int64_t leader_high_watermark;
         } fetched;
+        bool is_disk_late;
         struct produce_waiter *waiting; /* required_offset and leader_epoch set */
         struct {
             struct isr_proposal proposal; /* the one that was sent */
@@ -233,6 +253,8 @@ bool partition_needs_flush(const struct partition *p);
 int64_t partition_held_end(const struct partition *p);
 /* Records below it are acknowledged with acks=1. A leader that commits alone answers when they can be read, as Kafka does. */
 int64_t partition_local_ack_end(const struct partition *p);
+/* Whether this replica leads, and has acknowledged records that its successor could lack, or may do so at any time. */
+bool partition_has_unreplicated_acks(const struct partition *p);
 isr_set partition_maximal_isr(const struct partition *p);
 /* Leader: the least log start of all replicas that are eligible or electable; this node's is `own_start`. Records below it are deleted
  * on all of them. */

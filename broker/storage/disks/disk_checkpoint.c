@@ -79,7 +79,7 @@ bool log_dir_has_stale_claims(const struct log_dir *dir)
 static bool has_any_stale_claims(const struct disks *disks, bool counts_full_dirs)
 {
     for (size_t i = 0; i < disks->dir_count; i++)
-        if (log_dir_has_stale_claims(disks->dirs[i]) && (counts_full_dirs || !log_dir_is_full(disks->dirs[i]))) return true;
+        if (log_dir_has_stale_claims(disks->dirs[i]) && (counts_full_dirs || !log_dir_is_held_up(disks->dirs[i]))) return true;
     return false;
 }
 
@@ -89,7 +89,7 @@ static void look_at_claims(struct disks *disks)
     if (!disks->awaits_checkpoint || disks->is_stopped) return;
     for (size_t i = 0; i < disks->dir_count; i++)
         for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++)
-            if (disks->dirs[i]->is_online && disks->dirs[i]->checkpoints[which].is_under_way) return;
+            if (disks->dirs[i]->is_online && !log_dir_is_stalled(disks->dirs[i]) && disks->dirs[i]->checkpoints[which].is_under_way) return;
     disks->awaits_checkpoint = has_any_stale_claims(disks, true);
     if (disks->awaits_checkpoint) {
         env_timer_set(disks->env, &disks->checkpoint, saturating_add_i64(env_now_us(disks->env), CHECKPOINT_AGAIN_US));

@@ -1,8 +1,7 @@
 /* Commit rounds, truncations and deletions of logs. See disks.h.
  *
- * A round that takes longer than log.flush.stall.ms counts as failed; time in which this process stood still does not count. After a failed
- * round the directory goes offline, unless disk_repair.c can help. The kernel may have dropped the unwritten pages, and the next sync would
- * succeed without them. */
+ * After a failed round the directory goes offline, unless disk_repair.c can help. The kernel may have dropped the unwritten pages, and the
+ * next sync would succeed without them. */
 #include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -54,7 +53,7 @@ void log_dir_end_round(struct log_dir *dir, enum err err, int64_t now_us)
 {
     dir->is_committing = false;
     histogram_add(&dir->disks->flushes, now_us - dir->committing_since_us, now_us);
-    patience_end(&dir->stall);
+    flush_watch_end(&dir->watch, err == ERR_OK);
     if (err == ERR_OK) log_dir_end_write_backs(dir);
     while (!list_is_empty(&dir->flushing)) disk_log_end_flush(disk_log_to_sync(list_first(&dir->flushing)), err, now_us);
     if (err != ERR_OK) log_dir_fail(dir, "a flush", err);
@@ -65,13 +64,6 @@ static void on_commit(struct env_op *op, enum err err, int64_t now_us)
 {
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, commit);
     if (err == ERR_OK || !log_dir_begin_repair(dir)) log_dir_end_round(dir, err, now_us);
-}
-
-static void on_stall(struct patience *patience, int64_t now_us)
-{
-    (void)now_us;
-    struct log_dir *dir = CONTAINER_OF(patience, struct log_dir, stall);
-    log_dir_fail(dir, "a flush (log.flush.stall.ms)", ERR_TIMEOUT);
 }
 
 static void join_round(struct disk_log *log, struct file_set *set)
@@ -94,7 +86,7 @@ void log_dir_start_commit(struct log_dir *dir)
         dir->is_committing = true;
         dir->committing_since_us = env_now_us(dir->env);
         dir->commit = (struct env_op){.done = on_commit};
-        patience_begin(&dir->stall, dir->env, dir->disks->options.flush_stall_ms * 1000, on_stall);
+        flush_watch_begin(&dir->watch, dir);
         file_set_commit(&set, dir->env, &dir->commit);
     }
     file_set_deinit(&set);
@@ -155,7 +147,7 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
     /* The checkpoint could not take the start of a log that was starting over. */
     if (err == ERR_OK && has_listener(log) && plog_start(log->log) > log->writing_start) disk_log_want_durable_start(log);
     if (err != ERR_OK)
-        log_dir_fail(dir, "truncating a log", err);
+        disk_log_on_error(log, "truncating a log", err == ERR_NO_SPACE ? ERR_IO : err);
     else if (has_listener(log))
         dir->disks->options.events->on_durable(log->owner, plog_flushed_end(log->log), log->truncations, now_us);
     disk_log_free_when_over(log);

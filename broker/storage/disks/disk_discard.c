@@ -1,6 +1,7 @@
 /* Names in a log directory, and the removal of what a move leaves behind. Deleting a large file takes long, so each loop turn deletes only
  * one. What is left at a stop or a crash is found by its name at the next start. */
 #include "broker/storage/disks/disks_internal.h"
+#include "broker/storage/log/relink.h"
 #include "common/mem.h"
 
 #include <stdio.h>
@@ -33,7 +34,7 @@ const char *log_dir_unique_name(const struct log_dir *dir, const char *name, con
 enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to)
 {
     char from_path[PATH_BYTES_MAX], to_path[PATH_BYTES_MAX];
-    return removal_rename_other(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
+    return relink_rename(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
 }
 
 static struct discarded *describe_discarded(struct log_dir *dir, const char *parent, const char *name, bool is_directory)

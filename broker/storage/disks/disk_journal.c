@@ -26,19 +26,13 @@ static void on_frame_written(struct env_op *op, enum err err, int64_t now_us)
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, journal.write);
     struct log_dir_journal *journal = &dir->journal;
     journal->is_writing = false;
-    patience_end(&journal->stall);
+    flush_watch_end(&journal->watch, err == ERR_OK);
     if (!list_is_empty(&journal->writing)) histogram_add(&dir->disks->flushes, now_us - journal->writing_since_us, now_us);
     if (err == ERR_OK) journal_written(journal->ring);
     end_frame_flushes(dir, err, now_us);
     if (err != ERR_OK) log_dir_fail(dir, "a write to the journal", err);
     log_dir_continue_repair(dir);
     disks_schedule(dir->disks);
-}
-
-static void on_frame_stall(struct patience *patience, int64_t now_us)
-{
-    (void)now_us;
-    log_dir_fail(CONTAINER_OF(patience, struct log_dir, journal.stall), "a write to the journal (log.flush.stall.ms)", ERR_TIMEOUT);
 }
 
 /* Each journaled log keeps a file open. */
@@ -88,7 +82,7 @@ void log_dir_start_frame(struct log_dir *dir)
     journal->is_writing = true;
     journal->writing_since_us = env_now_us(dir->env);
     journal->write = (struct env_op){.done = on_frame_written};
-    patience_begin(&journal->stall, dir->env, dir->disks->options.flush_stall_ms * 1000, on_frame_stall);
+    flush_watch_begin(&journal->watch, dir);
     journal->written_bytes += journal_write(journal->ring, &journal->write);
     if (MUTANT("journal_entry_counts_before_write")) end_frame_flushes(dir, ERR_OK, env_now_us(dir->env));
 }

@@ -17,6 +17,7 @@
 #include "common/hidden_name.h"
 #include "common/mem.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #define RENAME_AGAIN_US  500 /* the first pause between two passes; each further one is a quarter longer */
@@ -43,15 +44,23 @@ static void wake_renames(struct disks *disks)
 
 /* ---- names ---- */
 
+/* Names that the file system takes for equal have the same key. */
+static struct slice key_of_log_name(const struct log_dir *dir, const char *name, char key[static ENTRY_NAME_SIZE + 16])
+{
+    (void)snprintf(key, ENTRY_NAME_SIZE + 16, "%s", name);
+    for (char *at = key; dir->ignores_case && *at; at++) *at = (char)tolower((unsigned char)*at);
+    return slice_str(key);
+}
+
 /* False: another kept log has it. */
 static bool hold_log_name(struct kept_log *kept, struct slice topic)
 {
-    char name[ENTRY_NAME_SIZE + 16];
+    char name[ENTRY_NAME_SIZE + 16], key[ENTRY_NAME_SIZE + 16];
     if (hidden_name_is(topic)) return true;
     (void)snprintf(name, sizeof name, "%.*s-%d", SLICE_ARG(topic), kept->log->target.partition);
     if (log_dir_holds_name(kept->log->dir, name)) return false;
     ASSERT(!kept->held);
-    kept->held = mem_strdup(name);
+    kept->held = mem_strdup((const char *)key_of_log_name(kept->log->dir, name, key).p);
     map_put(&kept->log->dir->held_names, slice_str(kept->held), kept);
     return true;
 }
@@ -63,7 +72,11 @@ static void release_log_name(struct kept_log *kept, struct log_dir *dir)
     kept->held = NULL;
 }
 
-bool log_dir_holds_name(const struct log_dir *dir, const char *name) { return map_get(&dir->held_names, slice_str(name)) != NULL; }
+bool log_dir_holds_name(const struct log_dir *dir, const char *name)
+{
+    char key[ENTRY_NAME_SIZE + 16];
+    return map_get(&dir->held_names, key_of_log_name(dir, name, key)) != NULL;
+}
 
 void disk_log_note_moved(struct disk_log *log, struct log_dir *source)
 {

@@ -12,6 +12,13 @@ static bool has_hidden_name(const struct disk_log *log)
     return hidden_name_parse(plog_topic(log->log), &id) && uuid_equal(id, log->target.topic_id);
 }
 
+/* A crash during relink_rename() leaves the same files under both names. Then there is no doubt about which log is right. */
+static bool are_twins_alike(const struct disk_log *a, const struct disk_log *b)
+{
+    return a->dir == b->dir && plog_size(a->log) == plog_size(b->log) && plog_end(a->log) == plog_end(b->log) &&
+           plog_last_epoch(a->log) == plog_last_epoch(b->log);
+}
+
 /* The log of the directory with the higher broker epoch stays. */
 static enum err settle_hidden_twin(struct disk_log *hidden, struct disk_log *other)
 {
@@ -19,12 +26,14 @@ static enum err settle_hidden_twin(struct disk_log *hidden, struct disk_log *oth
     bool is_hidden_newer = hidden->dir->meta.broker_epoch >= other->dir->meta.broker_epoch;
     struct disk_log *newer = is_hidden_newer ? hidden : other, *older = is_hidden_newer ? other : hidden;
     struct log_dir *dir = older->dir;
+    bool is_alike = are_twins_alike(hidden, other);
     (void)snprintf(name, sizeof name, "%s", plog_name(older->log));
     disk_log_end_unclaimed(older);
     log_dir_drop_claims(dir);
     dir->log_count--;
     plog_destroy(older->log);
     disk_log_free(older);
+    if (is_alike) return plog_set_aside(dir->env, dir->path, name);
     return disks_set_twin_aside(dir->disks, newer, dir, name, newer->target.partition);
 }
 

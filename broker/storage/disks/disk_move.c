@@ -51,7 +51,8 @@ struct disk_move {
     bool is_op_under_way;
     struct env_timer timer;
     int64_t pause_us;
-    struct patience stall;
+    struct patience stall;    /* from the freeze to the switch */
+    struct flush_watch watch; /* of the switch, which cannot be given up */
 };
 
 static struct disk_move *move_in_list(struct list_node *node) { return CONTAINER_OF(node, struct disk_move, node); }
@@ -82,6 +83,7 @@ static void free_move(struct disk_move *move)
 {
     env_timer_clear(move->target->env, &move->timer);
     patience_end(&move->stall);
+    flush_watch_end(&move->watch, false);
     list_remove(&move->node);
     plog_mirror_destroy(move->mirror);
     mem_free(move->spare);
@@ -181,11 +183,10 @@ static void on_move_stall(struct patience *patience, int64_t now_us)
 {
     struct disk_move *move = CONTAINER_OF(patience, struct disk_move, stall);
     (void)now_us;
-    if (is_move_switching(move))
-        log_dir_fail(dir_of_spare(move), "a flush (log.flush.stall.ms)", ERR_TIMEOUT);
-    else
-        give_up_move(move, "the disks have not finished it within log.flush.stall.ms");
+    if (!is_move_switching(move)) give_up_move(move, "the disks have not finished it within log.flush.stall.ms");
 }
+
+bool disk_log_is_stalled(const struct disk_log *log) { return log_dir_is_stalled(log->dir) || (log->move && log->move->watch.is_overdue); }
 
 /* ---- copying ---- */
 
@@ -280,8 +281,7 @@ static enum err rename_spare(struct disk_move *move, const char *name)
     mem_free(move->spare);
     move->spare = mem_strdup(name);
     move->is_op_under_way = true;
-    /* A stall now fails this directory, so the time that the other one took must not count. */
-    patience_begin(&move->stall, dir->env, dir->disks->options.flush_stall_ms * 1000, on_move_stall);
+    flush_watch_begin(&move->watch, dir);
     env_commit(dir->env, &move->op, NULL, 0, &path, 1);
     return ERR_OK;
 }
@@ -357,6 +357,7 @@ static void on_move_op(struct env_op *op, enum err err, int64_t now_us)
     struct disk_move *move = CONTAINER_OF(op, struct disk_move, op);
     move->is_op_under_way = false;
     move->pause_us = 0;
+    flush_watch_end(&move->watch, err == ERR_OK);
     if (err != ERR_OK && is_move_switching(move))
         log_dir_fail(dir_of_spare(move), "a flush", err);
     else if (err != ERR_OK && move->step < MOVE_STUCK)

@@ -72,6 +72,7 @@ void disks_forget_wishes(struct disks *disks) { free_placed_names(&disks->wishes
 static bool is_emptier(const struct log_dir *a, const struct log_dir *b)
 {
     if (a->is_cordoned != b->is_cordoned) return b->is_cordoned;
+    if (log_dir_is_stalled(a) != log_dir_is_stalled(b)) return log_dir_is_stalled(b);
     if (a->space.is_full != b->space.is_full) return b->space.is_full;
     return a->space.is_scarce == b->space.is_scarce ? a->log_count < b->log_count : b->space.is_scarce;
 }

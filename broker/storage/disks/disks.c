@@ -13,6 +13,7 @@ const char *log_dir_path(const struct log_dir *dir) { return dir->path; }
 const char *log_dir_entry_name(const struct log_dir *dir) { return dir->entry; }
 struct uuid log_dir_id(const struct log_dir *dir) { return dir->meta.directory_id; }
 bool log_dir_is_online(const struct log_dir *dir) { return dir->is_online; }
+bool log_dir_was_clean(const struct log_dir *dir) { return dir->was_clean; }
 bool log_dir_is_full(const struct log_dir *dir) { return dir->space.is_full; }
 const char *log_dir_produce_refusal(const struct log_dir *dir) { return dir->produce_refusal; }
 
@@ -65,8 +66,8 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     (void)snprintf(reason, sizeof reason, "log directory %s is offline: %s failed: %s", dir->path, what, err_text(err));
     log_line(env_logger(dir->env), LOG_ERROR, "log", "%s", reason);
     env_mark(dir->env, "a log directory went offline");
-    patience_end(&dir->stall);
-    patience_end(&dir->journal.stall);
+    flush_watch_end(&dir->watch, false);
+    flush_watch_end(&dir->journal.watch, false);
     while (list_pop_front(&dir->to_flush) != NULL) continue;
     while (list_pop_front(&dir->journal.to_write) != NULL) continue;
     disks_schedule(dir->disks);
@@ -80,8 +81,10 @@ void disk_log_on_error(struct disk_log *log, const char *what, enum err err)
      * the medium. */
     if (err == ERR_NO_SPACE && !plog_is_failed(disk_log_view(log)))
         log_dir_on_no_space(log->dir);
-    else
+    else if (!plog_is_name_taken(disk_log_view(log)))
         log_dir_fail(log->dir, what, err);
+    else if (log->owner && log->dir->is_online)
+        log->dir->disks->options.events->on_stranded(log->owner);
 }
 
 /* ---- logs come and go ---- */
@@ -179,21 +182,21 @@ static struct log_dir *dir_of_new_log(const struct disks *disks, const char *top
     return home ? home : disks_choose_dir(disks, topic, target.partition);
 }
 
-/* A full directory may be unable to write its checkpoints for long. So it holds back only a log that would be made in it, or that its
- * inventory may still list (D-HOME). */
+/* A full or stalled directory may be unable to write its checkpoints for long. So it holds back only a log that would be made in it,
+ * or that its inventory may still list (D-HOME). */
 static bool must_await_checkpoints(struct disks *disks, const char *topic, struct topic_id_partition target)
 {
     bool must_wait = false;
     for (size_t i = 0; i < disks->dir_count; i++) {
         const struct log_dir *dir = disks->dirs[i];
         if (!log_dir_has_stale_claims(dir)) continue;
-        disks->awaits_dir_with_space |= !log_dir_is_full(dir);
-        must_wait |= !log_dir_is_full(dir) || dir == dir_of_new_log(disks, topic, target) || map_get(&dir->absent, MAP_KEY(&target));
+        disks->awaits_dir_with_space |= !log_dir_is_held_up(dir);
+        must_wait |= !log_dir_is_held_up(dir) || dir == dir_of_new_log(disks, topic, target) || map_get(&dir->absent, MAP_KEY(&target));
     }
     return must_wait;
 }
 
-/* A full directory may be unable to rename a kept log for long. So it holds back only a log that would be made in it. */
+/* A full or stalled directory may be unable to rename a kept log for long. So it holds back only a log that would be made in it. */
 static bool must_await_rename(struct disks *disks, const char *topic, struct topic_id_partition target)
 {
     char name[TOPIC_NAME_MAX + 16];
@@ -203,7 +206,7 @@ static bool must_await_rename(struct disks *disks, const char *topic, struct top
     for (size_t i = 0; i < disks->dir_count; i++) {
         const struct log_dir *dir = disks->dirs[i];
         if (dir->is_online && log_dir_holds_name(dir, name))
-            must_wait |= !log_dir_is_full(dir) || dir == dir_of_new_log(disks, topic, target);
+            must_wait |= !log_dir_is_held_up(dir) || dir == dir_of_new_log(disks, topic, target);
     }
     disks->kept.is_awaited |= must_wait;
     return must_wait;
@@ -321,6 +324,7 @@ static bool is_busy(const struct log_dir *dir)
 
 static enum err close_dir(struct log_dir *dir)
 {
+    if (log_dir_is_stalled(dir)) log_dir_fail(dir, "a flush before the stop (log.flush.stall.ms)", ERR_TIMEOUT);
     if (dir->is_online && !dir->is_committing) log_dir_write_back_wait(dir);
     if (!dir->is_online) return disks_is_any_online(dir->disks) ? ERR_OK : ERR_IO; /* it gets no mark, but the others do */
     return is_busy(dir) ? ERR_AGAIN : log_dir_close_logs(dir);
@@ -368,8 +372,8 @@ void disks_put_marks_back(struct disks *disks)
 static void abandon_dir(struct log_dir *dir)
 {
     struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed, &dir->deleted};
-    patience_end(&dir->stall);
-    patience_end(&dir->journal.stall);
+    flush_watch_end(&dir->watch, false);
+    flush_watch_end(&dir->journal.watch, false);
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);
@@ -433,6 +437,7 @@ void disks_measure(const struct disks *disks, struct metrics *metrics)
     metrics_put(metrics, METRIC_SET_ASIDE, asides.others);
     metrics_put(metrics, METRIC_UNCONFIRMED_TAILS, asides.unconfirmed);
     metrics_put(metrics, METRIC_FULL_DIRS, (double)full);
+    metrics_put(metrics, METRIC_STALLED_DIRS, disks_count_stalled(disks));
     metrics_put(metrics, METRIC_DIRECT_BYTES, (double)disks->logs.direct.written_bytes);
     disks_measure_moves(disks, metrics);
     removal_measure(&disks->logs.removed, metrics);

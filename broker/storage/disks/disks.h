@@ -19,6 +19,8 @@
  *   full        The directory takes no records. This begins a little before its file system is full: the rest is for checkpoints,
  *               deletions, the metadata log and other programs.
  *
+ *   stalled     A flush of the directory has taken longer than log.flush.stall.ms, and has not ended yet.
+ *
  *   scarce      The directory takes no records of topics with a low disk.priority. This begins before it is full.
  *
  * This module knows nothing of replicas, metadata or the network. It reports through struct disk_events. on_failed(), on_moved(),
@@ -48,13 +50,16 @@ struct disk_events {
     void (*on_start_durable)(void *owner, int64_t log_start);
     /* A move has changed the log's directory, or the log is no longer frozen. */
     void (*on_moved)(void *owner);
-    /* The other directory of a move has failed at its very end. The log must take no records until the next start. */
+    /* The log must take no records until the next start: the other directory of a move has failed at its very end, or another log has its
+     * directory. */
     void (*on_stranded)(void *owner);
 
     /* About a directory. */
 
     /* The directory is offline from now on; `reason` is for the operator. */
     void (*on_failed)(void *user, const struct log_dir *dir, const char *reason);
+    /* Optional. log_dir_is_stalled() or disk_log_is_stalled() has changed. Also comes each second while the directory is stalled. */
+    void (*on_stall)(void *user, const struct log_dir *dir);
     /* The directory has become full, or has space again: log_dir_is_full(). */
     void (*on_space)(void *user, const struct log_dir *dir);
     /* The directory is full: delete now what retention allows. Comes again and again while it is full. */
@@ -135,6 +140,7 @@ struct disk_claims {
     size_t damaged_count;
     const struct topic_id_partition *lost; /* replicas whose files are gone from a usable directory */
     size_t lost_count;
+    bool ignores_case;            /* the file system of some directory does */
     bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
     bool has_shards;
     const char *cluster_id; /* "": no directory has one yet */
@@ -149,6 +155,7 @@ void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cl
 /* The broker epoch that is being written now; INT64_MAX: none. */
 int64_t disks_epoch_under_way(const struct disks *disks);
 bool disks_is_any_online(const struct disks *disks);
+int32_t disks_count_stalled(const struct disks *disks);
 /* Directory number `i` of log.dirs; NULL: there are not so many. */
 const struct log_dir *disks_dir(const struct disks *disks, size_t i);
 void disks_measure(const struct disks *disks, struct metrics *metrics);
@@ -161,7 +168,11 @@ const char *log_dir_path(const struct log_dir *dir);
 const char *log_dir_entry_name(const struct log_dir *dir);
 struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
+bool log_dir_was_clean(const struct log_dir *dir); /* at the start */
 bool log_dir_is_full(const struct log_dir *dir);
+bool log_dir_is_stalled(const struct log_dir *dir);
+/* Also while the log is frozen by a move whose other directory is stalled. */
+bool disk_log_is_stalled(const struct disk_log *log);
 bool log_dir_is_scarce(const struct log_dir *dir);
 /* Whether it is full, or has less than log.dir.priority.bytes above the reserved bytes. */
 bool log_dir_is_filling(const struct log_dir *dir);

@@ -75,6 +75,13 @@ struct log_dir_space {
     int64_t warn_again_us; /* 0: no warning stands */
 };
 
+/* disk_stall.c: watches one flush. */
+struct flush_watch {
+    struct patience patience;
+    struct log_dir *dir;
+    bool is_overdue;
+};
+
 /* disk_journal.c */
 struct log_dir_journal {
     struct journal *ring; /* NULL: the directory has no journal */
@@ -86,7 +93,7 @@ struct log_dir_journal {
     bool is_writing;
     int64_t writing_since_us;
     struct env_op write;
-    struct patience stall;
+    struct flush_watch watch;
 
     struct list journaled;    /* logs whose write-back can wait for the next sweep */
     struct list due;          /* logs that the next rounds write back */
@@ -126,6 +133,7 @@ struct log_dir {
     bool is_online;
     bool is_unread; /* it has been offline since the start, so nobody knows which logs it has */
     bool is_cordoned;
+    bool ignores_case;           /* in the names of files */
     bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     int32_t marked_version;      /* the skiff.version in that mark */
@@ -155,7 +163,8 @@ struct log_dir {
     bool is_committing;
     int64_t committing_since_us;
     struct env_op commit;
-    struct patience stall;
+    struct flush_watch watch;
+    uint32_t stall_count; /* flushes that are overdue */
     struct log_dir_journal journal;
     struct log_dir_saves saves;
 
@@ -223,7 +232,8 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
 
 /* ---- log_dir.c ---- */
 
-#define LOCK_FILE ".lock"
+#define LOCK_FILE             ".lock"
+#define LOCK_FILE_IN_CAPITALS ".LOCK"
 
 /* False: the path is too long. */
 NODISCARD bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX]);
@@ -254,6 +264,14 @@ void disk_log_enter_flush(struct disk_log *log, struct list *under_way);
 void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us);
 /* Frees a deleted log when none of its operations is under way. */
 void disk_log_free_when_over(struct disk_log *log);
+
+/* ---- disk_stall.c ---- */
+
+void flush_watch_begin(struct flush_watch *watch, struct log_dir *dir);
+/* Also takes a watch that has not begun. */
+void flush_watch_end(struct flush_watch *watch, bool has_succeeded);
+/* Such a directory may be unable to write its checkpoints, or to rename a log, for long. */
+static inline bool log_dir_is_held_up(const struct log_dir *dir) { return log_dir_is_full(dir) || log_dir_is_stalled(dir); }
 
 /* ---- disk_journal.c ---- */
 

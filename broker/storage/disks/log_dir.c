@@ -159,12 +159,22 @@ static enum err lock_dir(struct log_dir *dir, char *reason, size_t reason_size)
     return err;
 }
 
+/* No constant of the build can say this: the Linux image also runs on folders of macOS and Windows. The lock file is not opened, because
+ * closing it would end the lock. */
+static bool probe_ignores_case(const struct log_dir *dir)
+{
+    char path[PATH_BYTES_MAX];
+    int64_t free_bytes = 0, total_bytes = 0;
+    return log_dir_join(dir->path, LOCK_FILE_IN_CAPITALS, path) && env_space(dir->env, path, &free_bytes, &total_bytes) == ERR_OK;
+}
+
 static enum err open_steps(struct log_dir *dir, int32_t node_id, char *reason, size_t reason_size)
 {
     enum err err = dir->disks->options.shard > 0 ? check_entry_of_shard(dir, node_id, reason, reason_size) : ERR_OK;
     if (err == ERR_OK) err = env_mkdir_durable(dir->env, dir->path);
     bool is_locked = dir->disks->options.locked_dirs >> dir->disks->dir_count & 1;
     if (err == ERR_OK && !is_locked) err = lock_dir(dir, reason, reason_size);
+    if (err == ERR_OK) dir->ignores_case = probe_ignores_case(dir);
     if (err == ERR_OK) err = read_identity(dir, node_id, reason, reason_size);
     if (err == ERR_OK) err = log_dir_read_inventory(dir);
     if (err == ERR_OK) err = take_clean_mark(dir);

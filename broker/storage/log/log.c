@@ -200,6 +200,7 @@ int32_t plog_partition(const struct plog *log) { return log->partition; }
 struct slice plog_topic(const struct plog *log) { return slice_make(log->name, (size_t)(strrchr(log->name, '-') - log->name)); }
 bool plog_is_blank(const struct plog *log)
 {
+    if (log->is_name_taken) return true;
     return log->flushed_end == 0 && log->start == 0 && !log->has_directory && !log->has_made_directory && !log->is_failed;
 }
 struct uuid plog_topic_id(const struct plog *log) { return log->topic_id; }
@@ -207,6 +208,7 @@ int64_t plog_start(const struct plog *log) { return log->start; }
 int64_t plog_end(const struct plog *log) { return plog_active(log)->next_offset; }
 int64_t plog_flushed_end(const struct plog *log) { return log->flushed_end; }
 bool plog_is_failed(const struct plog *log) { return log->is_failed; }
+bool plog_is_name_taken(const struct plog *log) { return log->is_name_taken; }
 bool plog_is_busy(const struct plog *log) { return log->truncation != TRUNCATION_NONE || log->is_frozen; }
 
 int64_t plog_size(const struct plog *log) { return log->closed_bytes + plog_active(log)->size; }
@@ -246,10 +248,31 @@ enum err plog_write_metadata(struct plog *log, struct file_set *set)
     return err;
 }
 
+/* D-OWN. Recovery has opened each directory by its name, so one that exists belongs to a log whose name the file system takes for equal. */
+static enum err check_directory_is_free(struct plog *log)
+{
+    struct env *env = log->shared->env;
+    if (log->has_made_directory || MUTANT("new_log_enters_directory")) return ERR_OK;
+    int64_t free_bytes = 0, total_bytes = 0;
+    enum err err = env_space(env, log->directory, &free_bytes, &total_bytes); /* unlike a listing, this needs no descriptor */
+    if (err != ERR_OK) return err == ERR_NOT_FOUND ? ERR_OK : err;
+    if (!log->is_name_taken) {
+        env_mark(env, "a new log found its directory taken");
+        log_line(env_logger(env), LOG_ERROR, "log",
+                 "%s exists already, and does not belong to this topic: its replica here is offline. If the file system ignores case, "
+                 "delete the newer topic and choose another name. Otherwise move that directory away, and restart this node",
+                 log->directory);
+    }
+    log->is_name_taken = log->is_failed = true;
+    return ERR_IO;
+}
+
 enum err plog_ensure_directory(struct plog *log)
 {
     if (log->has_directory) return ERR_OK;
-    enum err err = env_mkdir(log->shared->env, log->directory);
+    enum err err = check_directory_is_free(log);
+    if (err) return plog_check(log, err);
+    err = env_mkdir(log->shared->env, log->directory);
     log->has_made_directory |= !err;
     /* Before the topic id. Otherwise a crash could leave a log that looks like a copy from the time before its entries (log_redo.c). */
     if (!err) err = plog_ensure_generation(log);

@@ -173,6 +173,8 @@ void plog_note_missing(struct plog *log, int64_t from);
 int64_t plog_checkpoint_start(const struct plog *log);
 int64_t plog_size(const struct plog *log);   /* bytes in all segments */
 bool plog_is_failed(const struct plog *log); /* after ERR_IO */
+/* The log has failed only because another one has its directory. It has touched no file. */
+bool plog_is_name_taken(const struct plog *log);
 
 /* ---- append -------------------------------------------------------------------------------------------------------- */
 

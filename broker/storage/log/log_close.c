@@ -42,7 +42,7 @@ static enum err write_last_epochs(struct plog *log, struct closing *closing)
 static enum err begin_closing(struct plog *log, struct closing *closing, struct file_set *set)
 {
     segment_end_direct(plog_active(log));
-    if (log->is_failed) return ERR_IO;
+    if (log->is_failed && !log->is_name_taken) return ERR_IO;
     if (!log->has_directory) return ERR_OK;
     bool has_batches = plog_active(log)->size > 0;
     enum err err = has_batches ? write_last_index(log) : ERR_OK;

@@ -3,6 +3,7 @@
 #include "broker/storage/log/log_internal.h"
 
 #include "broker/storage/log/log_direct_internal.h"
+#include "broker/storage/log/relink.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -167,68 +168,10 @@ bool plog_advance_start(struct plog *log, int64_t offset)
 
 /* ---- whole logs ---------------------------------------------------------------------------------------------------- */
 
-#define NAME_BYTES_MAX 255 /* the longest file name in Linux; Kafka also cuts the topic's name to fit */
-
-static char *join_deleted(const char *directory, const char *name)
-{
-    size_t size = strlen(directory) + strlen(name) + 2;
-    char *path = mem_alloc(size);
-    (void)snprintf(path, size, "%s/%s", directory, name);
-    return path;
-}
-
-char *plog_marked_name(const char *name, uint64_t high, uint64_t low, const char *suffix)
-{
-    char ending[64];
-    int size = snprintf(ending, sizeof ending, ".%016llx%016llx-%s", (unsigned long long)high, (unsigned long long)low, suffix);
-    ASSERT(size > 0 && (size_t)size < sizeof ending);
-    char *whole = mem_alloc(NAME_BYTES_MAX + 1);
-    (void)snprintf(whole, NAME_BYTES_MAX + 1, "%.*s%s", NAME_BYTES_MAX - size, name, ending);
-    return whole;
-}
-
-char *plog_unique_name(struct env *env, const char *name, const char *suffix)
-{
-    uint64_t low = env_random64(env);
-    return plog_marked_name(name, env_random64(env), low, suffix);
-}
-
-struct listing {
-    struct removal_permit permit;
-    const char *directory;
-    enum err err;
-};
-
-static void unlink_listed(void *context, const char *name, bool is_directory)
-{
-    struct listing *listing = context;
-    if (is_directory || listing->err) return;
-    char *path = join_deleted(listing->directory, name);
-    listing->err = removal_unlink(listing->permit, path);
-    mem_free(path);
-}
-
-static enum err remove_tree(struct removal_permit permit, const char *directory)
-{
-    struct env *env = permit.env;
-    struct listing listing = {.permit = permit, .directory = directory};
-    enum err err = env_list(env, directory, unlink_listed, &listing);
-    if (err) return err == ERR_NOT_FOUND ? ERR_OK : err;
-    return listing.err ? listing.err : env_rmdir(env, directory);
-}
-
-enum err plog_remove_directory(struct removal_permit permit, const char *log_dir, const char *name)
-{
-    char *path = join_deleted(log_dir, name);
-    enum err err = remove_tree(permit, path);
-    mem_free(path);
-    return err;
-}
-
 enum err plog_set_aside(struct env *env, const char *log_dir, const char *name)
 {
-    char *from = join_deleted(log_dir, name), *aside = plog_unique_name(env, name, "stray"), *to = join_deleted(log_dir, aside);
-    enum err err = removal_rename_other(env, from, to);
+    char *from = plog_join_path(log_dir, name), *aside = plog_unique_name(env, name, "stray"), *to = plog_join_path(log_dir, aside);
+    enum err err = relink_rename(env, from, to);
     if (!err) err = env_commit_wait(env, NULL, 0, &log_dir, 1);
     mem_free(from);
     mem_free(aside);
@@ -269,7 +212,7 @@ static void on_deletion_step(struct env_op *op, enum err err, int64_t now_us)
         env_commit(log->shared->env, op, NULL, 0, NULL, 0);
         return;
     }
-    end_log_deletion(log, remove_tree(deletion->done->permit, log->directory), now_us);
+    end_log_deletion(log, plog_remove_tree(deletion->done->permit, log->directory), now_us);
 }
 
 void plog_resume_deletion(struct plog *log)
@@ -279,8 +222,8 @@ void plog_resume_deletion(struct plog *log)
 
 static enum err rename_log_directory(struct plog *log, const char *name)
 {
-    char *path = join_deleted(log->log_dir, name);
-    enum err err = log->has_directory || log->has_made_directory ? removal_rename_other(log->shared->env, log->directory, path) : ERR_OK;
+    char *path = plog_join_path(log->log_dir, name);
+    enum err err = log->has_directory || log->has_made_directory ? relink_rename(log->shared->env, log->directory, path) : ERR_OK;
     if (err) {
         mem_free(path);
         return err;

@@ -104,6 +104,7 @@ struct plog {
     struct file_set unsynced, flushing;
     bool is_flushing;
     bool has_directory;                /* with partition.metadata in it */
+    bool is_name_taken;
     bool has_made_directory;           /* perhaps without: the disk was full. A deletion must remove it all the same. */
     bool is_metadata_dirty;            /* partition.metadata exists, but may not be durable */
     int64_t recovery_claimed;          /* largest recovery point or high watermark that may be in a checkpoint file */
@@ -300,6 +301,10 @@ NODISCARD enum err plog_unlink_deleted(struct plog *log, struct removal_permit p
 NODISCARD enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
 /* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. The caller frees it. */
 char *plog_unique_name(struct env *env, const char *name, const char *suffix);
+/* The caller frees the result. */
+char *plog_join_path(const char *directory, const char *name);
+/* plog_remove_directory() for a whole path. */
+NODISCARD enum err plog_remove_tree(struct removal_permit permit, const char *directory);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
 NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 

@@ -907,20 +907,17 @@ START_TEST(a_full_disk_refuses_and_recovers)
 }
 END_TEST
 
-START_TEST(a_failed_or_stalled_flush_takes_the_directory_offline)
+START_TEST(a_failed_flush_takes_the_directory_offline)
 {
     struct world w;
     world_begin(&w, 25, 1);
     world_create_topic(&w, "t", 1, 1, 1);
-    if (_i == 0)
-        sim_disk_fail_commits(w.host.node, 1);
-    else
-        sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + 60 * SIM_SECOND);
+    sim_disk_fail_commits(w.host.node, 1);
     struct producing p;
     world_produce(&w, &p, "t", 0, -1, 3);
     ck_assert(sim_wait(w.sim, is_true, &w.has_failed, 20 * SIM_SECOND));
     ck_assert_ptr_nonnull(strstr(w.failure, "offline"));
-    ck_assert_int_eq(world_produced(&w, &p), _i == 0 ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_REQUEST_TIMED_OUT);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_KAFKA_STORAGE_ERROR);
     struct producing later;
     world_produce(&w, &later, "t", 0, 1, 1);
     ck_assert_int_eq(world_produced(&w, &later), KAFKA_KAFKA_STORAGE_ERROR);
@@ -965,7 +962,7 @@ int main(void)
         TEST(a_broker_that_found_its_controllers_late_waits_for_its_old_registration_to_end),
         TEST(d_resurrect_a_truncation_ends_before_the_next_log_of_that_name_begins),
         TEST(a_full_disk_refuses_and_recovers),
-        TEST_LOOP(a_failed_or_stalled_flush_takes_the_directory_offline, 0, 2),
+        TEST(a_failed_flush_takes_the_directory_offline),
     };
     return check_main("replica_manager", tests, COUNT_OF(tests), NULL, NULL);
 }

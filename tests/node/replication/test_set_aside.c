@@ -30,7 +30,7 @@ static void restart_both(void (*before_start)(struct fixture_node *node), bool p
     if (puts_copy_back) sim_disk_put_back(host_of(0));
     f->nodes[0].before_start = before_start;
     sim_node_start(host_of(0));
-    sim_run_for(f->sim, 5L * SIM_SECOND);
+    sim_run_for(f->sim, 7L * SIM_SECOND); /* the election waits five seconds for node 1 */
 }
 
 /* ---- files that are gone ---- */
@@ -201,13 +201,14 @@ START_TEST(q_aside_a_tail_that_was_never_committed_is_just_cut)
 {
     begin("num.shards=1");
     set_topic("min.insync.replicas", "1");
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("the controller hears of acks=1"));
     produce_and_settle();
     sim_net_partition(f->sim, 1, 30);
     fixture_fill(f, TOPIC, 1, 5, fixture_batch("only at the leader"));
     AWAIT(replica_on(1).role == PARTITION_LEADER);
     sim_net_heal(f->sim);
     AWAIT(replica_on(1).isr_count == 2);
-    ck_assert(replica_on(0).log_end == RECORDS && asides_on(0) == 0 && unconfirmed_tails_on(0) == 0);
+    ck_assert(replica_on(0).log_end == RECORDS + 1 && asides_on(0) == 0 && unconfirmed_tails_on(0) == 0);
     fixture_end(f);
 }
 END_TEST

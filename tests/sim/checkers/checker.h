@@ -17,6 +17,7 @@
  *   Q-DUR       what a replica called durable before a crash is there after it
  *   L-TORN      no log is called damaged unless it has rotted: power cuts and failing disks leave torn tails
  *   Q-ACK       nothing is acknowledged above the greatest high watermark
+ *   Q-ACKS1     with acks=1 the history forgives a change of the leader only if the old one had leader_acks, and Kafka could lose, too
  *   L-START     no log starts above what clients asked to be deleted, unless the records have been there for retention.ms
  *   Q-TRIM      the leader's log does not start below what an answer called deleted
  *   L-MATCH     in the end all replicas hold the same bytes
@@ -58,6 +59,8 @@ struct checker_partition {
     int64_t written_capacity, written_end;
     int64_t stored_end;
     int32_t leader, leader_epoch, partition_epoch; /* committed */
+    int32_t epochs_below_level;                    /* lower leader epochs began below SKIFF_LEVEL_LEADER_ACKS */
+    bool may_lose_acks_one;                        /* if the leader changes now */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */
     struct checker_replica replicas[WORKLOAD_NODES_MAX];
 };
@@ -81,7 +84,7 @@ struct checker {
     struct history *history; /* the workload's, for what it must forget */
     uint32_t node_count, voter_count;
     bool has_full_disk; /* some disk has been full */
-    uint64_t trims;
+    uint64_t trims, lossless_changes;
     const char *traced; /* $SIM_TRACE */
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];

@@ -5,6 +5,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/storage/disks/disks_internal.h"
 #include "common/checked.h"
+#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/salvage.h"
 #include "tests/sim/features/undeletes.h"
@@ -316,12 +317,25 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
     }
 }
 
+/* Q-ACKS1. Without any leader in between, the only copy of a record may have been in the old leader's page cache. */
+static bool may_have_lost_acks_one(struct checker *checker, uint32_t partition, const struct image_partition *state)
+{
+    const struct checker_partition *p = &checker->partitions[partition];
+    if (!workload_topic_of(checker->workload, partition)->has_acks_one) return false;
+    if (p->leader == NO_LEADER || !node_ids_contain(image_replicas(state), p->leader)) return true;
+    bool is_missed = state->leader_epoch > p->leader_epoch + 1;
+    bool may_lose = is_missed || (state->leader != p->leader && p->may_lose_acks_one && !checker->workload->keeps_leaders);
+    checker->lossless_changes += !may_lose && state->leader != p->leader;
+    return may_lose;
+}
+
 /* Records that any leader may lose say nothing: only the history knows what was acknowledged since. */
 static void see_unclean_election(struct checker *checker, uint32_t partition, const struct image_partition *state)
 {
     const struct checker_partition *p = &checker->partitions[partition];
     if (state->leader == NO_LEADER || state->leader_epoch == p->leader_epoch) return;
-    if (!state->recovering && (p->counted_on >> state->leader & 1) && !checker->workload->may_lose_records) return;
+    bool is_clean = !state->recovering && (p->counted_on >> state->leader & 1) && !checker->workload->may_lose_records;
+    if (is_clean && !may_have_lost_acks_one(checker, partition, state)) return;
     checker->unclean_elections++;
     history_forget(checker->history, partition, state->leader_epoch);
 }
@@ -382,6 +396,13 @@ static void forget_moved(struct checker *checker, struct checker_partition *p, c
 
 /* ---- committed metadata -------------------------------------------------------------------------------------------- */
 
+/* A leader from before the level was raised may have acknowledged alone without saying so. */
+static bool is_below_leader_acks(const struct checker *checker, struct checker_partition *p)
+{
+    if (image_feature_level(checker->newest, FEATURE_SKIFF) < SKIFF_LEVEL_LEADER_ACKS) p->epochs_below_level = p->leader_epoch + 1;
+    return p->leader_epoch < p->epochs_below_level;
+}
+
 void checker_look_at_truth(struct checker *checker)
 {
     for (uint32_t n = 0; n < checker->node_count; n++) {
@@ -402,6 +423,7 @@ void checker_look_at_truth(struct checker *checker)
         p->leader = state->leader;
         p->leader_epoch = state->leader_epoch;
         p->partition_epoch = state->partition_epoch;
+        p->may_lose_acks_one = state->leader_acks != LEADER_ACKS_OFF || is_below_leader_acks(checker, p);
         p->counted_on = 0;
         for (uint32_t n = 0; n < checker->node_count; n++) p->counted_on |= (uint32_t)is_counted_on(state, n) << n;
         forget_moved(checker, p, state);

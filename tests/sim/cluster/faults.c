@@ -256,6 +256,16 @@ static void pause_node(struct cluster_node *node)
     node->undo_pause_at = is_long ? faults_later(cluster, FLUSH_STALL_MS, FLUSH_STALL_MS + 5000) : faults_later(cluster, 10, most_ms);
 }
 
+/* A long stall outlasts log.flush.stall.ms. Half of those hit all nodes, as shared storage does. */
+static void stall_disks(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    const bool is_long = prng_chance(&cluster->faults, 1, 6), is_shared = is_long && prng_chance(&cluster->faults, 1, 2);
+    const int64_t until_us = is_long ? faults_later(cluster, FLUSH_STALL_MS + 500, FLUSH_STALL_MS + 4000) : faults_later(cluster, 10, 2000);
+    for (struct cluster_node *each = cluster->nodes; each < cluster->nodes + cluster->node_count; each++)
+        if (each == node || is_shared) sim_disk_stall_commits(each->node, until_us);
+}
+
 static bool spoil_clock(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
@@ -317,7 +327,7 @@ static bool inject(struct cluster_node *node, enum fault fault)
     case FAULT_SPLIT: split(cluster); return true;
     case FAULT_CUT: sim_net_cut(cluster->sim, node->node, NULL); return is_running;
     case FAULT_SLOW: slow_down(cluster); return true;
-    case FAULT_STALL: sim_disk_stall_commits(node->node, faults_later(cluster, 10, 2000)); return is_running;
+    case FAULT_STALL: stall_disks(node); return is_running;
     case FAULT_EIO:
         if (!may_fail_disk(node)) return false;
         sim_disk_fail_commits(node->node, 1);

@@ -8,8 +8,10 @@
 #include "broker/replication/replica_manager.h"
 #include "broker/server/broker_node.h"
 #include "controller/metadata/demotion.h"
+#include "proto/partition_ids.h"
 
 #define DEMOTION_BOUND_US (2L * SIM_SECOND)
+#define RETURN_US         (9L * SIM_SECOND) /* by then the fault has ended, and the broker has its leaderships back */
 #define BEHIND_MS         (2L * 3600 * 1000)
 
 enum ailment { STOPPED, LOOP_HANGS, DISK_HANGS, PROXY_HANGS, INBOUND_HANGS, OUTBOUND_HANGS, CLOCK_BEHIND, AILMENT_COUNT };
@@ -97,7 +99,9 @@ static bool does_without(const struct demotion_run *run, const struct image *ima
         const struct image_topic *topic = image_topic_by_id(image, workload->topics[t].id);
         for (int32_t i = 0; topic && i < topic->partition_count; i++) {
             const struct image_partition *partition = &topic->partitions[i];
-            const bool must_leave = run->ailment != CLOCK_BEHIND && partition->isr_count > image_min_isr_configured(image, topic);
+            if (partition->leader == id && partition->leader_acks != LEADER_ACKS_OFF && run->ailment != CLOCK_BEHIND) continue;
+            const bool must_leave =
+                run->ailment != CLOCK_BEHIND && partition->isr_count > demotion_isr_floor(image_min_isr_configured(image, topic));
             if (must_leave ? node_ids_contain(image_isr(partition), id) : partition->leader == id && partition->isr_count > 1) return false;
         }
     }
@@ -127,7 +131,10 @@ static void time_one_demotion(struct cluster *cluster)
     run->ailment = draw_ailment(cluster);
     if (!can_be_demoted(run->node)) return;
     cluster_pass(cluster, prng_range(&cluster->faults, 1000, 1500) * SIM_MS);
-    afflict(run->node, run->ailment, faults_later(cluster, 2600, 4500));
+    /* With acks=1 the fault must end before the shortest session does. */
+    cluster->workload.keeps_leaders = cluster_has(cluster, WITH(ACKS_ONE)) &&
+                                      image_feature_level(cluster_newest_image(cluster), FEATURE_SKIFF) >= SKIFF_LEVEL_LEADER_ACKS;
+    afflict(run->node, run->ailment, faults_later(cluster, 2600, cluster->workload.keeps_leaders ? 3000 : 4500));
     if (run->ailment == DISK_HANGS && !cluster_await(cluster, waits_for_disk, 500L * SIM_MS)) return;
     run->timed[run->ailment]++;
     if (!cluster_await(cluster, do_all_without, DEMOTION_BOUND_US))
@@ -144,6 +151,8 @@ static void operate_demotion(struct cluster *cluster)
     if (!cluster->injects || !faults_allow(cluster, "timed-demotion")) return;
     cluster->injects = false;
     time_one_demotion(cluster);
+    if (cluster->workload.keeps_leaders) cluster_pass(cluster, RETURN_US);
+    cluster->workload.keeps_leaders = false;
     cluster->injects = true;
     cluster->faults_end_us += sim_now_us(cluster->sim) - began_us;
 }

@@ -76,7 +76,6 @@ static void begin_lasting_fault(struct cluster_node *node, enum lasting_fault fa
     case LASTING_STALL:
         sim_disk_stall_commits(node->node, sim_now_us(cluster->sim) + 10 * PROGRESS_US);
         liveness_of(cluster)->stalled |= bit;
-        node->has_bad_disk = true;
         break;
     case LASTING_METADATA_STALL:
         if (sim_node_is_running(node->node)) sim_env_stall_commits(node->controller_env, sim_now_us(cluster->sim) + 10 * PROGRESS_US);
@@ -117,7 +116,7 @@ static void begin_lasting_faults(struct cluster *cluster)
 static void end_lasting_faults(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        if (liveness_of(cluster)->stalled >> i & 1) faults_crash(&cluster->nodes[i], SIM_CRASH_PROCESS);
+        if (liveness_of(cluster)->stalled >> i & 1) sim_disk_end_stall(cluster->nodes[i].node);
         if (liveness_of(cluster)->faulty >> i & 1) cluster->nodes[i].is_held_down = false;
     }
     liveness_of(cluster)->restarting = 0;

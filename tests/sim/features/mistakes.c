@@ -94,6 +94,18 @@ static void take_nodes_down(struct cluster *cluster, enum mistake mistake, const
     }
 }
 
+/* The election among crashed replicas gives up on the others, so that the victim leads with what it has left. */
+static void bring_victim_up_early(struct cluster_node *victim)
+{
+    struct cluster *cluster = victim->cluster;
+    for (struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (!node->is_held_down || (node != victim && cluster_is_broker(node))) continue;
+        node->is_held_down = false;
+        node->restart_at = 0;
+    }
+    pass_ms(cluster, 6500, 8000);
+}
+
 /* All are back within unclean.recovery.timeout.ms, unless K-LOG need not hold. */
 static void bring_nodes_up(struct cluster *cluster)
 {
@@ -203,6 +215,7 @@ static bool make_mistake(struct cluster *cluster, enum mistake mistake)
     if (mistake != MISTAKE_OS_POWER) change_files(victim, mistake);
     mistakes->counts.made[mistake]++;
     faults_tell(cluster, mistake == MISTAKE_OS_POWER ? "power cuts" : mistake == MISTAKE_OLD_COPY ? "old copy" : "removed files", victim);
+    if (mistake != MISTAKE_OS_POWER && prng_chance(&mistakes->prng, 1, 2)) bring_victim_up_early(victim);
     bring_nodes_up(cluster);
     if (!attend_until_whole(cluster, victim)) return false;
     if (mistakes->is_calm) copies_check(cluster, true);

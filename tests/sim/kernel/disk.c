@@ -201,14 +201,19 @@ static char *copy_name(const char *name, size_t size)
     return copy;
 }
 
-struct inode *directory_create(struct inode *directory, const char *name, size_t name_size, bool is_directory)
+void directory_link(struct inode *directory, const char *name, size_t name_size, struct inode *inode)
 {
     ASSERT(directory->is_directory);
-    struct inode *inode = inode_create(directory->disk, is_directory);
     struct change *change = change_add(directory, CHANGE_LINK);
     change->name = copy_name(name, name_size);
-    change->inode = inode; /* takes over the first reference */
+    change->inode = inode;
     change_apply_to_directory(change, &directory->live_entries);
+}
+
+struct inode *directory_create(struct inode *directory, const char *name, size_t name_size, bool is_directory)
+{
+    struct inode *inode = inode_create(directory->disk, is_directory);
+    directory_link(directory, name, name_size, inode);
     return inode;
 }
 
@@ -396,7 +401,12 @@ struct inode *directory_get(const struct inode *directory, const char *name, siz
 {
     bool found = false;
     uint32_t place = entries_place(&directory->live_entries, name, name_size, &found);
-    return found ? directory->live_entries.at[place].inode : NULL;
+    if (found) return directory->live_entries.at[place].inode;
+    for (uint32_t i = 0; directory->disk->ignores_case && i < directory->live_entries.count; i++) {
+        const struct entry *entry = &directory->live_entries.at[i];
+        if (strncasecmp(entry->name, name, name_size) == 0 && entry->name[name_size] == 0) return entry->inode;
+    }
+    return NULL;
 }
 
 struct inode *disk_find(const struct disk *disk, const char *path)

@@ -43,7 +43,7 @@ enum page_flags {
 };
 struct inode {
     uint32_t references; /* of entries, changes, open files and commits */
-    bool is_directory;
+    bool is_directory, is_in_image;
     struct disk *disk;
     struct list_node disk_link;
     struct bytes live, durable;                   /* files */
@@ -65,7 +65,7 @@ struct disk {
     int64_t commit_least_us, commit_mean_us, stall_until_us;
     uint32_t commits_to_fail, writes_to_fail, reads_to_fail, cold_per_million;
     int64_t capacity, used;
-    bool keeps_reservations;
+    bool keeps_reservations, ignores_case;
     struct list saved; /* disk_copy.c */
 };
 
@@ -89,6 +89,8 @@ struct inode *disk_find_parent(const struct disk *disk, const char *path, const 
 struct inode *directory_get(const struct inode *directory, const char *name, size_t name_size);
 /* Uncommitted changes; they show in the live version at once. */
 struct inode *directory_create(struct inode *directory, const char *name, size_t name_size, bool is_directory);
+/* Takes over a reference. */
+void directory_link(struct inode *directory, const char *name, size_t name_size, struct inode *inode);
 void directory_unlink(struct inode *directory, const char *name, size_t name_size);
 /* Durable at once, with all earlier changes of both directories. */
 void directory_move(struct inode *from, const char *name, size_t name_size, struct inode *to, const char *new_name, size_t new_size);

@@ -360,11 +360,26 @@ enum err sim_file_rename(struct env *env, const char *from, const char *to)
     ASSERT(parent == new_parent || strstr(from, "/shard") || strstr(to, "/shard") || strstr(to, "-stray/"));
     const struct inode *target = directory_get(new_parent, to_name, to_size);
     if (target && target->is_directory && target->live_entries.count > 0) return ERR_EXISTS;
+    if (directory_get(parent, from_name, from_size)->is_in_image) return ERR_CROSS_DEVICE;
     if (!begin_change(node, 'r', from_size << 8 ^ to_size)) return ERR_IO;
     if (parent == new_parent)
         directory_rename(parent, from_name, from_size, to_name, to_size);
     else
         directory_move(parent, from_name, from_size, new_parent, to_name, to_size);
+    return end_change(node, ERR_OK);
+}
+
+enum err sim_file_link(struct env *env, const char *from, const char *to)
+{
+    struct sim_node *node = node_of(env);
+    const char *name = NULL;
+    size_t size = 0;
+    struct inode *file = disk_find(&node->disk, from), *parent = disk_find_parent(&node->disk, to, &name, &size);
+    if (!file || !parent) return ERR_NOT_FOUND;
+    if (directory_get(parent, name, size)) return ERR_EXISTS;
+    ASSERT(!file->is_directory);
+    if (!begin_change(node, 'l', size)) return ERR_IO;
+    directory_link(parent, name, size, inode_ref(file));
     return end_change(node, ERR_OK);
 }
 
@@ -566,6 +581,31 @@ void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_
 }
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us) { node->disk.stall_until_us = until_us; }
 void sim_env_stall_commits(struct env *env, int64_t until_us) { sim_env_of(env)->stall_until_us = until_us; }
+
+void sim_disk_end_stall(struct sim_node *node)
+{
+    node->disk.stall_until_us = 0;
+    LIST_FOR_EACH (&node->envs, at) {
+        struct sim_env *env = CONTAINER_OF(at, struct sim_env, node_link);
+        env->stall_until_us = 0;
+        LIST_FOR_EACH (&env->operations, each) {
+            struct sim_operation *operation = CONTAINER_OF(each, struct sim_operation, env_link);
+            if (operation->perform != perform_commit || operation->event.place == 0) continue;
+            sim_event_schedule(node->sim, &operation->event, min_i64(operation->event.at_us, node->sim->now_us + commit_delay(env)));
+        }
+    }
+}
+
+void sim_disk_ignore_case(struct sim_node *node) { node->disk.ignores_case = true; }
+
+void sim_disk_make_image(struct sim_node *node)
+{
+    LIST_FOR_EACH (&node->disk.inodes, at) {
+        struct inode *inode = CONTAINER_OF(at, struct inode, disk_link);
+        inode->is_in_image = inode->is_directory;
+    }
+}
+
 void sim_disk_fail_commits(struct sim_node *node, uint32_t count) { node->disk.commits_to_fail = count; }
 void sim_disk_fail_writes(struct sim_node *node, uint32_t count) { node->disk.writes_to_fail = count; }
 void sim_disk_fail_reads(struct sim_node *node, uint32_t count) { node->disk.reads_to_fail = count; }

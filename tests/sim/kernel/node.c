@@ -270,6 +270,7 @@ static const struct env_ops ops = {
     .pread_wait = sim_file_pread_wait,
     .drop_cache = sim_file_drop_cache,
     .rename = sim_file_rename,
+    .link = sim_file_link,
     .unlink = sim_file_unlink,
     .mkdir = sim_file_mkdir,
     .rmdir = sim_file_rmdir,

@@ -157,6 +157,12 @@ void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us);
 /* The same for one loop, as if its files had a disk of their own. */
 void sim_env_stall_commits(struct env *env, int64_t until_us);
+/* Ends both kinds now, also for commits that are under way. */
+void sim_disk_end_stall(struct sim_node *node);
+/* Names that differ only in case find the same file from now on. */
+void sim_disk_ignore_case(struct sim_node *node);
+/* The present directories can no longer be renamed, as in the lower layer of overlayfs. */
+void sim_disk_make_image(struct sim_node *node);
 /* The next `count` commits fail with ERR_IO; their pages count as clean: no later commit brings them back. */
 void sim_disk_fail_commits(struct sim_node *node, uint32_t count);
 /* The next `count` writes fail with ERR_IO. */

@@ -201,6 +201,7 @@ void sim_file_write_at_commit(struct env *env, struct env_file *file, const stru
 void sim_file_cancel_write(struct env_file *file);
 void sim_file_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position);
 enum err sim_file_rename(struct env *env, const char *from, const char *to);
+enum err sim_file_link(struct env *env, const char *from, const char *to);
 enum err sim_file_unlink(struct env *env, const char *path);
 enum err sim_file_mkdir(struct env *env, const char *path);
 enum err sim_file_rmdir(struct env *env, const char *path);

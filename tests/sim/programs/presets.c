@@ -26,8 +26,7 @@ static void narrow_all(uint64_t seed, struct cluster_options *options)
 
 static void narrow_logs(uint64_t seed, struct cluster_options *options)
 {
-    (void)seed;
-    focus_on(options, WITH(PRODUCERS));
+    focus_on(options, WITH(PRODUCERS) | (seed % 8 == 3 ? WITH(ACKS_ONE) | WITH(DEMOTION) : 0));
 }
 
 /* Half of the seeds have only the faults that make coordinators change while the old one lives. */
@@ -69,6 +68,7 @@ static void narrow_tiers(uint64_t seed, struct cluster_options *options)
 static void narrow_mistakes(uint64_t seed, struct cluster_options *options)
 {
     focus_on(options, WITH(MISTAKES) | WITH(PRODUCERS) | (seed % 3 == 0 ? WITH(OS_FLUSH) : 0));
+    if (seed % 3 == 1) options->shape = (struct cluster_shape){6, 3, 3}; /* a broker can come back alone, and be elected */
     options->faults = ~with_mistakes.excluded_faults & ~(seed % 3 == 0 ? BIT(POWER) : 0);
 }
 

@@ -98,7 +98,7 @@ static void send_batch(struct batch *batch)
     struct produce_request request;
     codec_set_defaults(KMSG_PRODUCE_REQUEST, &request);
     request.transactional_id = SLICE_NULL;
-    request.acks = -1;
+    request.acks = topic->has_acks_one ? 1 : -1;
     request.timeout_ms = 2000;
     request.topic_data = &topic_data;
     request.topic_data_count = 1;

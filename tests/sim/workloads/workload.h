@@ -109,6 +109,7 @@ struct workload_topic {
     int32_t partition_count;
     int16_t replication_factor, min_insync;
     bool is_unclean; /* any replica may lead */
+    bool has_acks_one; /* its producers use acks=1. It is then unclean, too */
     bool is_compacted;
     bool is_transactional; /* only transactions write and read it (txn_history.h) */
     bool is_expendable;    /* only producers and consumers use it, so it may go for good */
@@ -166,6 +167,7 @@ struct workload {
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool fetches_beside_writes;   /* on one connection, where a Fetch that waits holds up the requests behind it */
     bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */
+    bool keeps_leaders;           /* Kafka would replace no leader now, so acks=1 may lose nothing */
     bool wants_election;          /* an unclean one, of all partitions without a leader */
     bool wants_change;            /* of some topic's setting */
     int32_t unregisters;          /* a broker whose registration is to go; WORKLOAD_NOBODY */

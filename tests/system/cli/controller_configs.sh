@@ -21,7 +21,7 @@ must "a topic" await 60 broker topics --create --if-not-exists --topic t
 
 says "groups have no settings below level 5" 'need skiff.version 5.* status 1' broker configs --alter --group g --add-config consumer.session.timeout.ms=50000
 says "metadata.version goes down" 'downgraded to 25. status 0' controller features downgrade --feature metadata.version=25
-says "one command raises all" 'from 25 to 30.*from 4 to 8. transaction.version .* 0 to 2. group.version .* 0 to 1. share.version .* 0 to 2. streams.version .* 0 to 1. status 0' broker features upgrade
+says "one command raises all" 'from 25 to 30.*from 4 to 9. transaction.version .* 0 to 2. group.version .* 0 to 1. share.version .* 0 to 2. streams.version .* 0 to 1. status 0' broker features upgrade
 must "a feature is switched off" controller features disable --feature group.version
 says "and stays off" '^Nothing to raise' broker features upgrade
 

@@ -10,7 +10,7 @@ matches "the level is not raised while node 2 is old" "Upgrade these nodes first
 swap_to new 2
 swap_to old 0 1 2
 swap_to new 2 1 0
-same "no level has risen so far" "7 8 -" "$(levels)"
-matches "one command raises it" "skiff.version is raised from 7 to 8.*status 0" "$(answer_of features upgrade)"
+same "no level has risen so far" "7 9 -" "$(levels)"
+matches "one command raises it" "skiff.version is raised from 7 to 9.*status 0" "$(answer_of features upgrade)"
 must "producer and group go on" clients_go_on
 finish_clients

@@ -9,4 +9,5 @@ swap_to new 0 1 2
 swap_to old 0 1 2
 swap_to new 2 1 0
 matches "the level is still that of the release" '^8 ' "$(levels)"
+matches "one command raises it" "skiff.version is raised from 8 to 9.*status 0" "$(answer_of features upgrade)"
 finish_clients

@@ -26,6 +26,6 @@ check_raised
 has_ended() { ! grep -qE '^State:.[^Z]' "/proc/$(node_pid "$1")/status"; }
 cluster stop 5 && start_as 5 old
 check "the way back is closed: an old broker ends" await 60 has_ended 5
-check "and says why" shows "skiff.version at level 8, which this broker does not support" node_log 5
+check "and says why" shows "skiff.version at level 9, which this broker does not support" node_log 5
 swap_to new 5
 finish_clients

@@ -78,15 +78,15 @@ answer_of() { tool "$@" 2>&1; echo "status $?"; }
 
 check_refused_for() { # NODE
   matches "the levels are not raised while node $1 is old" "Upgrade these nodes first: $1.status 1" "$(answer_of features upgrade)"
-  same "describe names that node" "2 8 $1" "$(levels)"
+  same "describe names that node" "2 9 $1" "$(levels)"
 }
 check_raised() {
   local features='transaction.version .* from 0 to 2..group.version .* from 0 to 1..share.version .* from 0 to 2..streams.version .* from 0 to 1.'
-  matches "a dry run agrees" "skiff.version can be raised from 2 to 8..$features.status 0" "$(answer_of features upgrade --dry-run)"
-  same "no level has risen so far" "2 8 -" "$(levels)"
+  matches "a dry run agrees" "skiff.version can be raised from 2 to 9..$features.status 0" "$(answer_of features upgrade --dry-run)"
+  same "no level has risen so far" "2 9 -" "$(levels)"
   matches "and no user is stored that an old node could not read" "need skiff.version 6.*status 1" \
     "$(answer_of configs --alter --user ann --add-config 'SCRAM-SHA-512=[password=x]')"
-  matches "one command raises the levels" "skiff.version is raised from 2 to 8..$features.status 0" "$(answer_of features upgrade)"
-  matches "a second one changes nothing" '"skiff.version","level":8,.*"changed":false}.status 0' "$(answer_of features upgrade --json)"
+  matches "one command raises the levels" "skiff.version is raised from 2 to 9..$features.status 0" "$(answer_of features upgrade)"
+  matches "a second one changes nothing" '"skiff.version","level":9,.*"changed":false}.status 0' "$(answer_of features upgrade --json)"
   must "producer and group go on" clients_go_on
 }

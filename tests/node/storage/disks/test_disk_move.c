@@ -471,10 +471,10 @@ START_TEST(a_refused_start_leaves_the_marks_as_it_found_them)
 }
 END_TEST
 
-/* Before the switch the move is given up. During it the log goes offline. */
-START_TEST(a_stalled_disk_leaves_no_log_frozen_and_online)
+/* Before the switch the move is given up. During it the log gives way to other replicas, until the disk is back. */
+START_TEST(a_stalled_disk_leaves_no_log_frozen_unnoticed)
 {
-    int offline = 0, given_up = 0;
+    int stalled = 0, given_up = 0;
     bool is_under_way = true;
     for (int events = 0; is_under_way; events++) {
         struct rig *rig = start_two_dirs(1);
@@ -483,15 +483,15 @@ START_TEST(a_stalled_disk_leaves_no_log_frozen_and_online)
         bool was_frozen = is_frozen(rig);
         sim_disk_stall_commits(rig->host.node, sim_now_us(rig->sim) + 11 * SIM_SECOND);
         sim_run_for(rig->sim, 10500 * SIM_MS);
-        bool is_offline = log->is_stranded || !log_dir_is_online(disk_log_dir(log->disk));
-        CHECK(is_offline || !is_frozen(rig));
-        offline += log->is_stranded;
-        given_up += was_frozen && !is_offline && disk_log_dir(log->disk) == dir_number(rig, 0);
+        CHECK(disk_log_is_stalled(log->disk) || !is_frozen(rig));
+        stalled += is_frozen(rig);
+        given_up += was_frozen && !is_frozen(rig) && disk_log_dir(log->disk) == dir_number(rig, 0);
         sim_run_for(rig->sim, SIM_SECOND);
+        CHECK(!log->is_stranded && log_dir_is_online(disk_log_dir(log->disk)) && !disk_log_is_stalled(log->disk));
         rig_cut_power(rig, SIM_DISK_RANDOM);
         check_after_fault(rig, _i);
     }
-    CHECK(offline > 0 && given_up > 0);
+    CHECK(stalled > 0 && given_up > 0);
 }
 END_TEST
 
@@ -515,7 +515,7 @@ int main(void)
         TEST(epochs_leave_the_last_descriptors_to_appends),
         TEST(damage_that_no_controller_has_heard_of_outlives_the_process),
         TEST_LOOP(a_refused_start_leaves_the_marks_as_it_found_them, 0, 2),
-        TEST_LOOP(a_stalled_disk_leaves_no_log_frozen_and_online, 0, 3),
+        TEST_LOOP(a_stalled_disk_leaves_no_log_frozen_unnoticed, 0, 3),
     };
     return check_main("disk_move", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -337,15 +337,27 @@ END_TEST
 
 /* ---- disks that fail ---- */
 
-START_TEST(a_frame_that_fails_or_stalls_takes_the_directory_offline)
+START_TEST(a_frame_that_fails_takes_the_directory_offline)
 {
     start_and_fill();
     rig_append(rig, 0, 100);
     if (_i == 0) sim_disk_fail_writes(rig->host.node, 1);
     if (_i == 1) sim_disk_fail_commits(rig->host.node, 1);
-    if (_i == 2) sim_disk_stall_commits(rig->host.node, sim_now_us(rig->sim) + 20 * SIM_SECOND);
     CHECK(!rig_settle(rig) && strstr(rig->reason, "a write to the journal"));
     CHECK_EQ(rig->logs[0].durable, 3);
+    check_power_cut_loses_nothing();
+}
+END_TEST
+
+START_TEST(a_frame_that_stalls_counts_when_it_is_written)
+{
+    start_and_fill();
+    rig_append(rig, 0, 100);
+    sim_disk_stall_commits(rig->host.node, sim_now_us(rig->sim) + 20 * SIM_SECOND);
+    CHECK(rig_pass(rig, 11 * SIM_SECOND) && disk_log_is_stalled(rig->logs[0].disk));
+    CHECK_EQ(rig->logs[0].durable, 3);
+    CHECK(rig_pass(rig, 10 * SIM_SECOND) && !disk_log_is_stalled(rig->logs[0].disk));
+    CHECK_EQ(rig->logs[0].durable, 4);
     check_power_cut_loses_nothing();
 }
 END_TEST
@@ -485,7 +497,8 @@ int main(void)
         TEST(j_lost_a_journal_that_was_cut_short_proves_nothing),
         TEST(j_back_a_released_node_finds_its_epoch_only_when_the_files_lack_nothing),
         TEST(j_back_the_journal_is_void_once_a_released_node_has_run),
-        TEST_LOOP(a_frame_that_fails_or_stalls_takes_the_directory_offline, 0, 3),
+        TEST_LOOP(a_frame_that_fails_takes_the_directory_offline, 0, 2),
+        TEST(a_frame_that_stalls_counts_when_it_is_written),
         TEST_LOOP(j_repair_a_failed_write_back_is_repaired_from_the_journal, 0, 8),
         TEST_LOOP(j_repair_if_that_is_not_possible_the_next_start_repairs, 0, 3),
         TEST(j_repair_an_offline_directory_lets_go_of_its_logs_and_keeps_their_entries),

@@ -297,7 +297,7 @@ END_TEST
  * left, all of which must go. */
 START_TEST(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch)
 {
-    struct fixture *f = fixture_create_nodes("", 3);
+    struct fixture *f = fixture_create_nodes(ALONE_WITHOUT_CONSENT, 3);
     fixture_create_topic_on(f, "events", (int32_t[]){1, 0}, 2);
     sim_node_pause(f->nodes[0].host.node);
     fixture_fill(f, "events", 1, 7, fixture_batch("value")); /* nobody else has them */

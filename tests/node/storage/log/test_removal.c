@@ -128,6 +128,8 @@ START_TEST(d_removal_counts_a_tail_that_was_never_committed)
 {
     begin_filled("num.shards=1");
     set_topic("min.insync.replicas", "1");
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("the controller hears of acks=1"));
+    sim_run_for(f->sim, SIM_SECOND);
     sim_net_partition(f->sim, 1, 30);
     fixture_fill(f, TOPIC, 1, 5, fixture_batch("only at the leader"));
     AWAIT(replica_on(1).role == PARTITION_LEADER);

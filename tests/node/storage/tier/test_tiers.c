@@ -278,11 +278,20 @@ START_TEST(p_isr_a_follower_with_more_local_records_than_its_leader_joins)
 }
 END_TEST
 
+/* The last record has acks=1, so that the leader may acknowledge alone afterwards. */
+static void produce_and_get_leader_acks(int count)
+{
+    produce_more(count - 1);
+    ck_assert_int_eq(produce_as(PRODUCER, (int32_t)awaited, 1), awaited);
+    awaited++;
+    sim_run_for(f->sim, 100 * SIM_MS);
+}
+
 /* The old leader's log ends exactly where the new one's starts, so no epoch of the logs shows that their last records differ. */
 START_TEST(o_history_a_follower_does_not_keep_other_records_below_its_leaders_start)
 {
     begin_tiered(3, (int32_t[]){0, 1}, 2);
-    produce_more(5);
+    produce_and_get_leader_acks(5);
     sim_net_partition(f->sim, 1, 6);
     for (int32_t i = 0; i < 5; i++) ck_assert_int_eq(produce_as(PRODUCER + 1, i, 1), 5 + i);
     AWAIT(replica_on(1).role == PARTITION_LEADER);
@@ -309,7 +318,7 @@ START_TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_
     begin_tiered(3, (int32_t[]){0, 1}, 2);
     set_topic("local.retention.bytes", "-2");
     set_topic("unclean.leader.election.enable", "true");
-    produce_more(5);
+    produce_and_get_leader_acks(5);
     sim_net_partition(f->sim, 1, 6);
     for (; awaited < 20; awaited++) ck_assert_int_eq(produce_as(PRODUCER, (int32_t)awaited, 1), awaited);
     AWAIT(replica_on(1).role == PARTITION_LEADER);

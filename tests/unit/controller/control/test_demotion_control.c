@@ -91,7 +91,7 @@ START_TEST(the_delay_grows_across_controllers_and_is_forgotten)
         demotions_deinit(&demotions);
         demotions_init(&demotions, 1000, now_us);
         const int64_t stalled = seconds_until(0, DEMOTION_RECOVERING);
-        ck_assert_int_eq(stalled, (delays[i] + 7) / 8);
+        ck_assert_int_eq(stalled, 1); /* the new controller waits for reports */
         ck_assert_int_eq(stalled + seconds_until(0, DEMOTION_NONE), delays[i]);
     }
     now_us += 1024 * SECOND;
@@ -113,17 +113,15 @@ START_TEST(the_loss_of_a_witness_ends_no_demotion_but_the_setting_does)
 }
 END_TEST
 
-START_TEST(a_healthy_broker_rejoins_early_when_another_stalls)
+START_TEST(a_healthy_broker_rejoins_at_once_however_often_it_was_demoted)
 {
     meta_start_brokers(&meta, 3);
+    now_us += SECOND;
     for (int i = 0; i < 6; i++) {
-        seconds_until(0, DEMOTION_RECOVERING);
         demote(0, HEALTH_UNRESPONSIVE);
+        for (int32_t witness = 1; witness < 3; witness++) demotions_on_reports(&demotions, witness, &(struct health_reports){0}, now_us);
+        ck_assert_int_eq(judge(0), DEMOTION_RECOVERING);
     }
-    now_us += 2 * SECOND;
-    ck_assert_int_eq(judge(0), DEMOTION_STALLED);
-    demote(1, HEALTH_UNRESPONSIVE);
-    ck_assert_int_eq(judge(0), DEMOTION_RECOVERING);
 }
 END_TEST
 
@@ -133,12 +131,14 @@ START_TEST(no_isr_shrinks_below_its_minimum_and_no_partition_loses_its_leader)
     ck_assert_int_eq(meta_create_topic(&meta, "two", 3, 3, 2), 0);
     ck_assert_int_eq(meta_create_topic(&meta, "three", 3, 3, 3), 0);
     ck_assert_int_eq(meta_create_topic(&meta, "sole", 3, 1, 1), 0);
+    ck_assert_int_eq(meta_create_topic(&meta, "pair", 3, 2, 1), 0);
     demote(0, HEALTH_DISK_HANGS);
     ck_assert_uint_eq(replication_balance(&meta.control, true, 100), 0);
     for (int32_t i = 0; i < 3; i++) {
         ck_assert(!node_ids_contain(image_isr(meta_partition(&meta, "two", i)), 0));
         ck_assert_int_eq(meta_partition(&meta, "three", i)->isr_count, 3);
         ck_assert_int_gt(meta_partition(&meta, "three", i)->leader, 0);
+        ck_assert_int_eq(meta_partition(&meta, "pair", i)->isr_count, 2);
         ck_assert_int_eq(meta_partition(&meta, "sole", i)->partition_epoch, 0);
     }
 }
@@ -163,7 +163,7 @@ int main(void)
         TEST(old_reports_do_not_count),
         TEST(the_delay_grows_across_controllers_and_is_forgotten),
         TEST(the_loss_of_a_witness_ends_no_demotion_but_the_setting_does),
-        TEST(a_healthy_broker_rejoins_early_when_another_stalls),
+        TEST(a_healthy_broker_rejoins_at_once_however_often_it_was_demoted),
         TEST(no_isr_shrinks_below_its_minimum_and_no_partition_loses_its_leader),
         TEST(a_demoted_broker_is_elected_last),
     };

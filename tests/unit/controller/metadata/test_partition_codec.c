@@ -32,6 +32,7 @@ static void draw_state(struct prng *prng, bool is_any, struct partition_state *s
     pb->unclean_epoch = s->unclean_epoch = draw_number(prng, is_any);
     pb->elr_epoch = s->elr_epoch = draw_number(prng, is_any);
     pb->recovering = s->recovering = prng_chance(prng, 1, 2);
+    pb->leader_acks = s->leader_acks = (enum leader_acks)prng_below(prng, LEADER_ACKS_ENDING + 1);
     pb->n_isr = s->isr_count = draw_ids(prng, is_any, pb->isr = s->isr);
     pb->n_elr = s->elr_count = draw_ids(prng, is_any, pb->elr = s->elr);
     pb->n_adding = s->adding_count = draw_ids(prng, is_any, pb->adding = s->adding);
@@ -44,7 +45,7 @@ START_TEST(it_writes_the_bytes_of_protobuf_c)
 {
     struct prng prng;
     prng_init(&prng, 1);
-    ck_assert_msg(skiff__partition_state__descriptor.n_fields == 11 && skiff__partition_record__descriptor.n_fields == 4 &&
+    ck_assert_msg(skiff__partition_state__descriptor.n_fields == 12 && skiff__partition_record__descriptor.n_fields == 4 &&
                       skiff__partition_change_record__descriptor.n_fields == 4,
                   "partition_codec.c and this test must get the new field");
     for (int round = 0; round < ROUNDS; round++) {

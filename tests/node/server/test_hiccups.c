@@ -1,0 +1,111 @@
+/* Whole nodes whose processes, networks or disks hang for a while: afterwards all is as before, without an operator. */
+#include "tests/node/fixture/one_partition.h"
+
+static const struct image_partition *state(void) { return &fixture_topic(f, 4, TOPIC)->partitions[0]; }
+static void produce_all(void) { fixture_fill(f, TOPIC, -1, 1, fixture_batch("value")); }
+
+static void send_all(void)
+{
+    struct buf *batch = fixture_batch("value");
+    struct produce_request_partition_data data = {.records = buf_slice(batch)};
+    struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
+    caller_send(&f->caller, API_PRODUCE, 9,
+                &(struct produce_request){.acks = -1, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1});
+    buf_unref(batch);
+}
+
+/* The cases: the follower or the leader, stopped or cut off. */
+START_TEST(no_hiccup_leaves_one_replica_in_sync)
+{
+    const int32_t sick = _i % 2;
+    begin("");
+    set_topic("min.insync.replicas", "1");
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    if (_i < 2) sim_node_pause(host_of(sick));
+    if (_i >= 2) sim_net_partition(f->sim, 1u << sick, 0x1f & ~(1u << sick));
+    sim_run_for(f->sim, 4L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader, 1 - sick);
+    ck_assert_int_eq(state()->isr_count, 2);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_follower_rejoins_at_once_after_each_hiccup)
+{
+    begin_with("", 3);
+    for (int hiccup = 0; hiccup < 6; hiccup++) {
+        sim_run_for(f->sim, SIM_SECOND);
+        sim_node_pause(host_of(2));
+        produce_all();
+        ck_assert_uint_eq(replica_on(0).isr_count, 2);
+        sim_node_resume(host_of(2));
+        sim_run_for(f->sim, SIM_SECOND);
+        ck_assert_int_eq(state()->isr_count, 3);
+    }
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(all_nodes_go_on_when_shared_storage_comes_back)
+{
+    begin_with("", 3);
+    produce_all();
+    for (int32_t node = 0; node < (_i ? 3 : 5); node++) sim_disk_stall_commits(host_of(node), sim_now_us(f->sim) + 12L * SIM_SECOND);
+    send_all();
+    sim_run_for(f->sim, 11L * SIM_SECOND);
+    ck_assert_uint_ge(sim_mark_count(f->sim, "a log directory stalled"), 1);
+    sim_run_for(f->sim, 4L * SIM_SECOND);
+    for (int32_t node = 0; node < 5; node++) ck_assert(sim_node_is_running(host_of(node)));
+    ck_assert_int_eq(state()->isr_count, 3);
+    fixture_connect_to(f, state()->leader);
+    produce_all();
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(the_replicas_of_a_stalled_directory_give_way_and_come_back)
+{
+    begin_with("broker.demotion.enable=false", 3);
+    sim_disk_stall_commits(host_of(_i), sim_now_us(f->sim) + 15L * SIM_SECOND);
+    send_all();
+    sim_run_for(f->sim, 9L * SIM_SECOND);
+    ck_assert_int_eq(state()->isr_count, 3);
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    ck_assert(!node_ids_contain(image_isr(state()), _i));
+    ck_assert_int_eq(replica_manager_activity(replicas_with(f->nodes[_i].broker, topic_id, 0)).stalled_dirs, 1);
+    fixture_connect_to(f, state()->leader);
+    produce_all();
+    sim_run_for(f->sim, 5L * SIM_SECOND);
+    ck_assert_int_eq(state()->isr_count, 3);
+    ck_assert_int_eq(replica_manager_activity(replicas_with(f->nodes[_i].broker, topic_id, 0)).stalled_dirs, 0);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_stalled_follower_is_not_proposed_for_the_isr)
+{
+    begin("");
+    fixture_create_topic_on(f, "idle", (int32_t[]){0, 1}, 2);
+    sim_disk_stall_commits(host_of(1), sim_now_us(f->sim) + (40L * SIM_SECOND));
+    send_all();
+    sim_run_for(f->sim, 35L * SIM_SECOND);
+    const struct image_partition *idle = &fixture_topic(f, 4, "idle")->partitions[0];
+    ck_assert_int_eq(idle->isr_count, 1);
+    ck_assert_int_lt(idle->partition_epoch, 10);
+    sim_run_for(f->sim, 7L * SIM_SECOND);
+    ck_assert_int_eq(idle->isr_count, 2);
+    fixture_end(f);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(no_hiccup_leaves_one_replica_in_sync, 0, 4),
+        TEST(a_follower_rejoins_at_once_after_each_hiccup),
+        TEST_LOOP(all_nodes_go_on_when_shared_storage_comes_back, 0, 2),
+        TEST_LOOP(the_replicas_of_a_stalled_directory_give_way_and_come_back, 0, 2),
+        TEST(a_stalled_follower_is_not_proposed_for_the_isr),
+    };
+    return check_main("hiccups", tests, COUNT_OF(tests), NULL, NULL);
+}

@@ -1,0 +1,238 @@
+/* Q-ACKS1 on whole nodes: no early change of the leader loses a record that was acknowledged with acks=1. */
+#include "tests/node/fixture/one_partition.h"
+
+#include "controller/metadata/demotion.h"
+
+#define HICCUP_US  (2500L * SIM_MS)
+#define REBALANCES "auto.leader.rebalance.enable=true\n"
+
+static int64_t acked_end;
+
+static const struct image_partition *state_of(const char *topic) { return &fixture_topic(f, 4, topic)->partitions[0]; }
+static const struct image_partition *state(void) { return state_of(TOPIC); }
+
+static void send_one(int16_t acks)
+{
+    struct buf *batch = fixture_batch("value");
+    struct produce_request_partition_data data = {.records = buf_slice(batch)};
+    struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
+    caller_send(&f->caller, API_PRODUCE, 9,
+                &(struct produce_request){.acks = acks, .timeout_ms = acks == 1 ? 0 : 1000, .topic_data = &topic, .topic_data_count = 1});
+    buf_unref(batch);
+}
+
+/* An offset that is given twice shows a loss. */
+static int16_t take_answer(void)
+{
+    ck_assert(caller_wait(&f->caller, 30L * SIM_SECOND));
+    if (f->caller.err) return KAFKA_NETWORK_EXCEPTION;
+    const struct produce_response *response = caller_answer(&f->caller);
+    const struct produce_response_partition_responses *answer = &response->responses[0].partition_responses[0];
+    if (answer->error_code != KAFKA_NONE) return answer->error_code;
+    ck_assert_int_ge(answer->base_offset, acked_end);
+    acked_end = answer->base_offset + 1;
+    return KAFKA_NONE;
+}
+
+static int16_t produce_one(int16_t acks)
+{
+    if (f->caller.is_closed) return KAFKA_NETWORK_EXCEPTION;
+    send_one(acks);
+    return take_answer();
+}
+
+static void produce_to_leader_for(int64_t duration_us)
+{
+    for (int64_t until_us = sim_now_us(f->sim) + duration_us; sim_now_us(f->sim) < until_us;) {
+        if (produce_one(1) == KAFKA_NONE) continue;
+        sim_run_for(f->sim, 20L * SIM_MS);
+        fixture_connect_to(f, state()->leader);
+    }
+}
+
+static void begin_with_acks_one(const char *settings)
+{
+    begin_with(settings, 3);
+    fixture_create_topic_on(f, "other", (int32_t[]){0, 1, 2}, 3);
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    acked_end = 0;
+    ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    sim_run_for(f->sim, 100L * SIM_MS);
+}
+
+/* From now on the followers get nothing, but for too short a time to be reported. */
+static void acknowledge_alone(void)
+{
+    sim_node_pause(host_of(1));
+    sim_node_pause(host_of(2));
+    for (int i = 0; i < 5; i++) ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    sim_run_for(f->sim, 10L * SIM_MS);
+}
+
+static void resume_followers(void)
+{
+    sim_node_resume(host_of(1));
+    sim_node_resume(host_of(2));
+}
+
+static void check_nothing_is_lost(void)
+{
+    AWAIT(state()->leader != NO_LEADER && state()->isr_count == 3);
+    sim_run_for(f->sim, SIM_SECOND);
+    fixture_connect_to(f, state()->leader);
+    ck_assert_int_eq(produce_one(-1), KAFKA_NONE);
+    fixture_end(f);
+}
+
+START_TEST(q_acks1_a_leader_that_is_stopped_or_cut_off_keeps_only_its_partitions_with_acks_one)
+{
+    begin_with_acks_one(REBALANCES);
+    acknowledge_alone();
+    if (_i) sim_net_partition(f->sim, 1, 0x1e);
+    if (!_i) sim_node_pause(host_of(0));
+    resume_followers();
+    sim_run_for(f->sim, HICCUP_US);
+    ck_assert_int_eq(state_of("other")->leader, 1);
+    ck_assert_int_eq(state()->leader, 0);
+    sim_node_resume(host_of(0));
+    sim_net_heal(f->sim);
+    AWAIT(state_of("other")->leader == 0 && state_of("other")->isr_count == 3);
+    ck_assert_int_eq(state()->leader_epoch, 0);
+    check_nothing_is_lost();
+}
+END_TEST
+
+/* The second case has no demotion, and gives way after log.flush.stall.ms. Both get their leadership back under load. */
+START_TEST(q_acks1_a_leader_whose_disk_hangs_lets_its_followers_catch_up)
+{
+    begin_with_acks_one(_i ? REBALANCES "broker.demotion.enable=false\nlog.flush.stall.ms=1000" : REBALANCES);
+    sim_disk_stall_commits(host_of(0), sim_now_us(f->sim) + 4L * SIM_SECOND);
+    produce_to_leader_for(3500L * SIM_MS);
+    ck_assert_int_eq(state()->leader, 1);
+    produce_to_leader_for(8L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader, 0);
+    check_nothing_is_lost();
+}
+END_TEST
+
+/* The leader's clock is behind, or its disk stalls. Just then the followers' disks are slow, but not for long enough to be reported. */
+START_TEST(q_acks1_a_handover_waits_for_followers_that_are_behind)
+{
+    begin_with_acks_one(_i ? "broker.demotion.enable=false\nlog.flush.stall.ms=1000" : "");
+    if (_i) {
+        sim_disk_stall_commits(host_of(0), sim_now_us(f->sim) + (5L * SIM_SECOND));
+        produce_to_leader_for(600L * SIM_MS);
+    } else {
+        sim_node_shift_wall_clock(host_of(0), -2L * 3600 * 1000);
+    }
+    for (int32_t node = 1; node <= 2; node++) sim_disk_stall_commits(host_of(node), sim_now_us(f->sim) + (900L * SIM_MS));
+    produce_to_leader_for(3L * SIM_SECOND);
+    ck_assert_int_ne(state()->leader, 0);
+    check_nothing_is_lost();
+}
+END_TEST
+
+START_TEST(q_acks1_a_leader_that_applies_no_metadata_keeps_its_partitions_with_acks_one)
+{
+    begin_with_acks_one(REBALANCES);
+    sim_node_pause(host_of(0)); /* another node becomes the active controller */
+    sim_run_for(f->sim, HICCUP_US);
+    sim_node_resume(host_of(0));
+    AWAIT(state_of("other")->leader == 0);
+    sim_env_hold_up(f->nodes[0].controller_loop, 35L * SIM_SECOND);
+    fixture_connect_to(f, 4);
+    fixture_create_topic_on(f, "news", (int32_t[]){4}, 1);
+    sim_run_for(f->sim, 30L * SIM_SECOND);
+    ck_assert_int_ne(state_of("other")->leader, 0);
+    ck_assert_int_eq(state()->leader, 0);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    check_nothing_is_lost();
+}
+END_TEST
+
+START_TEST(q_acks1_the_first_batch_waits_for_the_consent)
+{
+    begin_with("", 3);
+    acked_end = 0;
+    for (int32_t node = 1; node < 5; node++) sim_node_pause(host_of(node));
+    send_one(1);
+    ck_assert(!caller_wait(&f->caller, 300L * SIM_MS));
+    for (int32_t node = 2; node < 5; node++) sim_node_resume(host_of(node));
+    ck_assert_int_eq(take_answer(), KAFKA_NONE);
+    ck_assert_int_eq(replica_on(1).log_end, 0);
+    AWAIT(state()->leader_acks == LEADER_ACKS_ON);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(leader_acks_end_when_nobody_uses_them)
+{
+    begin_with_acks_one("replica.lag.time.max.ms=1000");
+    ck_assert_int_eq(state()->leader_acks, LEADER_ACKS_ON);
+    sim_run_for(f->sim, 9L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader_acks, LEADER_ACKS_ON);
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader_acks, LEADER_ACKS_OFF);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(acks_one_works_below_min_insync_replicas)
+{
+    begin(_i ? "initial.features=skiff.version=8" : "");
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    AWAIT(state()->isr_count == 1);
+    acked_end = 0;
+    ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_acks1_below_its_level_a_leader_that_can_be_demoted_waits_for_its_followers)
+{
+    begin_with_acks_one(_i ? "initial.features=skiff.version=8\nbroker.demotion.enable=false" : "initial.features=skiff.version=8");
+    sim_node_pause(host_of(1));
+    send_one(1);
+    ck_assert(caller_wait(&f->caller, 300L * SIM_MS) == (_i == 1));
+    sim_node_resume(host_of(1));
+    ck_assert_int_eq(take_answer(), KAFKA_NONE);
+    ck_assert_int_eq(state()->leader_acks, LEADER_ACKS_OFF);
+    fixture_end(f);
+}
+END_TEST
+
+/* Node 0 reaches only its follower, and so is demoted without hearing of it. It commits all the while. */
+START_TEST(a_broker_that_makes_progress_answers_before_it_closes_a_connection)
+{
+    begin("");
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    acked_end = 0;
+    ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    AWAIT(state()->leader_acks == LEADER_ACKS_ON);
+    sim_disk_set_commit_latency(host_of(1), 200L * SIM_MS, 201L * SIM_MS);
+    sim_net_hold(f->sim, 0x1c, 1);
+    int64_t answered = 1;
+    for (int i = 0; i < 30 && produce_one(-1) == KAFKA_NONE; i++) answered++;
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a broker that may be demoted disconnected its clients"), 1);
+    ck_assert_int_eq(replica_on(0).log_end, answered);
+    sim_net_heal(f->sim);
+    sim_run_for(f->sim, 4L * SIM_SECOND);
+    fixture_end(f);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(q_acks1_a_leader_that_is_stopped_or_cut_off_keeps_only_its_partitions_with_acks_one, 0, 2),
+        TEST_LOOP(q_acks1_a_leader_whose_disk_hangs_lets_its_followers_catch_up, 0, 2),
+        TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
+        TEST(q_acks1_a_leader_that_applies_no_metadata_keeps_its_partitions_with_acks_one),
+        TEST(q_acks1_the_first_batch_waits_for_the_consent),
+        TEST(leader_acks_end_when_nobody_uses_them),
+        TEST_LOOP(acks_one_works_below_min_insync_replicas, 0, 2),
+        TEST_LOOP(q_acks1_below_its_level_a_leader_that_can_be_demoted_waits_for_its_followers, 0, 2),
+        TEST(a_broker_that_makes_progress_answers_before_it_closes_a_connection),
+    };
+    return check_main("leader_acks", tests, COUNT_OF(tests), NULL, NULL);
+}
