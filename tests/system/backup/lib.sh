@@ -10,7 +10,12 @@ raw() { python3 "$root/tests/system/backup/ask.py" "$bootstrap" "$@"; }
 send() { kcat -q -b "$bootstrap" -P -X enable.idempotence=true -t "$@"; }                                             # TOPIC [OPTION...]
 read_all() { timeout 120 kcat -q -b "$bootstrap" -C -e -X check.crcs=true -X fetch.wait.max.ms=10 -o beginning -t "$@"; } # TOPIC [OPTION...]
 topics() { kcat -b "$bootstrap" -L | sed -n 's/^  topic "\([^_][^"]*\)".*/\1/p' | LC_ALL=C sort; }
-offset_of() { kcat -b "$bootstrap" -Q -t "$1:0:$2" | awk '{ print $NF }'; } # TOPIC -1|-2: the end or the start of partition 0
+# kcat -Q does not try again when the leader has just changed, as it does two seconds after a restart.
+offset_of() { # TOPIC -1|-2: the end or the start of partition 0
+  local answer
+  ask_offset() { answer=$(kcat -b "$bootstrap" -Q -t "$1:0:$2") && [[ $answer == *offset* ]]; }
+  await 30 ask_offset "$@" && echo "${answer##* }"
+}
 new_cluster() { start_cluster "$1" --set offsets.topic.num.partitions=3 --set group.initial.rebalance.delay.ms=0 --set auto.create.topics.enable=false "${@:2}"; }
 
 refuses() { # NAME REGULAR-EXPRESSION COMMAND...: the command ends with status 1 or 2, and says this
