@@ -154,8 +154,16 @@ class Node:
     def log(self):
         return read(self.name + ".log")
 
+    def _is_starting(self):
+        """Until a node has recovered its logs, it does not handle SIGTERM, which then ends it at once."""
+        if self.process.poll() is not None:
+            return False
+        caught = read(f"/proc/{self.process.pid}/status").partition("SigCgt:")[2].split()[0]
+        return not int(caught, 16) >> (signal.SIGTERM - 1) & 1
+
     def stop(self):
         """A sanitizer's finding, such as a leak, changes the status."""
+        eventually(lambda: self.server != SERVER or self.launcher or not self._is_starting())
         self.process.send_signal(signal.SIGTERM)
         if self.process.wait(120) != 0 and self.server == SERVER:
             check(f"node {self.name} ends with status 0", False, self.log()[-6000:])
