@@ -180,7 +180,7 @@ static const char *supervise_cluster(struct supervisor *supervisor, bool reads_c
 {
     print_cluster_addresses(supervisor);
     /* A parent that ended before getppid() was first called shows only here: nobody reads the pipe. */
-    if (fflush(stdout) != 0 && supervisor->options->exits_with_parent) return NULL;
+    if ((fflush(stdout) != 0 || ferror(stdout)) && supervisor->options->exits_with_parent) return NULL;
     if (!reads_commands) return watch_cluster_nodes(supervisor);
     cluster_commands_serve(&supervisor->cluster);
     return NULL;

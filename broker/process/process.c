@@ -366,8 +366,10 @@ static void greet(const struct process *process)
                      config_node_id(&process->config), listener->advertised_host, port, SLICE_ARG(config_log_dirs(&process->config)));
     if (process->options.has_implicit_console && !process->options.prints_json && !process->options.prints_bootstrap)
         (void)printf("console: http://127.0.0.1:%u/\n", admin_port(process->admin));
-    /* A parent that ended before this process could look at it shows only here: nobody reads the pipe. */
-    if (fflush(stdout) != 0 && errno == EPIPE && process->options.exits_with_parent) (void)raise(PARENT_GONE_SIGNAL);
+    /* A parent that ended before this process could look at it shows only here: nobody reads the pipe. musl writes the first line at
+     * once, so that only ferror() knows. */
+    bool is_unread = (fflush(stdout) != 0 || ferror(stdout)) && errno == EPIPE;
+    if (is_unread && process->options.exits_with_parent) (void)raise(PARENT_GONE_SIGNAL);
 }
 
 static void check_what_clients_are_told(const struct process *process)
