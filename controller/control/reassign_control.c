@@ -234,11 +234,12 @@ static struct refusal elect_one(struct control *control, const struct image_topi
     struct partition_edit edit;
     partition_edit_begin(&edit, control, topic, partition);
     if (type == ELECTION_PREFERRED) edit.wants_preferred = true;
-    edit.elects_at_once = true;
+    /* A preferred election must not end the wait for the longest log (E10): it is no consent to a loss. */
+    edit.elects_at_once = has_leader || type == ELECTION_UNCLEAN;
     if (type == ELECTION_UNCLEAN) edit.is_unclean_allowed = true;
     bool is_elected = partition_edit_commit(&edit, control->records);
     records_cut(control->records);
-    if (is_elected) return NOT_REFUSED;
+    if (is_elected && (type != ELECTION_PREFERRED || edit.after.leader == edit.after.replicas[0])) return NOT_REFUSED;
     partition_edit_explain(&edit);
     return refuse_plainly(type == ELECTION_PREFERRED ? KAFKA_PREFERRED_LEADER_NOT_AVAILABLE : KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 }
