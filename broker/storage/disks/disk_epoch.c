@@ -72,6 +72,11 @@ void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cl
                        void (*done)(void *user, enum err err, int64_t now_us), void *user)
 {
     ASSERT(disks->epoch_write.pending == 0);
+    /* The answer to a registration can arrive during the stop. The write would name the journal again, after the stop has retired it. */
+    if (disks->is_stopped) {
+        done(user, ERR_IO, env_now_us(disks->env));
+        return;
+    }
     disks->has_registered = true;
     disks->epoch_write.done = done;
     disks->epoch_write.user = user;

@@ -149,7 +149,7 @@ struct disk_claims {
  * is_flushing. */
 struct disk_claims disks_claims(const struct disks *disks);
 /* Writes and syncs the epoch, and the cluster's id, in every usable directory. done(OK) comes when each of them has it or has failed, an
- * error when all have failed. A directory without space is waited for. */
+ * error when all have failed, or after disks_stop(). A directory without space is waited for. */
 void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cluster_id,
                        void (*done)(void *user, enum err err, int64_t now_us), void *user);
 /* The broker epoch that is being written now; INT64_MAX: none. */
