@@ -109,7 +109,8 @@ struct reading {
     uint32_t node, partition;
     int64_t next; /* offset */
     bool is_compacted;
-    uint64_t *values; /* optional: gets what is found, by offset */
+    bool has_acks_one; /* above the high watermark a follower may then still hold another record than the leader acknowledged */
+    uint64_t *values;  /* optional: gets what is found, by offset */
 };
 
 static void check_record(const struct reading *reading, const struct record *record)
@@ -117,6 +118,7 @@ static void check_record(const struct reading *reading, const struct record *rec
     const struct history_partition *known = &reading->cluster->workload.history.partitions[reading->partition];
     uint64_t value = record_identity(record);
     if (reading->values && record->offset < known->count) reading->values[record->offset] = value;
+    if (reading->has_acks_one && record->offset >= known->readable_end) return;
     if (record->offset >= known->count || known->values[record->offset] == 0 || known->values[record->offset] == value) return;
     verdict_fail(
         &reading->cluster->verdict, "Q-LOST",
@@ -175,6 +177,7 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     struct broker_node *broker = cluster->nodes[node].broker;
     int32_t index = (int32_t)(partition - topic->first);
     struct reading reading = {.cluster = cluster, .node = node, .partition = partition, .next = -1, .is_compacted = topic->is_compacted};
+    reading.has_acks_one = topic->has_acks_one;
     struct replica_info info;
     struct record_batch batch;
     struct log_bytes log;
