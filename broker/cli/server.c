@@ -60,8 +60,8 @@ static int run_server_command(const char *tree, bool is_temporary, int argc, cha
 static int enter_server_command(const char *tree, bool is_temporary, int argc, char **argv)
 {
     const char **values = mem_calloc(2 * (size_t)argc, sizeof *values);
-    int status =
-        run_server_command(tree, is_temporary, argc, argv, (struct cli_texts){.at = values}, (struct cli_texts){.at = values + argc});
+    struct cli_texts files = {.at = values}, overrides = {.at = values + argc};
+    int status = run_server_command(tree, is_temporary, argc, argv, files, overrides);
     mem_free(values);
     return status;
 }

@@ -152,6 +152,7 @@ const char *credentials_read_file(const char *path, struct arena *arena, struct 
     struct slice text;
     struct map values;
     const char *wrong = system_reader.read(path, arena, &text);
+    /* cppcheck-suppress returnDanglingLifetime ; The message is in the arena, not in `text`. */
     if (wrong) return wrong;
     map_init(&values, 0);
     properties_begin(&reader, text);

@@ -89,7 +89,7 @@ static void ask_leader(struct client *client, struct group_rows *rows, int32_t l
     struct list_offsets_request request;
     codec_set_defaults(KMSG_LIST_OFFSETS_REQUEST, &request);
     request.replica_id = -1;
-    request.isolation_level = rows->is_read_committed;
+    request.isolation_level = rows->is_read_committed ? 1 : 0;
     request.topics = CODEC_NEW(arena, list_offsets_request_topics, group_rows_topic_count(rows));
     for (size_t i = 0, end = 0; i < rows->count; i = end) {
         end = group_rows_topic_end(rows, i);

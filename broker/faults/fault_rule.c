@@ -88,9 +88,10 @@ static const char *check_error_is_listed(const struct fault_rule *rule, const ch
     bool is_after = rule->effect == EFFECT_ERROR_AFTER;
     const char *comma = *api->request_errors && *api->entry_errors ? ", " : "";
     const char *listed = is_after ? api->errors_after : ARENA_TEXT(arena, "%s%s%s", api->request_errors, comma, api->entry_errors);
+    const char *shown = *listed ? listed : "none";
     if (rule->spec->any_error || str_list_has(slice_str(listed), slice_str(name))) return NULL;
     return ARENA_TEXT(arena, "%s is not among the errors for %s requests that are %s (%s). " ANY_ERROR " injects it anyway", name,
-                      rule->spec->api, is_after ? "carried out" : "refused", *listed ? listed : "none");
+                      rule->spec->api, is_after ? "carried out" : "refused", shown);
 }
 
 static const char *read_fault_error(struct fault_rule *rule, struct arena *arena)

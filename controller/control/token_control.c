@@ -161,6 +161,7 @@ const char *token_expire(struct control *control, int64_t wall_ms, const struct 
     /* Unlike in Kafka: tokens have a limit here, so the operator must be able to make room. */
     if (error == KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH && control->access->is_super_user && request->expiry_time_period_ms < 0)
         error = KAFKA_NONE;
+    ASSERT(error || token);
     int64_t expiry_ms = saturating_add_i64(wall_ms, max_i64(request->expiry_time_period_ms, 0));
     if (!error && request->expiry_time_period_ms < 0)
         remove_token(control, token);

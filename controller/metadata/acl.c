@@ -398,7 +398,7 @@ static bool has_undenied_grant(const struct acl_set *set, const struct acl_quest
 
 bool acl_set_grants_any(const struct acl_set *set, const struct acl_question *question)
 {
-    for (int8_t operation = ACL_ALL; operation < ACL_OPERATION_END; operation++) {
+    for (int8_t operation = ACL_ALL; operation < (int8_t)ACL_OPERATION_END; operation++) {
         if (!(operations_of_acl(&(struct acl){.operation = operation, .permission = ACL_ALLOW}) & OPERATION_BIT(question->operation)))
             continue;
         if (has_undenied_grant(set, question, operation, question->principal) ||

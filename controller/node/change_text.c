@@ -92,8 +92,11 @@ static struct change_text finish_list(struct arena *arena, struct change_list *l
     const char *head = ARENA_TEXT(arena, "%s %u %s", verb, list->count, list->count == 1 ? one : many);
     struct slice items = writer_slice(&list->items);
     struct change_text change = {.summary = summarize_items(arena, head, items, list->count)};
-    for (struct change_part **end = &change.parts; items.n > 0; end = &(*end)->next)
-        *end = take_change_part(arena, change.parts ? ARENA_TEXT(arena, "%s, continued", head) : head, &items);
+    struct change_part *last = change.parts = items.n > 0 ? take_change_part(arena, head, &items) : NULL;
+    while (last && items.n > 0) {
+        last->next = take_change_part(arena, ARENA_TEXT(arena, "%s, continued", head), &items);
+        last = last->next;
+    }
     writer_deinit(&list->items);
     return change;
 }

@@ -135,6 +135,7 @@ static void on_ready(struct env_timer *timer, int64_t now_us)
     /* The rest comes first when the timer fires again. Before that, connections that have sent something meanwhile are served. */
     while ((node = list_last(&now))) {
         list_remove(node);
+        ASSERT(server->ready.head.next->prev); /* clang's analyzer loses track of that */
         list_push_front(&server->ready, node);
     }
     if (!list_is_empty(&server->ready)) env_timer_set(server->env, timer, now_us + 1);

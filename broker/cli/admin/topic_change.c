@@ -42,7 +42,7 @@ static struct create_topics_request_topics make_new_topic(struct tool *tool, con
 {
     struct arena *arena = tool->arena;
     struct create_topics_request_topics topic = {
-        .name = slice_str(name), .num_partitions = (int32_t)shape->partitions, .replication_factor = (int16_t)shape->factor};
+        .name = slice_make(name, strlen(name)), .num_partitions = (int32_t)shape->partitions, .replication_factor = (int16_t)shape->factor};
     topic.assignments = CODEC_NEW(arena, create_topics_request_assignments, (size_t)shape->assignment_count);
     for (int32_t p = 0; p < shape->assignment_count; p++)
         topic.assignments[topic.assignments_count++] = (struct create_topics_request_assignments){

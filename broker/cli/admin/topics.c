@@ -87,10 +87,11 @@ static bool match_names_first(struct tool *tool, const struct metadata_response 
     bool *is_named = arena_calloc(tool->arena, (size_t)metadata->topics_count, sizeof *is_named);
     for (size_t i = 0; i < items.count; i++) {
         int32_t t = 0;
+        bool is_pattern = !is_change || items.at[i][strspn(items.at[i], TOPIC_NAME_CHARACTERS)];
         while (t < metadata->topics_count && !slice_equal_str(metadata->topics[t].name, items.at[i])) t++;
         if (t < metadata->topics_count)
             is_named[t] = true;
-        else if (!is_change || items.at[i][strspn(items.at[i], TOPIC_NAME_CHARACTERS)])
+        else if (is_pattern)
             names_add(&patterns, items.at[i]);
         else if (items.count > 1 && !tool_has(tool, "--if-exists"))
             cli_note(&tool->command, "there is no topic %s", items.at[i]);

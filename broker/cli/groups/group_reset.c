@@ -239,7 +239,7 @@ static bool aim(struct reset *reset)
 /* A group that does not exist counts as one without members: the first commit creates it. */
 static bool is_inactive(struct reset *reset)
 {
-    struct group_description described;
+    struct group_description described = {0};
     struct progress *progress = progress_begin("waiting for the coordinator");
     int16_t error = (reset->options->takes_share_groups ? group_describe_any : group_describe)(reset->client, reset->group, &described);
     const struct describe_groups_response_groups *group = described.group;

@@ -130,13 +130,14 @@ bool settings_change(struct tool *tool, enum config_owner owner, const char *nam
     listing_begin(&listing, tool, "setting,value,result");
     for (size_t i = 0; i < edit->keys.count; i++) {
         const char *key = edit->keys.at[i], *value = config_edit_value(tool, edit, i);
-        struct slice shown = is_secret_setting(key) ? SLICE_LITERAL("(hidden)") : setting_for_people(tool->arena, key, slice_str(value));
+        bool is_secret = is_secret_setting(key);
+        struct slice shown = is_secret ? SLICE_LITERAL("(hidden)") : setting_for_people(tool->arena, key, slice_str(value));
         if (value)
             tool_print(tool, "%s: %s=%.*s\n", label, key, SLICE_ARG(shown));
         else
             tool_print(tool, "%s: %s is unset\n", label, key);
         listing_text(&listing, slice_str(key));
-        listing_text(&listing, slice_str(is_secret_setting(key) ? NULL : value));
+        listing_text(&listing, slice_str(is_secret ? NULL : value));
         listing_text(&listing, slice_str(value ? "set" : "unset"));
     }
     return true;

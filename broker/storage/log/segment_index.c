@@ -36,6 +36,7 @@ void segment_index_add_time(struct segment_index *index, int64_t timestamp_ms, u
     if (last && timestamp_ms <= last->timestamp_ms) return;
     ASSERT_IMPLIES(last, last->relative <= relative);
     ARRAY_GROW(index->times, index->time_count, index->time_capacity, 8);
+    ASSERT(index->times);
     index->times[index->time_count++] = (struct time_entry){timestamp_ms, relative, 0};
 }
 
