@@ -34,7 +34,7 @@ struct client {
     size_t node_count, seed_index;
     struct env_timer pause;
     int64_t timeout_us;
-    struct slice cluster_id;
+    struct slice cluster_id, rollback;
     enum err failure;
     char reason[REASON_BYTES];
 };
@@ -47,6 +47,7 @@ struct question {
 };
 
 const char *client_reason(const struct client *client) { return client->reason; }
+struct slice client_rollback(const struct client *client) { return client->rollback; }
 struct slice client_cluster_id(const struct client *client) { return client->cluster_id; }
 size_t client_seed_index(const struct client *client) { return client->seed_index; }
 enum err client_failure(const struct client *client) { return client->failure; }
@@ -277,6 +278,11 @@ static bool find_brokers(struct client *client, struct client_node *seed)
     request.allow_auto_topic_creation = false;
     const struct metadata_response *answer = ask(client, seed, API_METADATA, METADATA_VERSION, &request);
     if (!answer) return false;
+    if (answer->skiff_rollback.p) {
+        client->rollback = answer->skiff_rollback;
+        client_complain(client, "%.*s", SLICE_ARG(client->rollback));
+        return false;
+    }
     renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
     for (const struct metadata_response_brokers *at = answer->brokers; client->node_count < (size_t)answer->brokers_count; at++) {
         bool is_redirected = redirected.host && at->node_id == redirected.id;

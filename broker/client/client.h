@@ -34,6 +34,8 @@ NODISCARD bool client_connect(struct client *client, const char *addresses, enum
 void client_redirect_broker(int32_t id, const char *host, uint16_t port);
 /* Empty before the client is connected. */
 struct slice client_cluster_id(const struct client *client);
+/* What a node has said that has halted for a rollback of the metadata; null: none has. */
+struct slice client_rollback(const struct client *client);
 /* Why the last question got no answer. */
 enum err client_failure(const struct client *client);
 void client_set_timeout(struct client *client, int64_t timeout_ms);

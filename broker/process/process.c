@@ -269,6 +269,7 @@ static struct controller_node_config *controller_config(struct process *process)
     quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
     if (process->legacy) legacy_cluster_fill(process->legacy, &c->raft);
     if (process->is_broker) c->raft.expected_cluster_id = broker_cluster_id(io_env(process->main_io), config);
+    if (process->is_broker) broker_read_history(io_env(process->main_io), config, &c->raft.witnessed);
     return c;
 }
 

@@ -275,6 +275,11 @@ void replica_manager_write_epoch(struct replica_manager *m, int64_t broker_epoch
     disks_write_epoch(m->disks, broker_epoch, cluster_id, done, user);
 }
 
+void replica_manager_note_history(struct replica_manager *m, const struct term_history *history, bool is_urgent)
+{
+    disks_note_history(m->disks, history, is_urgent);
+}
+
 void replica_manager_on_refused(struct replica_manager *m) { disks_put_marks_back(m->disks); }
 
 static struct disk_claims claims_of(const void *manager) { return replica_manager_claims(manager); }

@@ -2,6 +2,7 @@
 #include "broker/replication/replica_fetcher_internal.h"
 
 #include "broker/replication/replica_cleaner_internal.h"
+#include "broker/replication/replica_peers_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "common/array.h"
 #include "common/backoff.h"
@@ -13,13 +14,13 @@
 
 #include <stdio.h>
 
-#define FETCH_API_VERSION     17    /* topic ids, replica state, directory ids */
-#define FETCHES_OUT_MAX       2     /* the long poll, and a second request that names new partitions and ends the poll */
-#define HOLD_US               2000  /* waits so long for a flush to end before it sends a request that names no partition */
-#define BACKOFF_FIRST_US      10000 /* short, because after a failover the new leader learns of its role about as fast as its followers */
-#define NAMED_MAX             2000  /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
-#define FAILURES_TO_WARN      6     /* about a second of errors */
-#define WITHOUT_SPACE_US      1000000   /* between two fetches of a replica in a full log directory */
+#define FETCH_API_VERSION     17      /* topic ids, replica state, directory ids */
+#define FETCHES_OUT_MAX       2       /* the long poll, and a second request that names new partitions and ends the poll */
+#define HOLD_US               2000    /* waits so long for a flush to end before it sends a request that names no partition */
+#define BACKOFF_FIRST_US      10000   /* short, because after a failover the new leader learns of its role about as fast as its followers */
+#define NAMED_MAX             2000    /* replicas in one request: it must not hold up either loop, nor exceed what the leader decodes */
+#define FAILURES_TO_WARN      6       /* about a second of errors */
+#define WITHOUT_SPACE_US      1000000 /* between two fetches of a replica in a full log directory */
 #define FETCH_FRAME_BYTES_MAX (1 << 30) /* we trust the leader, and a first batch may be larger than the requested limit */
 
 static struct fetcher_part *fetcher_part(const struct replica *replica) { return REPLICA_PART(replica, fetcher); }
@@ -43,7 +44,7 @@ struct replica_fetcher {
     size_t out;
     uint64_t serial;
 
-    uint64_t sessions; /* number of sessions so far */
+    uint64_t sessions;     /* number of sessions so far */
     uint64_t ended_serial; /* of the last request before this session */
     int32_t session_id, session_epoch;
     bool is_beginning; /* the first fetch of this session has no answer yet */
@@ -119,6 +120,8 @@ static void make_ready_or_busy(const struct replica *replica)
     int64_t held_us = throttle ? rate_limit_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
     if (!partition_can_fetch(&replica->partition)) {
         set_fetcher_state(replica, REPLICA_FETCH_BUSY);
+    } else if (replica_compare_last_batch(replica) != BATCH_MAY_FETCH) {
+        delay(replica);
     } else if (held_us > 0) {
         fetcher_part(replica)->delayed_until_us = env_now_us(replica->manager->env) + held_us;
         set_fetcher_state(replica, REPLICA_FETCH_DELAYED);
@@ -129,6 +132,15 @@ static void make_ready_or_busy(const struct replica *replica)
 
 static const struct replica *replica_in_state(struct list_node *node) { return CONTAINER_OF(node, struct replica, parts.fetcher.in_state); }
 
+static bool cut_last_epoch(const struct replica *replica, const char *why);
+
+/* Truncations begin here and not in make_ready_or_busy(), whose callers may be in the middle of a step of the partition. */
+static void end_delay(const struct replica *replica)
+{
+    bool differs = partition_can_fetch(&replica->partition) && replica_compare_last_batch(replica) == BATCH_DIFFERS;
+    if (!differs || !cut_last_epoch(replica, "the leader has other records in our last epoch")) make_ready_or_busy(replica);
+}
+
 static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
 {
     if (now_us < f->wake_at_us) return;
@@ -136,7 +148,7 @@ static void wake_delayed(struct replica_fetcher *f, int64_t now_us)
     LIST_FOR_EACH (&f->delayed, node) {
         const struct replica *replica = replica_in_state(node);
         if (fetcher_part(replica)->delayed_until_us <= now_us)
-            make_ready_or_busy(replica);
+            end_delay(replica);
         else
             f->wake_at_us = min_i64(f->wake_at_us, fetcher_part(replica)->delayed_until_us);
     }
@@ -440,26 +452,34 @@ static void learn_offsets(const struct replica *replica, const struct fetch_resp
     follow_start(replica);
 }
 
-/* No checksum covers the epoch of a batch. If a flipped bit has raised our last one, the leader's next batch never fits. Only a replica
- * that nobody counts on may cut, since the wrong epoch could also be the leader's. Returns whether it does. */
-static bool cut_last_epoch(const struct replica *replica)
+/* False: not yet, because the records are being set aside. */
+static bool cut_last_epoch(const struct replica *replica, const char *why)
 {
     int32_t last = plog_last_epoch(replica->log), found = -1;
     int64_t start = 0;
-    bool has_waited = fetcher_part(replica)->failures > FAILURES_TO_WARN;
-    if (!has_waited || last <= 0 || partition_is_vouched_for(&replica->partition) || disk_log_is_truncating(replica->disk)) return false;
-    plog_epoch_end(replica->log, last - 1, &found, &start);
-    if (!replica_may_drop(replica, start)) return false;
-    env_mark(replica->manager->env, "a follower cut an epoch that was too high");
-    log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
-             "%s: the leader continues with an epoch below our last one, %d: truncated at %lld", REPLICA_NAME(replica), last,
+    if (last > 0) plog_epoch_end(replica->log, last - 1, &found, &start);
+    if (disk_log_is_truncating(replica->disk) || !replica_may_drop(replica, start)) return false;
+    log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: %s, %d: truncated at %lld", REPLICA_NAME(replica), why, last,
              (long long)start);
+    set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     if (start <= replica->partition.log_start) {
         replica_begin_anew(replica);
         return true;
     }
     replica_truncate(replica, start);
     if (fetcher_part(replica)->state == REPLICA_FETCH_BUSY) make_ready_or_busy(replica);
+    return true;
+}
+
+/* No checksum covers the epoch of a batch. If a flipped bit has raised our last one, the leader's next batch never fits. Only a replica
+ * that nobody counts on may cut, since the wrong epoch could also be the leader's. Returns whether it does. */
+static bool cut_raised_epoch(const struct replica *replica)
+{
+    struct env *env = replica->manager->env;
+    bool has_waited = fetcher_part(replica)->failures > FAILURES_TO_WARN;
+    if (!has_waited || plog_last_epoch(replica->log) <= 0 || partition_is_vouched_for(&replica->partition)) return false;
+    if (!cut_last_epoch(replica, "the leader continues with an epoch below our last one")) return false;
+    env_mark(env, "a follower cut an epoch that was too high");
     return true;
 }
 
@@ -494,7 +514,7 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         make_ready_or_busy(replica);
         return;
     }
-    if (appended.is_epoch_older && cut_last_epoch(replica)) return;
+    if (appended.is_epoch_older && cut_raised_epoch(replica)) return;
     if (!is_gap || fetcher_part(replica)->failures >= FAILURES_TO_WARN)
         log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: records of leader %d at %lld do not fit: %s",
                  REPLICA_NAME(replica), replica->partition.leader_id, (long long)replica->partition.log_end,
@@ -722,6 +742,7 @@ static struct replica_fetcher *find_fetcher(struct replica_manager *m, int32_t l
 void replica_fetcher_forget(const struct replica *replica)
 {
     struct replica_fetcher *f = fetcher_part(replica)->fetcher;
+    replica_compare_forget(replica);
     if (!f) return;
     remember_forgotten(f, replica);
     set_fetcher_state(replica, REPLICA_FETCH_NONE);

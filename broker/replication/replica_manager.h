@@ -53,9 +53,9 @@ struct replica_manager_options {
     struct replica_share share;
     const char *const *log_dirs; /* log.dirs; created when missing */
     size_t log_dir_count;
-    uint64_t locked_dirs;      /* from shard_layout_settle() */
-    struct dialer *dialer;     /* towards other brokers; NULL: neither TLS nor SASL */
-    struct local_calls *local; /* towards this broker; see struct peer_network */
+    uint64_t locked_dirs;                /* from shard_layout_settle() */
+    struct dialer *dialer;               /* towards other brokers; NULL: neither TLS nor SASL */
+    struct local_calls *local;           /* towards this broker; see struct peer_network */
     struct schema_finder *schema_finder; /* for topics with schema.check; of the first shard */
     const char *listener_name; /* inter.broker.listener.name: the listener of other brokers to connect to; NULL: their first one */
     struct topic_settings topic_defaults;
@@ -162,8 +162,8 @@ struct produce_partition {
     struct replica_produce *request;
     const struct replica *replica;
     struct produce_waiter waiter;
-    struct buf *buf;           /* contains `records` while they wait for the append */
-    struct batch_check *check; /* NULL: no check is under way */
+    struct buf *buf;                     /* contains `records` while they wait for the append */
+    struct batch_check *check;           /* NULL: no check is under way */
     struct record_check *failed_schemas; /* the batch is to be refused when it is the first in the queue; otherwise NULL */
     int32_t last_offset_delta;
     int64_t producer_id; /* -1: not idempotent */
@@ -384,6 +384,8 @@ struct disk_claims replica_manager_claims(const struct replica_manager *manager)
  * error when all have failed. A directory without space is waited for. */
 void replica_manager_write_epoch(struct replica_manager *manager, int64_t broker_epoch, const char *cluster_id,
                                  void (*done)(void *user, enum err err, int64_t now_us), void *user);
+struct term_history;
+void replica_manager_note_history(struct replica_manager *manager, const struct term_history *history, bool is_urgent);
 /* To be called when the image contains the registration of this process, and again with each new broker epoch. Begins to lead and follow
  * partitions as the image says. The first call sets aside logs that the image does not know. */
 void replica_manager_start(struct replica_manager *manager, int64_t broker_epoch);
@@ -423,6 +425,7 @@ struct replica_activity {
     int64_t records_in, bytes_in, bytes_out, median_flush_us;
     uint32_t damaged_replicas;
     int32_t set_aside_logs, unconfirmed_tails, stalled_dirs;
+    bool is_filling;         /* log_dir_is_filling() of any directory */
     int32_t store_failing_s; /* for how long calls to the object store have kept failing */
     enum store_access store_access;
 };

@@ -97,6 +97,10 @@ struct missing_part {
     bool is_only_looking; /* the last fetch cannot have done that */
 };
 
+struct compare_part {
+    struct comparison *comparison;
+};
+
 struct replica_parts {
     struct manager_part manager;
     struct produce_part produce;
@@ -112,6 +116,7 @@ struct replica_parts {
     struct flush_part flush;
     struct report_part report;
     struct missing_part missing;
+    struct compare_part compare;
 };
 
 #endif

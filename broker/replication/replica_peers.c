@@ -23,22 +23,28 @@ bool replica_peers_may_ask(const struct replica_manager *m)
     return image_feature_level(m->image, "skiff.version") >= SKIFF_LEVEL_STORAGE;
 }
 
-bool replica_send_cleaner_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
+bool replica_send_peer_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, const Skiff__ReplicaRequest *body)
 {
     struct replica_manager *m = replica->manager;
     struct uuid topic_id = replica->target.topic_id;
-    Skiff__CleanerRequest cleaner = SKIFF__CLEANER_REQUEST__INIT;
-    Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
-    cleaner.wanted_end = wanted_end;
+    Skiff__ReplicaRequest request = *body;
     request.topic_id = pb_uuid_data(&topic_id);
     request.partition = replica->target.partition;
-    request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
-    request.cleaner = &cleaner;
     call->api_key = PRIVATE_API_REPLICA;
     call->api_version = PRIVATE_API_VERSION;
     call->protobuf = &skiff__replica_response__descriptor;
     call->timeout_ms = m->options.socket_timeout_ms;
-    return replica_peers_may_ask(m) && peer_send(m->peers, call, broker_id, &request);
+    return peer_send(m->peers, call, broker_id, &request);
+}
+
+bool replica_send_cleaner_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end)
+{
+    Skiff__CleanerRequest cleaner = SKIFF__CLEANER_REQUEST__INIT;
+    Skiff__ReplicaRequest request = SKIFF__REPLICA_REQUEST__INIT;
+    cleaner.wanted_end = wanted_end;
+    request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
+    request.cleaner = &cleaner;
+    return replica_peers_may_ask(replica->manager) && replica_send_peer_request(call, replica, broker_id, &request);
 }
 
 const Skiff__CleanerResponse *replica_cleaner_response(const void *response)
@@ -70,6 +76,10 @@ static bool route_peer_question(struct replica_manager *m, struct request *reque
     if (!replica || m->is_closing || replica->partition.role == PARTITION_OFFLINE) return refuse_peer(request, KAFKA_REPLICA_NOT_AVAILABLE);
     if (question->body_case == SKIFF__REPLICA_REQUEST__BODY_CLEANER) {
         replica_answer_cleaner(replica, request, question->cleaner);
+        return true;
+    }
+    if (question->body_case == SKIFF__REPLICA_REQUEST__BODY_BATCH) {
+        replica_answer_batch(replica, request, question->batch);
         return true;
     }
     return refuse_peer(request, KAFKA_UNSUPPORTED_VERSION);

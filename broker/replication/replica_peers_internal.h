@@ -8,6 +8,8 @@
 
 /* Whether skiff.version allows these questions. */
 bool replica_peers_may_ask(const struct replica_manager *manager);
+/* Sends `body` with the replica's partition. The caller sets only call->done. False: that broker is not registered. */
+bool replica_send_peer_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, const Skiff__ReplicaRequest *body);
 /* Asks how far another replica is compacted, and has it compact up to `wanted_end`. The caller sets only call->done. False: nothing was
  * sent, because that broker is not registered or may not be asked. */
 NODISCARD bool replica_send_cleaner_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end);
@@ -16,5 +18,13 @@ const Skiff__CleanerResponse *replica_cleaner_response(const void *response);
 void peer_respond(struct request *request, const Skiff__ReplicaResponse *response);
 
 struct peers *replica_peers_create(const struct peer_network *network);
+
+/* ---- replica_compare.c ---- */
+
+enum batch_verdict { BATCH_UNKNOWN, BATCH_MAY_FETCH, BATCH_DIFFERS };
+/* For a follower that is about to fetch. With BATCH_UNKNOWN the leader is being asked, and its answer ends the fetcher's delay. */
+enum batch_verdict replica_compare_last_batch(const struct replica *replica);
+void replica_compare_forget(const struct replica *replica);
+void replica_answer_batch(const struct replica *replica, struct request *request, const Skiff__BatchRequest *question);
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/cordon.h"
@@ -84,6 +85,16 @@ static void pass_update_on(const struct metadata_update *update, struct broker_s
     env_post(shard->env, &copy->message);
 }
 
+static void begin_stop(struct broker_node *node);
+
+/* R-ROLLBACK. The broker stops as for the end of the process, so it writes and deletes nothing more. Only its listeners stay. */
+static void halt_for_rollback(struct broker_node *node)
+{
+    if (node->stop.has_begun || MUTANT("rollback_does_not_stop_brokers")) return;
+    open_listeners(node);
+    begin_stop(node);
+}
+
 /* The other shards get it first. So they have it before any request that the first one sends them because of it. */
 void broker_node_on_update(struct env_message *message, int64_t now_us)
 {
@@ -92,6 +103,8 @@ void broker_node_on_update(struct env_message *message, int64_t now_us)
     struct broker_shard *first = first_shard(node);
     for (uint32_t i = 1; i < node->layout.count; i++) pass_update_on(update, node->shards[i]);
     broker_shard_take_update(first, update, now_us);
+    broker_history_on_update(node, update);
+    if (update->type == METADATA_UPDATE_ROLLBACK) halt_for_rollback(node);
     bool has_changed = update->type == METADATA_UPDATE_SNAPSHOT || update->type == METADATA_UPDATE_RECORDS;
     if (has_changed && first->state != BROKER_STOPPED && controller_channel_broker_epoch(first->controller) >= 0) open_listeners(node);
     metadata_update_destroy(update);
@@ -194,6 +207,7 @@ enum err broker_node_create(struct env *env, const struct broker_node_options *o
     node->listeners = *options->listeners;
     node->started_us = env_now_us(env);
     node->layout.count = 1;
+    node->noted_producer_id = -1;
     warn_of_unknown_cordon(env, options->config);
     enum err err = broker_shard_create(node, env, 0, reason);
     if (!err) err = try_listeners(node, reason);
@@ -255,6 +269,8 @@ static void on_shards_stopped(struct broker_node *node, bool is_clean)
 {
     struct env *env = first_shard(node)->env;
     node->stop.is_clean = is_clean;
+    node->stop.has_ended = true;
+    if (!node->stop.done) return;
     env_timer_init(&node->stop.last_turn, on_last_turn);
     env_timer_set(env, &node->stop.last_turn, env_now_us(env) + 1);
 }
@@ -277,7 +293,7 @@ static void refuse_requests(struct broker_shard *shard, struct shard_turn *turn)
 {
     shard->state = BROKER_STOPPED;
     shard->dispatch.is_stopping = true;
-    server_stop_listening(&shard->server);
+    if (!shard->rollback) server_stop_listening(&shard->server);
     shard_turn_end(turn, true);
 }
 
@@ -307,14 +323,22 @@ static void begin_leaving(struct broker_shard *shard, struct shard_turn *turn)
     shard_turn_end(turn, true);
 }
 
+static void begin_stop(struct broker_node *node)
+{
+    node->stop.has_begun = true;
+    shard_round(node, begin_leaving, on_shards_leaving);
+}
+
 void broker_node_stop(struct broker_node *node, int64_t timeout_ms, void (*stopped)(void *user, bool is_clean), void *user)
 {
     bool is_controlled = first_shard(node)->state == BROKER_RUNNING && config_flag(node->options.config, CONFIG_CONTROLLED_SHUTDOWN_ENABLE);
     ASSERT(node->stop.done == NULL);
     node->stop.done = stopped;
     node->stop.user = user;
+    if (node->stop.has_ended) on_shards_stopped(node, node->stop.is_clean);
+    if (node->stop.has_begun) return;
     node->stop.timeout_ms = is_controlled ? timeout_ms : 0;
-    shard_round(node, begin_leaving, on_shards_leaving);
+    begin_stop(node);
 }
 
 void broker_node_destroy(struct broker_node *node)

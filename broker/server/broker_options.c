@@ -45,6 +45,15 @@ struct uuid broker_cluster_id(struct env *env, const struct config *config)
     return cluster_id;
 }
 
+void broker_read_history(struct env *env, const struct config *config, struct term_history *history)
+{
+    struct log_dir_names dirs;
+    *history = (struct term_history){0};
+    log_dir_names_init(&dirs, config);
+    for (size_t i = 0; i < dirs.count; i++) log_dir_read_history(env, dirs.names[i], history);
+    log_dir_names_deinit(&dirs);
+}
+
 static int64_t default_request_memory(const struct config *config)
 {
     int64_t bytes = REQUESTS_OF_THE_LARGEST_SIZE * config_number(config, CONFIG_SOCKET_REQUEST_MAX_BYTES);

@@ -18,6 +18,9 @@ void log_dir_names_deinit(struct log_dir_names *dirs);
 
 /* The id of the cluster that the log directories belong to. Zero if they hold none, or will not be used. */
 struct uuid broker_cluster_id(struct env *env, const struct config *config);
+/* What the log directories say was committed, for struct raft_node_config. */
+struct term_history;
+void broker_read_history(struct env *env, const struct config *config, struct term_history *history);
 struct server_limits broker_server_limits(const struct config *config);
 struct replica_manager_options broker_replica_options(const struct config *config, const struct listeners *listeners,
                                                       uint32_t open_files_max);

@@ -104,6 +104,10 @@ static void serve_early(struct broker_shard *shard)
 static enum request_progress on_broker_request(void *user, struct request *request)
 {
     struct broker_shard *shard = user;
+    if (shard->rollback && request->connection && !request->stand_in) {
+        broker_answer_halted(shard, request);
+        return REQUEST_DONE;
+    }
     bool is_ping = request->api_key == PRIVATE_API_PING;
     bool is_unanswerable = is_ping ? shard->state == BROKER_STARTING : shard->has_stale_metadata && request->api_key == API_METADATA;
     if (shard->state == BROKER_STOPPED || is_unanswerable || fence_check_is_outdated(&shard->fence)) {
@@ -203,10 +207,22 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     leader_hold_on_image(&shard->dispatch.hold, now_us);
 }
 
+/* The image may lack the newest users. That is enough for logins which only get to hear of the rollback. */
+static void take_rollback(struct broker_shard *shard, struct buf *text)
+{
+    bool is_new = !shard->rollback;
+    buf_unref(shard->rollback);
+    shard->rollback = buf_ref(text);
+    node_security_authorizer(shard->security)->is_loaded = true;
+    if (is_new) server_close_connections(&shard->server);
+}
+
 void broker_shard_take_update(struct broker_shard *shard, const struct metadata_update *update, int64_t now_us)
 {
-    if (shard->state == BROKER_STOPPED) return;
+    if (shard->state == BROKER_STOPPED && update->type != METADATA_UPDATE_ROLLBACK) return;
     switch (update->type) {
+    case METADATA_UPDATE_ROLLBACK: take_rollback(shard, update->bytes); break;
+    case METADATA_UPDATE_TERMS: break;
     case METADATA_UPDATE_SNAPSHOT:
     case METADATA_UPDATE_RECORDS: apply_broker(shard, update, now_us); break;
     case METADATA_UPDATE_SILENCE: controller_channel_on_silence(shard->controller); break;
@@ -496,6 +512,7 @@ void broker_shard_destroy(struct broker_shard *shard)
     txn_coordinator_destroy(shard->transactions);
     shard_faults_destroy(shard->dispatch.faults);
     node_security_destroy(shard->security);
+    buf_unref(shard->rollback);
     image_delta_deinit(&shard->delta);
     image_deinit(&shard->image);
     mem_free(shard);
@@ -515,7 +532,9 @@ bool broker_shard_is_ready(const struct broker_shard *shard, char reason[static 
 {
     struct replica_readiness readiness = {0};
     const char *why = NULL;
-    if (shard->state == BROKER_STARTING)
+    if (shard->rollback)
+        why = ROLLBACK_REASON;
+    else if (shard->state == BROKER_STARTING)
         why = "the broker has not joined the cluster yet";
     else if (shard->state != BROKER_RUNNING)
         why = "the broker is stopping";

@@ -2,6 +2,7 @@
  *
  *   broker_node.c    what the node has once: listeners, start and stop, the way of metadata to the shards
  *   broker_shard.c   what each loop has: an image, partitions, coordinators, connections
+ *   broker_history.c what the log directories remember of the metadata, and the answers after a rollback
  *   shard_rounds.c   steps that all shards take, and what the controller is told of their disks */
 #ifndef SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
 #define SKIFF_BROKER_SERVER_SERVER_INTERNAL_H
@@ -15,6 +16,7 @@
 #include "broker/storage/disks/recovery_progress.h"
 #include "broker/storage/disks/shard_layout.h"
 #include "common/errand.h"
+#include "common/term_history.h"
 #include "controller/metadata/update.h"
 
 enum broker_state {
@@ -51,6 +53,7 @@ struct broker_shard {
         uint64_t commits;
         int64_t until_us; /* the last of them counts as progress for so long */
     } progress;
+    struct buf *rollback;    /* why the node has halted; NULL: it has not */
     struct list early;       /* struct early_request */
     struct env_timer calm;   /* gives memory back after a change of many partitions */
 };
@@ -70,6 +73,8 @@ struct broker_node {
     struct schema_finder *schemas; /* the first shard's; all send lookups to it */
     struct node_disks *disks;    /* shard_rounds.c; NULL with one shard */
     struct health_check *health; /* NULL until the broker is active */
+    struct term_history terms;   /* from METADATA_UPDATE_TERMS */
+    int64_t noted_producer_id;   /* image.next_producer_id when the disks were last told; -1: they have not been */
     bool is_listening;
     enum kafka_error refusal_error;
     char refusal[CONFIG_LINE_MAX];
@@ -78,6 +83,7 @@ struct broker_node {
         void *user;
         int64_t timeout_ms;         /* for leaderships to move; 0: they need not */
         struct env_timer last_turn; /* lets the last answers out */
+        bool has_begun, has_ended;  /* without `done` for a rollback */
         bool is_clean;
     } stop;
 };
@@ -102,6 +108,13 @@ void broker_shard_stop_coordinators(struct broker_shard *shard);
 /* The first for all shards, then the second: requests that a shard gives up may belong to another one. */
 void broker_shard_close_connections(struct broker_shard *shard);
 void broker_shard_destroy(struct broker_shard *shard);
+
+/* ---- broker_history.c ---- */
+
+/* To be called when the first shard has taken an update. */
+void broker_history_on_update(struct broker_node *node, const struct metadata_update *update);
+/* Answers or closes any request to a shard that has halted. */
+void broker_answer_halted(const struct broker_shard *shard, struct request *request);
 
 /* ---- shard_rounds.c ---- */
 

@@ -1,6 +1,7 @@
 #include "controller/control/cluster_control.h"
 
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/config/listeners.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
@@ -9,6 +10,7 @@
 #include "controller/control/replica_claims.h"
 #include "controller/control/replication_control.h"
 #include "controller/metadata/offline_notes.h"
+#include "controller/metadata/salvage.h"
 #include "proto/pb.h"
 
 #include <stdio.h>
@@ -40,6 +42,26 @@ bool cluster_has_endpoint(const struct image_broker *before, const Skiff__Regist
 {
     const Skiff__Listener *now = request->n_listeners ? request->listeners[0] : NULL;
     return now && now->port == before->listeners[0].port && strcmp(now->host, before->listeners[0].host) == 0;
+}
+
+/* A directory that is new to this broker may have served another one, under that one's epoch. */
+static bool is_epoch_forgotten(const struct image *image, const struct image_broker *before, const Skiff__RegisterBrokerRequest *request,
+                               const Skiff__LogDirectory *dir)
+{
+    bool is_own = false;
+    for (uint32_t i = 0; before && i < before->directory_count; i++) is_own |= directory_of(request, before->directories[i]) == dir;
+    bool is_before_recovery = dir->written_epoch < image->last_broker_epoch - SALVAGE_EPOCH_JUMP / 2;
+    return dir->written_epoch > image->last_broker_epoch || (is_own && dir->written_epoch > before->epoch && !is_before_recovery);
+}
+
+int64_t cluster_forgotten_epoch(const struct image *image, const Skiff__RegisterBrokerRequest *request)
+{
+    const struct image_broker *before = image_broker_get(image, request->broker_id);
+    int64_t highest = 0;
+    for (size_t i = 0; i < request->n_directories && !MUTANT("broker_epoch_goes_back"); i++)
+        if (is_epoch_forgotten(image, before, request, request->directories[i]))
+            highest = max_i64(highest, request->directories[i]->written_epoch);
+    return highest;
 }
 
 /* NULL if all directories of the last registration are here, and each has the last epoch in which the broker was unfenced. */

@@ -26,6 +26,9 @@ void cluster_register_broker(struct control *control, const Skiff__RegisterBroke
 /* Whether the new process has every log directory of the previous one. A process locks its directories before it registers. So if the
  * previous connection has ended, too, this is evidence that the previous process is gone. */
 bool cluster_has_directories(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request);
+/* R-ROLLBACK. A broker epoch in the directories that the image has not given to this broker; 0: there is none. Those that `skiff recover`
+ * has jumped over do not count. */
+int64_t cluster_forgotten_epoch(const struct image *image, const Skiff__RegisterBrokerRequest *request);
 /* Whether the new process advertises the endpoint of the previous one, and so listens there itself. */
 bool cluster_has_endpoint(const struct image_broker *before, const Skiff__RegisterBrokerRequest *request);
 

@@ -120,3 +120,10 @@ bool log_report_contains(const struct log_report *log, const struct log_report *
         if (log->epochs.epochs[i] == other->last_epoch && log->epochs.ends[i] >= other->end_offset) return true;
     return log->start_offset >= other->end_offset;
 }
+
+bool log_report_continues(const struct log_report *log, const struct log_report *other)
+{
+    for (uint32_t i = 0; i < log->epochs.count; i++)
+        if (log->epochs.epochs[i] == other->last_epoch && log->epochs.ends[i] > other->end_offset) return false;
+    return log_report_contains(log, other);
+}

@@ -50,5 +50,7 @@ const struct log_report *log_report_of(const struct partition_reports *reports, 
 bool log_report_is_ahead(const struct log_report *a, const struct log_report *b);
 /* Whether `log` is shown to have every record of `other` that was not deleted on purpose. */
 bool log_report_contains(const struct log_report *log, const struct log_report *other);
+/* The same for logs that may be of two histories, whose epochs can collide: `log` must go on with a new epoch just where `other` ends. */
+bool log_report_continues(const struct log_report *log, const struct log_report *other);
 
 #endif

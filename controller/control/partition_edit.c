@@ -8,6 +8,7 @@
 #include "controller/metadata/demotion.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
+#include "controller/metadata/salvage.h"
 #include "controller/metadata/topic_rules.h"
 
 #include <stdio.h>
@@ -201,10 +202,20 @@ static int32_t unclean_candidate(const struct partition_edit *edit)
     return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
 }
 
-static bool waits_for_logs(const struct partition_edit *edit)
+static bool elects_by_logs(const struct partition_edit *edit)
 {
-    return !edit->elects_at_once && edit->after.replica_count > 1 && !MUTANT("first_of_elr_leads") &&
-           image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG;
+    uint32_t level = salvage_awaits_first_leader(edit->image, edit->before) ? SKIFF_LEVEL_SAFE_DELETION : SKIFF_LEVEL_LONGEST_LOG;
+    return edit->after.replica_count > 1 && !MUTANT("first_of_elr_leads") && image_feature_level(edit->image, FEATURE_SKIFF) >= level;
+}
+
+/* E10, after a rollback. Any member of the ELR may have the most, whether it has crashed or not. The other replicas get the time that a
+ * person needs to restart their nodes. */
+static bool has_waited_after_rollback(const struct partition_edit *edit)
+{
+    struct node_ids elr = state_elr(&edit->after);
+    for (uint32_t i = 0; i < elr.count; i++)
+        if (!candidate_log(edit, elr.ids[i])) return false;
+    return edit->logs->waited_us >= edit->unclean_recovery_us;
 }
 
 /* E10. NO_LEADER: not yet. */
@@ -213,17 +224,19 @@ static int32_t longest_of_elr(const struct partition_edit *edit)
     struct node_ids replicas = state_replicas(&edit->after), elr = state_elr(&edit->after);
     uint32_t count = 0;
     const struct log_report *best = longest_log(edit, elr, &count), *longest = best;
-    bool have_all_reported = true, has_waited = false;
-    if (!best) return NO_LEADER;
+    bool have_all_reported = true, has_waited = false, follows_rollback = salvage_awaits_first_leader(edit->image, edit->before);
+    if (!best) return edit->elects_at_once ? first_of(edit, elr) : NO_LEADER;
     int64_t reported_us = edit->logs->since_us + edit->logs->waited_us;
     for (uint32_t i = 0; i < replicas.count; i++) {
         const struct log_report *log = candidate_log(edit, replicas.ids[i]);
         have_all_reported &= log != NULL;
         if (!log) continue;
         if (node_ids_contain(elr, log->broker_id)) has_waited |= !log->has_crashed || reported_us - log->first_us >= CRASHED_WAIT_US;
-        if (log->end_offset > best->end_offset && log_report_contains(log, best) && log_report_is_ahead(log, longest)) longest = log;
+        bool has_more = log->end_offset > best->end_offset && (follows_rollback ? log_report_continues : log_report_contains)(log, best);
+        if (has_more && log_report_is_ahead(log, longest)) longest = log;
     }
-    return have_all_reported || has_waited ? longest->broker_id : NO_LEADER;
+    if (follows_rollback) has_waited = has_waited_after_rollback(edit);
+    return have_all_reported || has_waited || edit->elects_at_once ? longest->broker_id : NO_LEADER;
 }
 
 /* For a leader that could stay. */
@@ -249,7 +262,7 @@ static void elect(struct partition_edit *edit)
     if (after->leader != NO_LEADER) return;
     int32_t eligible = first_of(edit, state_elr(after));
     if (eligible != NO_LEADER) {
-        if (waits_for_logs(edit)) eligible = longest_of_elr(edit);
+        if (elects_by_logs(edit)) eligible = longest_of_elr(edit);
         edit->is_from_elr = eligible != NO_LEADER;
         if (edit->is_from_elr) become_whole_isr(edit, eligible, false);
         return;

@@ -15,6 +15,7 @@
 #define NOTE_MOVE_RATE         NOTE_PREFIX "move.rate" /* bytes a second; it is there as long as any NOTE_MOVE is */
 
 #define NOTE_KEEPS_DELETED NOTE_PREFIX "keeps.deleted" /* it keeps deleted topics for an hour, unless a delay is set */
+#define NOTE_ROLLBACK      NOTE_PREFIX "rollback"      /* the last `skiff recover` ended a rollback (salvage.h) */
 /* -- of a broker -- */
 #define NOTE_SHARE_DUE NOTE_PREFIX "share.due" /* the balancer has yet to give it its share */
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */

@@ -1,9 +1,11 @@
 #include "controller/metadata/salvage.h"
 
 #include "common/limits.h"
+#include "common/mutant.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/topic_rules.h"
 
 #define PRODUCER_ID_JUMP INT64_C(1000000000000)
@@ -68,7 +70,45 @@ void image_salvage(struct image *image, int32_t generations, struct node_ids los
     image->last_broker_epoch += jump;
     image->next_producer_id += generations * PRODUCER_ID_JUMP;
     salvage_store_owner(image);
+    (void)image_set_broker_config(image, NO_BROKER, NOTE_ROLLBACK, NULL);
     if (image_feature_level(image, "skiff.version") < SKIFF_LEVEL_VOTER_CHANGES)
         image_set_feature(image, "skiff.version", SKIFF_LEVEL_VOTER_CHANGES);
     image_check(image);
+}
+
+/* Below that level brokers do not report their logs, and the first eligible one to start leads. */
+static bool may_be_eligible(const struct image *image, const struct image_partition *partition, int32_t id, struct node_ids lost)
+{
+    bool are_logs_compared = image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+    return !node_ids_contain(lost, id) && image_broker_get(image, id) && (are_logs_compared || node_ids_contain(image_elr(partition), id));
+}
+
+static void choose_eligible(const struct image *image, struct image_partition *partition, const struct node_bits *diverged,
+                            bool keeps_diverged, struct node_ids lost)
+{
+    int32_t eligible[REPLICAS_MAX] = {0};
+    uint32_t count = 0;
+    struct node_ids replicas = image_replicas(partition);
+    for (int takes_any = MUTANT("diverged_replicas_are_eligible"); takes_any <= 1 && count == 0; takes_any++)
+        for (const int32_t *id = replicas.ids; id < replicas.ids + replicas.count; id++)
+            if (may_be_eligible(image, partition, *id, lost) && (takes_any || node_bits_has(diverged, *id) == keeps_diverged))
+                eligible[count++] = *id;
+    if (count > 0) image_partition_set_isr(partition, (struct node_ids){eligible, 0}, (struct node_ids){eligible, count});
+}
+
+void image_salvage_rollback(struct image *image, const struct node_bits *diverged, bool keeps_diverged, struct node_ids lost)
+{
+    struct image_topic *topic = NULL;
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(image, &at));)
+        for (int32_t i = 0; i < topic->partition_count; i++) choose_eligible(image, &topic->partitions[i], diverged, keeps_diverged, lost);
+    (void)image_set_broker_config(image, NO_BROKER, NOTE_ROLLBACK, NOTE_SET);
+    image_check(image);
+}
+
+bool salvage_follows_rollback(const struct image *image) { return note_of_broker(image, NO_BROKER, NOTE_ROLLBACK) != NULL; }
+
+bool salvage_awaits_first_leader(const struct image *image, const struct image_partition *partition)
+{
+    int32_t first = salvage_first_epoch(partition->leader_epoch);
+    return partition->elr_epoch < first && partition->unclean_epoch < first && salvage_follows_rollback(image);
 }

@@ -18,6 +18,7 @@
 #define SKIFF_CONTROLLER_METADATA_SALVAGE_H
 
 #include "common/config/config.h"
+#include "common/node_bits.h"
 #include "controller/metadata/image.h"
 
 #define SALVAGE_EPOCH_JUMP 1000000
@@ -28,6 +29,15 @@ static inline int32_t salvage_first_epoch(int32_t leader_epoch) { return leader_
 /* `generations`: how many lie between the one that wrote the image and the new one; at least 1. `lost`: nodes whose records are gone.
  * `file`: the config of the controller, or NULL. */
 void image_salvage(struct image *image, int32_t generations, struct node_ids lost, const struct config *file);
+
+/* To be called after image_salvage() if the recovery ends a rollback. Nothing is lost then, but replicas may be of two histories.
+ *
+ * `diverged` are the nodes that have worked on the old copy. All other replicas are eligible, whatever the image says of them, and the
+ * longest log among them leads. With `keeps_diverged` it is the other way round. Where that leaves none, all are eligible. */
+void image_salvage_rollback(struct image *image, const struct node_bits *diverged, bool keeps_diverged, struct node_ids lost);
+bool salvage_follows_rollback(const struct image *image);
+/* Whether that holds, and the partition has had no leader since. */
+bool salvage_awaits_first_leader(const struct image *image, const struct image_partition *partition);
 
 /* The part of image_salvage() that marks the owner of the object store as recovered. */
 void salvage_store_owner(struct image *image);

@@ -9,11 +9,15 @@
 #include "common/buf.h"
 #include "common/env.h"
 
+#define ROLLBACK_REASON "the metadata has gone back in time, and this node waits for `skiff recover`: see its log"
+
 enum metadata_update_type {
     METADATA_UPDATE_SNAPSHOT, /* `bytes`: a snapshot at `index` */
     METADATA_UPDATE_RECORDS,  /* `bytes`: the batch at `index` */
     METADATA_UPDATE_LEADER,   /* the active controller changed; leader_id -1: not known now */
     METADATA_UPDATE_SILENCE,  /* this node misses the other controllers: they may have moved what the broker leads */
+    METADATA_UPDATE_TERMS,    /* `bytes`: the committed terms (common/term_history.h). The last one lasts until this comes again */
+    METADATA_UPDATE_ROLLBACK, /* `bytes`: why this node has halted, in words. The broker must stop serving */
 };
 
 struct metadata_update {

@@ -77,6 +77,7 @@ struct operation {
     int64_t answer_by_us; /* OPERATION_COMMITTED: it waits no longer than this */
     uint64_t connection;  /* the one that the request came on */
     int64_t broker_id;    /* the broker that the request is about */
+    int64_t forgotten_epoch; /* of a registration: cluster_forgotten_epoch() */
     bool is_shutdown;     /* a heartbeat that starts a controlled shutdown */
     bool has_more_steps;  /* set by decide(): it keeps its locks, and decides again when these records are replayed */
     bool has_evidence;    /* a fence that did not wait for the session timeout */

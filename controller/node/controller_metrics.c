@@ -95,6 +95,7 @@ static void put_raft(const struct controller_node *node, struct metrics *metrics
     metrics_put(metrics, METRIC_RAFT_END, (double)status.last_index);
     metrics_put(metrics, METRIC_RAFT_APPLIED, (double)raft_node_applied_index(node->raft));
     metrics_put(metrics, METRIC_RAFT_VOTERS, status.membership.current.count);
+    metrics_put(metrics, METRIC_METADATA_ROLLED_BACK, raft_rollback(raft_node_raft(node->raft)) != NULL);
     if (raft_is_leader(raft_node_raft(node->raft))) put_peers(node, &status, metrics);
 }
 
@@ -109,6 +110,7 @@ void controller_node_measure(const struct controller_node *node, struct metrics 
 bool controller_node_is_ready(const struct controller_node *node, char reason[static CONTROLLER_REASON_MAX])
 {
     bool has_leader = !node->has_failed && node->leader.id != RAFT_NOBODY;
-    (void)snprintf(reason, CONTROLLER_REASON_MAX, "%s", has_leader ? "" : "this controller knows no leader of the quorum");
+    const char *why = raft_rollback(raft_node_raft(node->raft)) ? ROLLBACK_REASON : "this controller knows no leader of the quorum";
+    (void)snprintf(reason, CONTROLLER_REASON_MAX, "%s", has_leader ? "" : why);
     return has_leader;
 }

@@ -196,6 +196,22 @@ static void on_cluster(void *user, struct uuid cluster_id, struct uuid directory
     node->cluster_id = cluster_id;
 }
 
+static void on_terms(void *user, const struct term_history *committed)
+{
+    struct writer w;
+    writer_init(&w, 256);
+    term_history_write(committed, &w);
+    publish_bytes(user, METADATA_UPDATE_TERMS, w.buf, 0);
+    writer_deinit(&w);
+}
+
+static void on_rolled_back(void *user, const char *text)
+{
+    struct buf *bytes = buf_copy(slice_str(text));
+    publish_bytes(user, METADATA_UPDATE_ROLLBACK, bytes, 0);
+    buf_unref(bytes);
+}
+
 static bool is_node_removed(void *user, int32_t node_id)
 {
     const struct controller_node *node = user;
@@ -298,6 +314,8 @@ static enum err open_raft(struct controller_node *node)
         .take_snapshot = on_take_snapshot,
         .load_snapshot = on_load_snapshot,
         .leader = on_leader,
+        .terms = on_terms,
+        .rolled_back = on_rolled_back,
         .cluster = on_cluster,
         .is_removed = is_node_removed,
         .listen = listen_at_place,

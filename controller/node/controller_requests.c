@@ -6,6 +6,7 @@
 #include "controller/control/producer_ids.h"
 #include "controller/control/replication_control.h"
 #include "controller/control/tier_control.h"
+#include "controller/metadata/salvage.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
 #include "proto/pb.h"
@@ -111,9 +112,30 @@ static void decide_registration(struct operation *operation)
     skiff__outcome__init(&outcome);
     skiff__register_broker_response__init(&response);
     response.outcome = &outcome;
+    operation->forgotten_epoch = cluster_forgotten_epoch(&node->image, request);
     cluster_register_broker(&control, request, is_gone ? PREVIOUS_IS_GONE : PREVIOUS_MAY_LIVE, &response);
     operation->answer = pb_pack(&response.base);
     operation->broker_id = request->broker_id;
+}
+
+/* Only now is the epoch proof: a deposed controller does not know it either, but commits nothing. The broker gets no new epoch, so that its
+ * directories keep the proof. */
+static void halt_for_forgotten_epoch(struct operation *operation)
+{
+    struct controller_node *node = operation->controller;
+    Skiff__Outcome outcome;
+    Skiff__RegisterBrokerResponse response;
+    skiff__outcome__init(&outcome);
+    skiff__register_broker_response__init(&response);
+    outcome.error_code = KAFKA_NOT_CONTROLLER;
+    outcome.leader_id = RAFT_NOBODY;
+    response.outcome = &outcome;
+    buf_unref(operation->answer);
+    operation->answer = pb_pack(&response.base);
+    /* Each `skiff recover` that was forgotten has added a jump. The epoch itself says nothing: an adopted cluster goes on with Kafka's. */
+    int64_t jumps = (operation->forgotten_epoch - node->image.last_broker_epoch + SALVAGE_EPOCH_JUMP / 2) / SALVAGE_EPOCH_JUMP;
+    int64_t generation = raft_generation(raft_node_raft(node->raft)).number + jumps;
+    raft_node_on_rollback(node->raft, (int32_t)operation->broker_id, operation->index, (int32_t)min_i64(generation, RAFT_GENERATIONS_MAX));
 }
 
 static void registration_committed(struct operation *operation, int64_t now_us)
@@ -121,6 +143,10 @@ static void registration_committed(struct operation *operation, int64_t now_us)
     struct controller_node *node = operation->controller;
     const struct image_broker *broker = image_broker_get(&node->image, (int32_t)operation->broker_id);
     ASSERT(broker);
+    if (operation->forgotten_epoch > 0) {
+        halt_for_forgotten_epoch(operation);
+        return;
+    }
     heartbeats_on_registered(&node->heartbeats, broker, live_connection(operation), now_us);
     told_replicas_tell(&node->full, broker->id, NULL, 0);
     told_replicas_tell(&node->offline, broker->id, NULL, 0);

@@ -338,6 +338,8 @@ void raft_contacts_leader(struct raft_contacts *contacts, int32_t leader_id)
     if (leader_id != RAFT_NOBODY && contacts->is_waiting) end_waiting(contacts);
 }
 
+void raft_contacts_stop_waiting(struct raft_contacts *contacts) { env_timer_clear(contacts->env, &contacts->timer); }
+
 void raft_contacts_view(const struct raft_contacts *contacts, struct raft_quorum_view *view)
 {
     *view = (struct raft_quorum_view){.leader_id = contacts->leader_id};

@@ -24,6 +24,8 @@ bool raft_contacts_answered(struct raft_contacts *contacts, int32_t node_id, con
                             bool is_unborn);
 /* The leader that this node knows, or RAFT_NOBODY. Log lines come only after the first call. */
 void raft_contacts_leader(struct raft_contacts *contacts, int32_t leader_id);
+/* For a node that has halted: the log must end with the reason for that, and not with lines about the missing leader. */
+void raft_contacts_stop_waiting(struct raft_contacts *contacts);
 /* The seeds have answered with these node ids. */
 void raft_contacts_set_listed(struct raft_contacts *contacts, const struct raft_voters *listed);
 /* That controller is of the same cluster, but of another generation. */

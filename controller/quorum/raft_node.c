@@ -29,14 +29,17 @@
 #define TRAILING_ENTRIES    1000      /* a follower that was away for a moment needs no snapshot */
 #define UNCOMMITTED_MAX     10000     /* entries: beyond that the majority is not keeping up, and the proposer must wait */
 /* After a snapshot that could not be written the next try waits so long, then twice that: making one takes time on a full volume, too. */
-#define SNAPSHOT_RETRY_US       ((struct backoff){1000000, 300000000})
-#define LARGE_ENTRY_BYTES       (32 << 10)
-#define BURST_GAP_US            1000000
-#define SNAPSHOT_FACTOR         2 /* the log may grow to this many snapshots before the next one */
+#define SNAPSHOT_RETRY_US ((struct backoff){1000000, 300000000})
+#define LARGE_ENTRY_BYTES (32 << 10)
+#define BURST_GAP_US      1000000
+#define SNAPSHOT_FACTOR   2 /* the log may grow to this many snapshots before the next one */
+
+#define FOUNDINGS_TELL_AGAIN_US 60000000
 
 struct raft_event raft_node_event(struct raft_node *node, enum raft_event_type type)
 {
-    return (struct raft_event){.type = type, .now_us = env_now_us(node->env), .random = env_random64(node->env)};
+    return (struct raft_event){
+        .type = type, .now_us = env_now_us(node->env), .wall_ms = env_wall_ms(node->env), .random = env_random64(node->env)};
 }
 
 static void fail_raft(struct raft_node *node, enum err err, const char *text)
@@ -77,6 +80,28 @@ static void tell_leader(struct raft_node *node)
     log_line(env_logger(node->env), LOG_INFO, "raft", "%s, term %" PRId64 ", leader %d%s", raft_role_name(status.role), status.term,
              leader.id, leader.is_self ? ", serving" : "");
     if (node->callbacks.leader) node->callbacks.leader(node->callbacks.user, &leader, env_now_us(node->env));
+}
+
+static void tell_terms(struct raft_node *node)
+{
+    const struct term_history *committed = raft_committed_terms(node->raft);
+    int64_t term = term_history_last(committed).term;
+    if (term == node->told_term) return;
+    node->told_term = term;
+    if (node->callbacks.terms) node->callbacks.terms(node->callbacks.user, committed);
+}
+
+static void tell_rollback(struct raft_node *node)
+{
+    char text[ROLLBACK_TEXT_MAX];
+    if (!raft_stays_halted(node->raft)) return;
+    raft_rollback_describe(raft_rollback(node->raft), text);
+    if (strcmp(text, node->told_rollback) == 0) return;
+    memcpy(node->told_rollback, text, sizeof text);
+    raft_contacts_stop_waiting(node->contacts);
+    env_mark(node->env, "a node halted for a rollback");
+    log_line(env_logger(node->env), LOG_ERROR, "raft", "%s (docs/operate/runbook.md#skiffmetadatarolledback)", text);
+    if (node->callbacks.rolled_back) node->callbacks.rolled_back(node->callbacks.user, text);
 }
 
 /* `bytes` NULL: there is no snapshot yet. */
@@ -144,6 +169,7 @@ static void apply_raft(struct raft_node *node)
     if (node->is_applying) return;
     node->is_applying = true;
     while (!node->has_failed) {
+        tell_terms(node);
         if (node->must_load)
             load_snapshot(node);
         else if (node->applied_index < raft_commit_index(node->raft))
@@ -156,6 +182,7 @@ static void apply_raft(struct raft_node *node)
         raft_voters_check_config(node);
         take_raft_snapshot(node);
         tell_leader(node);
+        tell_rollback(node);
     }
     node->is_applying = false;
 }
@@ -173,14 +200,14 @@ static void tell_loss(struct raft_node *node, const struct raft_actions *actions
 }
 
 /* A broker that has worked with the old quorum may have partitions that the new one does not know. If it were given the new metadata now,
- * it would take them for deleted. At a start it keeps their logs instead. So a process that has known a leader ends. */
+ * it would take them for deleted. At a start it keeps their logs instead. So a process that has known a leader, or has halted, ends. */
 static void leave_old_generation(struct raft_node *node, uint64_t write)
 {
     log_line(env_logger(node->env), LOG_WARN, "raft",
              "`skiff recover` has made a new quorum for this cluster (generation %u). This node gives up its metadata, and its vote if it "
              "had one, and takes the metadata of the new quorum",
              raft_generation(node->raft).number);
-    if (node->has_found_leader) node->last_write = write;
+    if (node->has_found_leader || node->told_rollback[0]) node->last_write = write;
 }
 
 /* Warns of a controller that has lost entries, if its version does not find that out by itself. */
@@ -243,6 +270,7 @@ static void on_raft_turn_end(struct env_turn_end *turn_end, int64_t now_us)
         struct raft_event event = raft_node_event(node, RAFT_REPLICATE);
         raft_node_process(node, &event);
     }
+    if (!node->has_failed) raft_store_note_committed(node->store, raft_committed_terms(node->raft));
     if (!node->has_failed) raft_store_flush(node->store);
     if (node->has_failed && node->failure_text) {
         const char *text = node->failure_text;
@@ -336,6 +364,23 @@ static void note_peer_answer(struct raft_node *node, int32_t peer_id, const stru
         fail_raft(node, ERR_INVALID, "the controllers that its config names belong to another cluster");
 }
 
+/* As for another cluster, only a broker that has not found its own ends. */
+static void tell_other_founding(struct raft_node *node, int32_t peer_id)
+{
+    const struct logger *logger = env_logger(node->env);
+    if (node->foundings_told_us == 0 || env_now_us(node->env) - node->foundings_told_us >= FOUNDINGS_TELL_AGAIN_US) {
+        node->foundings_told_us = env_now_us(node->env);
+        log_line(
+            logger, LOG_ERROR, "raft",
+            "node %d has this cluster's id, but one of the two has the data of an earlier cluster with that id. Empty the directories "
+            "of the nodes whose data you do not want. If the controllers have lost their disks, run `skiff recover` on a node that has "
+            "not (docs/operate/scaling.md#recover-from-a-lost-majority)",
+            peer_id);
+    }
+    if (!has_controller_listener(node) && !node->has_found_leader)
+        fail_raft(node, ERR_INVALID, "the controllers that its config names belong to another cluster with the same id");
+}
+
 static void take_raft_message(struct raft_node *node, const struct raft_message *message, const struct raft_card *card, int32_t peer_id)
 {
     struct uuid own = raft_cluster_id(node->raft);
@@ -345,6 +390,11 @@ static void take_raft_message(struct raft_node *node, const struct raft_message 
     bool are_born = !uuid_is_zero(own) && !uuid_is_zero(message->cluster_id);
     bool is_foreign = are_born && !uuid_equal(own, message->cluster_id);
     bool is_outdated = are_born && !is_foreign && theirs.number <= ours.number && (theirs.number != ours.number || theirs.tag != ours.tag);
+    if (raft_is_of_other_founding(node->raft, message)) {
+        tell_other_founding(node, message->from.id);
+        is_foreign = true;
+        is_outdated = false;
+    }
     if (is_outdated) raft_contacts_other_generation(node->contacts, peer_id, theirs.number, ours.number);
     if (!is_foreign && !is_outdated) raft_addresses_hear(node->addresses, message, card, peer_id, event.now_us);
     const char *obstacle = node->config.meeting ? raft_meeting_hear(node, message, card) : NULL;
@@ -446,6 +496,7 @@ static void make_raft_config(const struct raft_node *node, struct raft_config *c
 {
     *config = (struct raft_config){
         .self = {node->config.node_id, node->identity.directory_id},
+        .is_broker_only = node->config.advertised.port == 0 && !raft_listed_address(&node->config, node->config.node_id),
         .seed_count = raft_count_seeds(node->config.seeds),
         .expected_cluster_id = node->config.expected_cluster_id,
         .proposed_cluster_id = node->identity.proposed_cluster_id,
@@ -550,6 +601,7 @@ enum err raft_node_create(struct env *env, const struct raft_node_config *config
         struct raft_peers_handler handler = {node, on_raft_answered, on_send_failed, on_broken};
         node->identity = recovered.identity;
         make_raft_config(node, &raft_config);
+        recovered.raft.witnessed = config->witnessed;
         node->raft = raft_create(&raft_config, &recovered.raft, env_now_us(env), env_random64(env));
         node->addresses = raft_addresses_create(&node->config, node->raft);
         node->peers = raft_peers_create(env, config->dialer, config->node_id, node->addresses, &handler);
@@ -621,6 +673,14 @@ void raft_node_transfer(struct raft_node *node)
 }
 
 void raft_node_on_silence(struct raft_node *node, int32_t node_id) { on_broken(node, node_id, env_now_us(node->env)); }
+
+void raft_node_on_rollback(struct raft_node *node, int32_t broker_id, int64_t index, int32_t generation)
+{
+    struct raft_event event = raft_node_event(node, RAFT_ROLLED_BACK);
+    event.rollback = &(struct raft_rollback){
+        .fork_index = index, .highest_index = generation * RAFT_GENERATION_INDEXES, .witness_id = broker_id, .keeper.id = RAFT_NOBODY};
+    raft_node_process(node, &event);
+}
 
 void raft_node_status(const struct raft_node *node, struct raft_status *status) { raft_status(node->raft, status); }
 

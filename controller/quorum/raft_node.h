@@ -56,6 +56,7 @@ struct raft_node_config {
     struct uuid formatted_id;           /* the directory.id in meta.properties, or zero */
     struct uuid expected_cluster_id;    /* of the records on this node, or zero; an empty directory then joins no other cluster */
     struct uuid proposed_cluster_id;    /* from `storage format`, or zero: a random one */
+    struct term_history witnessed;      /* what the log directories say was committed */
     int64_t heartbeat_ms;               /* 0 in one of these three: its default */
     int64_t election_timeout_ms;
     int64_t fetch_timeout_ms;
@@ -99,6 +100,10 @@ struct raft_node_callbacks {
     /* Leadership has changed, or what this node knows of it. If this node has lost it, entries that were proposed and are not committed may
      * still be committed, or not. The owner must forget them. */
     void (*leader)(void *user, const struct raft_node_leader *leader, int64_t now_us);
+    /* Optional. Called before the first entry of each term is applied. The history is borrowed. */
+    void (*terms)(void *user, const struct term_history *committed);
+    /* Optional. This node has halted for a rollback of the metadata. Called again if the advice changes. */
+    void (*rolled_back)(void *user, const char *text);
     /* The cluster's id is known. Called once per start. */
     void (*cluster)(void *user, struct uuid cluster_id, struct uuid directory_id, int64_t now_us);
     /* Optional. Whether an operator has removed this node from the cluster. Then only an operator gives it a vote. */
@@ -135,6 +140,8 @@ void raft_node_transfer(struct raft_node *node);
 /* That node or its kernel no longer answers. This counts as a broken connection: a follower campaigns, and gets no vote from controllers
  * that still hear the leader. */
 void raft_node_on_silence(struct raft_node *node, int32_t node_id);
+/* That broker was given something which the metadata does not know, although entry `index` was committed later. The node halts. */
+void raft_node_on_rollback(struct raft_node *node, int32_t broker_id, int64_t index, int32_t generation);
 /* All nodes understand entries with addresses (skiff.version 3). Until then only the disk of a voter can be replaced. */
 void raft_node_allow_changes(struct raft_node *node);
 /* Begins to make these the voters. New ones must be learners. */

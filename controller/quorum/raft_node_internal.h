@@ -9,6 +9,7 @@
 #include "common/log_limit.h"
 #include "controller/quorum/raft_addresses.h"
 #include "controller/quorum/raft_store.h"
+#include "controller/quorum/rollback_proof.h"
 
 struct raft_node {
     struct env *env;
@@ -30,7 +31,10 @@ struct raft_node {
     int64_t snapshot_at_us, snapshot_delay_us; /* after a snapshot that could not be written: when to try again, and the wait */
     int64_t burst_ends_us;                     /* until then, more large entries are likely to follow */
     struct raft_node_leader told_leader;
+    int64_t told_term; /* the last one that callbacks.terms() had */
+    char told_rollback[ROLLBACK_TEXT_MAX];
     struct log_limit refusals;
+    int64_t foundings_told_us; /* 0: never */
     bool has_told_cluster;
     bool has_found_leader; /* since the start */
     bool is_started;

@@ -26,6 +26,7 @@ struct outgoing_chunk {
     struct raft_outbox *outbox; /* NULL: destroyed meanwhile */
     struct raft_message message;
     struct raft_membership membership;
+    struct term_history history;
 };
 
 struct raft_outbox {
@@ -146,6 +147,8 @@ static void deliver_chunk(struct raft_outbox *outbox, const struct raft_message 
     chunk->message = *message;
     chunk->membership = *message->snapshot.membership;
     chunk->message.snapshot.membership = &chunk->membership;
+    chunk->history = *message->history;
+    chunk->message.history = &chunk->history;
     chunk->read.done = on_chunk_read;
     chunk->read.dropped = on_chunk_dropped;
     list_push_back(&outbox->chunks, &chunk->list_node);

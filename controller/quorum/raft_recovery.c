@@ -3,12 +3,11 @@
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/mem.h"
+#include "controller/metadata/salvage.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/quorum/raft_store_internal.h"
 
-/* What one generation has room for: a thousand entries a second for 30 years, an election a minute for as long. */
-#define INDEXES_OF_GENERATION INT64_C(1000000000000)
-#define TERMS_OF_GENERATION   INT64_C(20000000)
+#define TERMS_OF_GENERATION INT64_C(20000000) /* room for an election a minute for 30 years */
 
 enum err raft_recovery_open(struct raft_recovery *recovery, struct env *env, const struct raft_node_config *config)
 {
@@ -18,7 +17,7 @@ enum err raft_recovery_open(struct raft_recovery *recovery, struct env *env, con
     enum err err = raft_store_open(env, config->directory, config->node_id, UUID_ZERO, &none, &recovery->store, found);
     if (err != ERR_OK) return err;
     struct raft_config idle = {
-        .self = {config->node_id, found->identity.directory_id}, .seed_count = 1, .heartbeat_us = 1, .fetch_timeout_us = 2};
+        .self = {found->identity.node_id, found->identity.directory_id}, .seed_count = 1, .heartbeat_us = 1, .fetch_timeout_us = 2};
     recovery->raft = raft_create(&idle, &found->raft, 0, 0);
     recovery->addresses = raft_addresses_create(config, recovery->raft);
     if (found->snapshot_bytes) recovery->state = raft_addresses_take_from(recovery->addresses, buf_slice(found->snapshot_bytes));
@@ -45,10 +44,23 @@ enum err raft_recovery_replay(const struct raft_recovery *recovery, struct image
     return err;
 }
 
-int32_t raft_recovery_generations_passed(const struct raft_recovery *recovery)
+uint32_t raft_recovery_next_generation(const struct raft_recovery *recovery)
 {
-    int64_t next = (int64_t)raft_generation(recovery->raft).number + 1;
-    return (int32_t)max_i64(min_i64(next, RAFT_GENERATIONS_MAX) - raft_last_index(recovery->raft) / INDEXES_OF_GENERATION, 1);
+    const struct raft_hard_state *hard = &recovery->found.raft.hard_state;
+    int64_t witnessed = min_i64(hard->rollback.highest_index / RAFT_GENERATION_INDEXES, RAFT_GENERATIONS_MAX);
+    return (uint32_t)max_i64(hard->generation.number, witnessed) + 1;
+}
+
+void raft_recovery_salvage(const struct raft_recovery *recovery, const struct raft_recovery *source, struct image *image,
+                           struct node_ids lost, const struct config *file)
+{
+    /* More than one generation has passed if the source has only heard of the last one. */
+    int64_t next = min_i64(raft_recovery_next_generation(recovery), RAFT_GENERATIONS_MAX);
+    image_salvage(image, (int32_t)max_i64(next - raft_last_index(source->raft) / RAFT_GENERATION_INDEXES, 1), lost, file);
+    const struct raft_rollback *rollback = raft_rollback(recovery->raft);
+    if (!rollback) return;
+    bool has_original = raft_rollback(source->raft) && raft_has_original(source->raft);
+    image_salvage_rollback(image, &rollback->diverged, rollback->keeper.has_original && !has_original, lost);
 }
 
 static enum err write_first_snapshot(struct raft_store *store, const struct raft_snapshot *snapshot, struct slice state)
@@ -76,14 +88,14 @@ enum err raft_recovery_commit(struct raft_recovery *recovery, struct slice state
 {
     struct raft_store *store = recovery->store;
     const struct raft_hard_state *before = &recovery->found.raft.hard_state;
-    if (before->generation.number >= RAFT_GENERATIONS_MAX) return ERR_LIMIT;
-    uint32_t number = before->generation.number + 1;
+    uint32_t number = raft_recovery_next_generation(recovery);
+    if (number > RAFT_GENERATIONS_MAX) return ERR_LIMIT;
     struct raft_hard_state hard = {.term = max_i64(number * TERMS_OF_GENERATION, before->term + 1),
                                    .vote = RAFT_NO_MEMBER,
                                    .cluster_id = before->cluster_id,
                                    .generation = {number, (uint32_t)env_random64(store->env)}};
     struct raft_snapshot snapshot = {
-        .index = max_i64(number * INDEXES_OF_GENERATION, raft_last_index(recovery->raft) + 1),
+        .index = max_i64(number * RAFT_GENERATION_INDEXES, raft_last_index(recovery->raft) + 1),
         .term = hard.term,
         .size = (int64_t)state.n,
         .membership.current = {1, {{store->state.identity.node_id, store->state.identity.directory_id}}},
@@ -122,7 +134,7 @@ enum err raft_recovery_plant(struct env *env, const char *directory, const struc
                                    .cluster_id = planting->cluster_id,
                                    .generation = {1, tag_of_planting(planting, buf_slice(bytes))}};
     struct raft_snapshot snapshot = {
-        .index = INDEXES_OF_GENERATION, .term = hard.term, .size = (int64_t)bytes->size, .membership.current = planting->voters};
+        .index = RAFT_GENERATION_INDEXES, .term = hard.term, .size = (int64_t)bytes->size, .membership.current = planting->voters};
     err = begin_generation(store, &hard, &snapshot, buf_slice(bytes));
     buf_unref(bytes);
     raft_store_forget(&found);

@@ -9,6 +9,7 @@
 #ifndef SKIFF_CONTROLLER_QUORUM_RAFT_RECOVERY_H
 #define SKIFF_CONTROLLER_QUORUM_RAFT_RECOVERY_H
 
+#include "common/config/config.h"
 #include "controller/metadata/replay.h"
 #include "controller/quorum/raft_addresses.h"
 #include "controller/quorum/raft_store.h"
@@ -27,8 +28,12 @@ NODISCARD enum err raft_recovery_open(struct raft_recovery *recovery, struct env
 struct uuid raft_recovery_directory_id(const struct raft_recovery *recovery);
 /* Fills the empty image. Also with entries that may not have been committed: this node cannot know that they were not. */
 NODISCARD enum err raft_recovery_replay(const struct raft_recovery *recovery, struct image *image, char why[static REPLAY_ERROR_MAX]);
-/* How many generations the new one is after the one that wrote the log. More than one, if this node has only heard of the last one. */
-int32_t raft_recovery_generations_passed(const struct raft_recovery *recovery);
+/* After a rollback it also lies beyond the generations that a witness has seen. */
+uint32_t raft_recovery_next_generation(const struct raft_recovery *recovery);
+/* Turns the image, which was replayed from `source`, into the first of the next generation of `recovery` (controller/metadata/salvage.h).
+ * The two differ only if the node with the best metadata is no controller. */
+void raft_recovery_salvage(const struct raft_recovery *recovery, const struct raft_recovery *source, struct image *image,
+                           struct node_ids lost, const struct config *file);
 /* `state` is the owner's state at the beginning of the new log. ERR_LIMIT: too many generations. */
 NODISCARD enum err raft_recovery_commit(struct raft_recovery *recovery, struct slice state);
 void raft_recovery_close(struct raft_recovery *recovery);

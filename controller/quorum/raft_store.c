@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define RETRY_US       ((struct backoff){100000, 5000000}) /* how long a volume may have space again before the log uses it */
-#define RESERVE_US     10000000 /* before another attempt to reserve space */
+#define RETRY_US   ((struct backoff){100000, 5000000}) /* how long a volume may have space again before the log uses it */
+#define RESERVE_US 10000000                            /* before another attempt to reserve space */
 
 struct operation *store_operation_create(struct raft_store *store)
 {
@@ -193,6 +193,8 @@ static enum err recover_raft_store(struct raft_store *store, int32_t node_id, st
     }
     err = store_state_open(&store->state, store->env, store->directory, node_id, proposed_cluster_id, &recovered->raft.hard_state);
     if (err != ERR_OK) return err;
+    store_state_read_history(&store->state, &recovered->raft.committed);
+    store->noted_index = term_history_last(&recovered->raft.committed).last;
     err = store_snapshot_open(&store->snapshot, store->env, store->directory, &recovered->snapshot_bytes);
     if (err == ERR_OK)
         err = store_log_open(&store->log, store->env, store->directory, &store->snapshot.current, &entries, &recovered->raft.first_index,
@@ -372,6 +374,14 @@ void raft_store_flush(struct raft_store *store)
     store->retry_us = RETRY_US.first;
     tell_space(store);
     if (was_full) store->callbacks.full(store->callbacks.user, false, now_us);
+}
+
+void raft_store_note_committed(struct raft_store *store, const struct term_history *history)
+{
+    int64_t index = term_history_last(history).last;
+    if (index == store->noted_index || store->has_failed || MUTANT("restart_forgets_commits")) return;
+    store->noted_index = index;
+    store_state_write_history(&store->state, history);
 }
 
 const char *raft_store_directory(const struct raft_store *store) { return store->directory; }

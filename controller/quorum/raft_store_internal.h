@@ -51,6 +51,7 @@ struct raft_store {
     uint64_t write_under_way; /* 0: no commit is under way */
     bool has_state_under_way;
     struct operation *commit;
+    int64_t noted_index; /* the end of the history in quorum-state */
 
     struct snapshot_job own, leaders;
 

@@ -4,6 +4,7 @@
 #include "common/crc32c.h"
 #include "common/reader.h"
 #include "common/writer.h"
+#include "controller/quorum/rollback_proof.h"
 #include "controller/raft/raft_membership.h"
 
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #define STATE_VERSION 1
 #define SLOT_BYTES    4096 /* a page each: a torn page is one slot */
 #define CONTENT_BYTES 512  /* what is used of it; the voters fit */
+#define HISTORY_AT    (2L * SLOT_BYTES)
 
 static void write_uuid(struct writer *w, struct uuid uuid) { writer_bytes(w, slice_make(uuid.bytes, 16)); }
 static struct uuid read_state_uuid(struct reader *r)
@@ -51,6 +53,7 @@ enum err store_state_write(struct store_state *state, const struct raft_hard_sta
     /* Older versions have padding here, which is zero like the first generation. */
     writer_u32(&w, hard_state->generation.number);
     writer_u32(&w, hard_state->generation.tag);
+    raft_rollback_write(&hard_state->rollback, &w);
     size_t padding = CONTENT_BYTES - 4 - writer_size(&w);
     memset(writer_reserve(&w, padding), 0, padding);
     writer_u32(&w, crc32c(writer_slice(&w)));
@@ -87,7 +90,8 @@ static bool parse_slot(struct slice bytes, struct slot *slot)
     for (uint32_t i = 0; i < count; i++) slot->hard_state.founders.voters[i] = read_member(&r);
     slot->hard_state.generation.number = reader_u32(&r);
     slot->hard_state.generation.tag = reader_u32(&r);
-    return reader_ok(&r) && slot->hard_state.term >= 0 && raft_voters_are_valid(&slot->hard_state.founders);
+    return raft_rollback_read(&slot->hard_state.rollback, &r) && slot->hard_state.term >= 0 &&
+           raft_voters_are_valid(&slot->hard_state.founders);
 }
 
 static enum err create_state(struct store_state *state, int32_t node_id, struct uuid proposed_cluster_id,
@@ -110,7 +114,7 @@ static enum err load_state(struct store_state *state, const char *path, int32_t 
     ASSERT(is_whole[0] || is_whole[1]);
     const struct slot *slot = is_whole[0] ? &slots[0] : &slots[1];
     if (is_whole[0] && is_whole[1] && slots[1].sequence > slots[0].sequence) slot = &slots[1];
-    if (slot->identity.node_id != node_id) {
+    if (slot->identity.node_id != node_id && node_id != RAFT_NOBODY) {
         log_line(env_logger(state->env), LOG_ERROR, "raft", "%s belongs to node %d, but node.id is %d: give each node its own log.dirs",
                  path, slot->identity.node_id, node_id);
         return ERR_CORRUPT;
@@ -161,6 +165,26 @@ enum err store_state_open(struct store_state *state, struct env *env, const char
     }
     if (err != ERR_OK) store_state_close(state);
     return err;
+}
+
+void store_state_write_history(const struct store_state *state, const struct term_history *history)
+{
+    struct writer w;
+    writer_init(&w, TERM_HISTORY_BYTES_MAX);
+    term_history_write(history, &w);
+    struct slice content = writer_slice(&w);
+    enum err err = env_pwritev(state->env, state->file, &content, 1, HISTORY_AT);
+    if (err != ERR_OK) log_line(env_logger(state->env), LOG_DEBUG, "raft", "cannot note what is committed: %s", err_text(err));
+    writer_deinit(&w);
+}
+
+void store_state_read_history(const struct store_state *state, struct term_history *history)
+{
+    uint8_t bytes[TERM_HISTORY_BYTES_MAX];
+    size_t size = 0;
+    enum err err = env_pread_wait(state->env, state->file, bytes, sizeof bytes, HISTORY_AT, &size);
+    if (!term_history_parse(history, slice_make(bytes, err == ERR_OK ? size : 0)))
+        log_line(env_logger(state->env), LOG_DEBUG, "raft", "quorum-state does not say what is committed");
 }
 
 void store_state_close(struct store_state *state)

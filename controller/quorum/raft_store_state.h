@@ -2,7 +2,10 @@
  *
  * It has two slots, 4 KiB apart, which are written in turn, each with a sequence number and a CRC-32C. If a crash tears a write, the other
  * slot is as it was. So one commit of one file is enough, without a temporary file or a rename. A slot is written only after the one before
- * is durable. */
+ * is durable.
+ *
+ * A third page says which terms are known to be committed. It changes with each commit, and is not flushed for its own sake: after a
+ * power cut it may be behind or torn, and the node then notices fewer rollbacks. */
 #ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
 #define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
 
@@ -16,11 +19,14 @@ struct store_state {
 };
 
 /* Reads it, or draws an identity and writes the first slot without a commit (identity.is_new). ERR_CORRUPT: neither slot is whole,
- * or the directory belongs to another node id. */
+ * or the directory belongs to another node id. RAFT_NOBODY stands for any id. */
 NODISCARD enum err store_state_open(struct store_state *state, struct env *env, const char *directory, int32_t node_id,
                                     struct uuid proposed_cluster_id, struct raft_hard_state *hard_state);
 void store_state_close(struct store_state *state);
 NODISCARD enum err store_state_write(struct store_state *state, const struct raft_hard_state *hard_state);
+void store_state_write_history(const struct store_state *state, const struct term_history *history);
+/* The history is empty if it cannot be read. */
+void store_state_read_history(const struct store_state *state, struct term_history *history);
 /* The last write is durable. */
 static inline void store_state_durable(struct store_state *state) { state->durable_sequence++; }
 

@@ -4,6 +4,7 @@
 #include "common/crc32c.h"
 #include "common/mem.h"
 #include "controller/quorum/raft_addresses.h"
+#include "controller/quorum/rollback_proof.h"
 #include "controller/raft/raft_membership.h"
 #include "gen/raft.pb-c.h"
 #include "proto/pb.h"
@@ -73,7 +74,12 @@ static struct buf *pack(const struct raft_message *message, Skiff__RaftEnvelope 
     envelope->generation = message->generation.number;
     envelope->generation_tag = message->generation.tag;
     envelope->term = message->term;
+    envelope->founding = message->founding;
+    struct writer history = {0};
+    if (message->history) term_history_write(message->history, &history);
+    envelope->history = bytes_of(writer_slice(&history).p, writer_size(&history));
     struct buf *buf = pb_pack(&envelope->base);
+    writer_deinit(&history);
     envelope->from = envelope->to = NULL;
     return buf;
 }
@@ -95,7 +101,12 @@ static struct buf *encode_probe(const struct raft_message *message)
     bool is_answer = message->type == RAFT_PROBE_ANSWER;
     envelope.body_case = is_answer ? SKIFF__RAFT_ENVELOPE__BODY_PROBE_ANSWER : SKIFF__RAFT_ENVELOPE__BODY_PROBE;
     envelope.probe = &probe;
-    return pack(message, &envelope);
+    struct writer rollback = {0};
+    if (message->probe.rollback.fork_index != 0) raft_rollback_write(&message->probe.rollback, &rollback);
+    probe.rollback = bytes_of(writer_slice(&rollback).p, writer_size(&rollback));
+    struct buf *buf = pack(message, &envelope);
+    writer_deinit(&rollback);
+    return buf;
 }
 
 static struct buf *encode_append(const struct raft_message *message)
@@ -332,6 +343,8 @@ static bool decode_probe(const Skiff__RaftProbe *in, struct raft_message *messag
     message->probe.is_born = in->is_born;
     message->probe.outside_index = in->outside_index;
     message->probe.outside_term = in->outside_term;
+    struct reader rollback = reader_make(pb_slice(in->rollback));
+    if (in->rollback.len > 0 && !raft_rollback_read(&message->probe.rollback, &rollback)) return false;
     return get_uuid(in->proposed_cluster_id, &message->probe.proposed_cluster_id) && get_member(in->leader, &message->probe.leader) &&
            get_voters(in->n_voters, in->voters, &message->probe.voters);
 }
@@ -461,8 +474,11 @@ bool raft_wire_decode(struct slice bytes, struct arena *arena, struct raft_messa
                     get_uuid(in->cluster_id, &message->cluster_id) && message->from.id >= 0 && !uuid_is_zero(message->from.directory_id) &&
                     is_number(in->term) && in->generation <= RAFT_GENERATIONS_MAX;
     message->term = in->term;
+    message->founding = in->founding;
     message->generation = (struct raft_generation){in->generation, in->generation_tag};
     if (in->card) decode_card(in->card, message->from.id, &parts->card);
+    bool has_entries = in->body_case == SKIFF__RAFT_ENVELOPE__BODY_APPEND || in->body_case == SKIFF__RAFT_ENVELOPE__BODY_SNAPSHOT;
+    if (has_entries && term_history_parse(&parts->history, pb_slice(in->history))) message->history = &parts->history;
     if (is_sound && decode_body(in, arena, message, parts)) return true;
     raft_wire_release(parts);
     return false;

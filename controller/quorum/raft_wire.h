@@ -13,6 +13,7 @@ struct buf *raft_wire_encode_card(const struct raft_card *card);
 /* A decoded message borrows from the bytes, the arena and `parts`. */
 struct raft_wire_parts {
     struct raft_membership membership;
+    struct term_history history;
     struct raft_entry *entries; /* each with a reference of its bytes */
     uint32_t count;
     struct raft_card card; /* all zero: the message has none */

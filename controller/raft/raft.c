@@ -25,6 +25,7 @@
  *     FOLLOWER <-> LEARNER          raft_become_follower          raft_follower.c: the membership changed
  *     FOLLOWER -> LEARNER           raft_become_follower          raft_probe.c: told that it was removed
  *     any but UNBORN -> LEARNER     raft_become_another           the disk has lost what it had confirmed; a later generation
+ *     any but UNBORN -> halted      raft_become_follower          raft_rollback.c: a FOLLOWER or LEARNER that takes no leader
  *     FOLLOWER -> PRE_CANDIDATE     raft_become_pre_candidate     raft_election.c: deadline
  *     PRE_CANDIDATE -> CANDIDATE    raft_become_candidate         raft_election.c: tally, TIMEOUT_NOW, one voter
  *     CANDIDATE -> LEADER           raft_become_leader            raft_election.c: tally
@@ -42,7 +43,8 @@
  *     R7  A restarted leader is a follower, and the next term that it leads is a later one (R-ELEC).
  *     R8  For each peer of a leader 0 <= match < next, and match is not beyond the leader's log.
  *     R9  At most one membership entry is not committed (R-CONF).
- *     R10 Terms in the log never decrease, and none is above the node's own term. */
+ *     R10 Terms in the log never decrease, and none is above the node's own term.
+ *     R11 A node with proof of a rollback has no leader, and does not campaign (R-ROLLBACK). */
 #include "common/array.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -104,6 +106,7 @@ void raft_commit_to(struct raft *raft, int64_t index)
     struct raft_actions *actions = raft->actions;
     if (actions->committed_to < actions->committed_from) actions->committed_from = raft->commit_index + 1;
     actions->committed_to = index;
+    raft_note_committed(raft, raft->commit_index + 1, index);
     raft->commit_index = index;
 }
 
@@ -128,6 +131,7 @@ struct raft_message raft_message_make(const struct raft *raft, enum raft_message
         .from = raft->config.self,
         .to = to,
         .cluster_id = raft_cluster_id(raft),
+        .founding = raft_founding(raft),
         .generation = raft->hard.generation,
         .term = raft->hard.term,
     };
@@ -326,6 +330,8 @@ static void receive_probe(struct raft *raft, const struct raft_message *message)
     /* The peer answers like this what it cannot serve yet: for the leader that is a request without an answer. */
     if (raft->role == RAFT_LEADER && message->type == RAFT_PROBE_ANSWER) raft_leader_on_send_failed(raft, message->from.id);
     if (is_foreign(raft, message)) return;
+    if (!uuid_is_zero(message->cluster_id)) raft_rollback_take(raft, &message->probe.rollback);
+    if (raft_is_halted(raft)) return;
     if (raft->role == RAFT_UNBORN)
         raft_birth_hear(raft, message);
     else if (message->probe.is_born && !uuid_is_zero(message->cluster_id))
@@ -345,6 +351,7 @@ static bool admit_generation(struct raft *raft, const struct raft_message *messa
     if (other.number <= own.number) return other.number == own.number && other.tag == own.tag;
     raft->hard.generation = other;
     raft->hard.founders.count = 0;
+    raft->hard.rollback = (struct raft_rollback){0};
     raft->actions->is_superseded = true;
     raft_become_another(raft);
     raft_set_leader(raft, RAFT_NO_MEMBER);
@@ -398,6 +405,10 @@ static void refuse_old_term(struct raft *raft, const struct raft_message *messag
 static void step_message(struct raft *raft, const struct raft_message *message)
 {
     ASSERT(message->type < RAFT_MESSAGE_TYPES);
+    if (raft_is_of_other_founding(raft, message)) {
+        if (!raft_message_is_request(message->type) && raft->role == RAFT_LEADER) raft_leader_on_send_failed(raft, message->from.id);
+        return;
+    }
     if (!admit_generation(raft, message)) return;
     if (message->type == RAFT_PROBE || message->type == RAFT_PROBE_ANSWER) {
         receive_probe(raft, message);
@@ -408,7 +419,7 @@ static void step_message(struct raft *raft, const struct raft_message *message)
         return;
     }
     /* Messages of another cluster, of an unborn node, or for another disk have no effect. */
-    if (is_foreign(raft, message) || uuid_is_zero(message->cluster_id)) return;
+    if (is_foreign(raft, message) || uuid_is_zero(message->cluster_id) || raft_is_halted(raft)) return;
     if (is_for_another_directory(raft, message)) {
         hear_of_other_directory(raft, message);
         return;
@@ -427,11 +438,13 @@ static void step_message(struct raft *raft, const struct raft_message *message)
     }
     if (is_from_leader(message->type)) {
         if (raft->role == RAFT_LEADER && message->term == raft->hard.term) return; /* two leaders of a term: not from us */
+        if (!raft_admit_leader(raft, message)) return;
         if (message->request) {                                                    /* not an answer to a FOLLOW: we are a voter */
             raft->is_disowned = false;
             raft->seat_term = message->term;
         }
         raft_become_follower(raft, message->term, message->from);
+        raft_truncate_other_leaders_entries(raft, message);
     } else if (message->term > raft->hard.term) {
         raft_become_follower(raft, message->term, RAFT_NO_MEMBER);
     }
@@ -442,6 +455,10 @@ static void step_message(struct raft *raft, const struct raft_message *message)
 
 static void tick(struct raft *raft)
 {
+    if (raft_is_halted(raft)) {
+        raft_halted_tick(raft);
+        return;
+    }
     switch (raft->role) {
     case RAFT_UNBORN: raft_birth_tick(raft); break;
     case RAFT_LEARNER: raft_learner_tick(raft); break;
@@ -498,6 +515,7 @@ static void dispatch_raft(struct raft *raft, const struct raft_event *event)
     case RAFT_CHANGE: raft->actions->change = raft_change_begin(raft, event->change.voters, event->change.addresses); break;
     case RAFT_ASK: raft_send_probe(raft, event->node_id); break;
     case RAFT_LISTED: raft_birth_set_listed(raft, event->listed); break;
+    case RAFT_ROLLED_BACK: raft_rollback_take(raft, event->rollback); break;
     }
 }
 
@@ -507,6 +525,7 @@ static void begin_raft(struct raft *raft, const struct raft_event *event, struct
     *actions = (struct raft_actions){.persist.append_from = 1, .committed_from = 1, .forgetful_id = RAFT_NOBODY};
     raft->actions = actions;
     raft->now_us = event->now_us;
+    raft->wall_ms = event->wall_ms;
     raft->random = event->random;
     raft->is_write_open = false;
     raft->open_request = 0;
@@ -515,6 +534,7 @@ static void begin_raft(struct raft *raft, const struct raft_event *event, struct
 
 static int64_t deadline(const struct raft *raft)
 {
+    if (raft_is_halted(raft)) return raft->halted_tell_us;
     switch (raft->role) {
     case RAFT_UNBORN: return raft->state.unborn.probe_deadline_us;
     case RAFT_LEARNER: return raft->state.learner.probe_deadline_us;
@@ -560,6 +580,7 @@ static void finish_raft(struct raft *raft)
 void raft_step(struct raft *raft, const struct raft_event *event, struct raft_actions *actions)
 {
     begin_raft(raft, event, actions);
+    raft_reach_known_terms(raft);
     dispatch_raft(raft, event);
     finish_raft(raft);
 }
@@ -636,6 +657,11 @@ struct raft *raft_create(const struct raft_config *config, const struct raft_rec
     raft->leader_contact_us = INT64_MIN;
     raft->now_us = now_us;
     raft->random = random;
+    raft->halted_tell_us = now_us;
+    raft->halted_start_us = raft_is_halted(raft) ? now_us : RAFT_NEVER;
+    raft->witnessed = recovered->witnessed;
+    if (uuid_equal(recovered->committed.cluster_id, raft->hard.cluster_id)) raft->committed = recovered->committed;
+    raft_note_snapshot(raft);
     recover_log(raft, recovered);
     recover_history(raft, recovered);
     raft->rank = raft_rank_by_id(raft);
@@ -692,6 +718,7 @@ int64_t raft_leader_commit(const struct raft *raft)
 int64_t raft_last_index(const struct raft *raft) { return raft_log_last_index(&raft->log); }
 int64_t raft_term(const struct raft *raft) { return raft->hard.term; }
 struct raft_generation raft_generation(const struct raft *raft) { return raft->hard.generation; }
+const struct raft_rollback *raft_rollback(const struct raft *raft) { return raft_is_halted(raft) ? &raft->hard.rollback : NULL; }
 struct raft_member raft_known_leader(const struct raft *raft) { return raft->leader; }
 struct uuid raft_cluster_id(const struct raft *raft) { return raft->role == RAFT_UNBORN ? UUID_ZERO : raft->hard.cluster_id; }
 

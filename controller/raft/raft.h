@@ -30,6 +30,8 @@
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/limits.h"
+#include "common/node_bits.h"
+#include "common/term_history.h"
 #include "common/uuid.h"
 
 #define RAFT_NOBODY (-1)
@@ -65,7 +67,7 @@ struct raft_membership {
 
 enum raft_entry_type {
     RAFT_ENTRY_DATA = 1,   /* the state machine's */
-    RAFT_ENTRY_LEADER = 2, /* a new leader's first entry: commits what its predecessors left (3.6.2, 6.4) */
+    RAFT_ENTRY_LEADER = 2, /* a new leader's first entry: commits what its predecessors left (3.6.2, 6.4); the term's id */
     RAFT_ENTRY_VOTERS = 3, /* cluster id and membership; entry 1 of every log */
 };
 
@@ -87,9 +89,28 @@ struct raft_snapshot {
 /* ---- what must survive ----------------------------------------------------------------------------------------------- */
 
 #define RAFT_GENERATIONS_MAX 100 /* their terms fit the 32 bits that Kafka's tools show */
+#define RAFT_GENERATION_INDEXES INT64_C(1000000000000) /* room for a thousand entries a second for 30 years */
 struct raft_generation {
     uint32_t number; /* 0: the quorum that the founders began */
     uint32_t tag;    /* random: tells two quorums apart that were made from two disks of the same generation */
+};
+
+/* The node whose metadata `skiff recover` should keep after a rollback. */
+struct raft_keeper {
+    int32_t id;        /* RAFT_NOBODY: none has offered its log yet */
+    bool has_original; /* its log has the entries that were lost */
+    bool is_broker_only;
+    int64_t last_term, last_index;
+};
+
+/* Proof that a leader lacked committed entries (raft_rollback.c). */
+struct raft_rollback {
+    int64_t fork_index;                 /* the first entry that was written twice; 0: there is no proof */
+    int64_t original_term, original_id; /* of the leader that wrote it first; 0: not known */
+    int64_t highest_index;              /* that a witness has seen committed, perhaps in a later generation */
+    int32_t witness_id;
+    struct raft_keeper keeper;
+    struct node_bits diverged; /* the nodes that have applied entries of the old copy's leaders */
 };
 
 struct raft_hard_state {
@@ -99,10 +120,12 @@ struct raft_hard_state {
     /* The membership before entry 1. In term 0 only a promise, which may change. Empty if this node took no part in the founding. */
     struct raft_voters founders;
     struct raft_generation generation;
+    struct raft_rollback rollback;
 };
 
 struct raft_config {
     struct raft_member self;
+    bool is_broker_only;
     uint32_t listed_count; /* controller.quorum.voters, sorted. They found the cluster, and are asked for its leader. */
     int32_t listed[VOTERS_MAX];
     uint32_t seed_count;
@@ -122,6 +145,8 @@ struct raft_recovered {
     int64_t first_index; /* of entries[0]; <= snapshot.index + 1 */
     int64_t count;
     struct raft_entry *entries;
+    struct term_history committed; /* raft_committed_terms(), as last stored */
+    struct term_history witnessed; /* the same from the log directories, which may have survived a rollback of the metadata */
 };
 
 /* ---- messages -------------------------------------------------------------------------------------------------------- */
@@ -156,6 +181,8 @@ struct raft_message {
     struct raft_generation generation;
     int64_t term;     /* the sender's; of a pre-vote request: the term it would campaign in */
     uint64_t request; /* received: the transport's number for this request; sent: the request that this answers, 0 if none */
+    uint32_t founding;                  /* the sender's; see struct term_history */
+    const struct term_history *history; /* APPEND and SNAPSHOT: of the leader's log, until the receiver's matches it; borrowed, or NULL */
     union {
         struct {
             bool is_born; /* false: the sender's directory is empty and in no cluster */
@@ -164,6 +191,7 @@ struct raft_message {
             struct raft_voters voters; /* born: the sender's membership; unborn: the founders it promised, or else the listed ids alone */
             /* A committed entry after which the receiver's node id is not among the voters; 0: the sender knows none. */
             int64_t outside_index, outside_term;
+            struct raft_rollback rollback;
         } probe; /* PROBE and PROBE_ANSWER */
         struct {
             bool is_pre_vote;
@@ -234,13 +262,16 @@ enum raft_event_type {
     RAFT_CHANGE,             /* the leader shall make these the voters; actions->change says what came of it */
     RAFT_LISTED,             /* the node ids behind all seeds are known: an unborn node takes them for config.listed */
     RAFT_ASK,                /* a probe shall go to `node_id`, which may be a seed */
+    RAFT_ROLLED_BACK,        /* the owner has found proof of a rollback */
 };
 
 struct raft_event {
     enum raft_event_type type;
     int64_t now_us;  /* monotonic */
+    int64_t wall_ms; /* only for the id of a term */
     uint64_t random; /* fresh bits */
     union {
+        const struct raft_rollback *rollback; /* ROLLED_BACK */
         const struct raft_message *message; /* RECEIVE */
         uint64_t write;                     /* PERSISTED */
         struct buf *entry;                  /* PROPOSE; the log takes its own reference */
@@ -376,6 +407,16 @@ int64_t raft_last_index(const struct raft *raft);
 int64_t raft_term(const struct raft *raft);
 struct uuid raft_cluster_id(const struct raft *raft);
 struct raft_generation raft_generation(const struct raft *raft);
+/* NULL: there is no proof of one. Otherwise this node has halted. */
+const struct raft_rollback *raft_rollback(const struct raft *raft);
+/* A node that starts with a proof first asks the others. If one is recovered already, it can join that one without another restart. */
+bool raft_stays_halted(const struct raft *raft);
+/* Whether the sender's cluster has this one's id, but was founded at another time. Its messages have no effect. */
+bool raft_is_of_other_founding(const struct raft *raft, const struct raft_message *message);
+/* After a rollback: whether this node's log has the entries that were written first. */
+bool raft_has_original(const struct raft *raft);
+/* Of all entries that this node knows to be committed. They may reach beyond its log. */
+const struct term_history *raft_committed_terms(const struct raft *raft);
 struct raft_member raft_known_leader(const struct raft *raft);
 /* The last one in the log, committed or not. Valid until the next raft_step(). */
 const struct raft_membership *raft_membership_now(const struct raft *raft);

@@ -105,6 +105,7 @@ static void replace_log(struct raft *raft, const struct raft_snapshot *snapshot)
     ASSERT(snapshot->index > raft->commit_index);
     raft->snapshot = *snapshot;
     raft->commit_index = snapshot->index;
+    raft_note_snapshot(raft);
     raft->actions->snapshot_installed = true;
     raft->is_disowned = false;
     if (raft_log_matches(&raft->log, snapshot->index, snapshot->term)) {

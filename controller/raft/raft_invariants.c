@@ -29,6 +29,7 @@ static void check_raft_state(const struct raft *raft)
     ASSERT_IMPLIES(raft->is_disowned, raft->role == RAFT_LEARNER);
     bool is_campaigning = raft->role == RAFT_PRE_CANDIDATE || raft->role == RAFT_CANDIDATE;
     ASSERT_IMPLIES(is_campaigning, raft_is_voter(raft)); /* R6 */
+    ASSERT_IMPLIES(raft_is_halted(raft), !is_campaigning && raft->leader.id == RAFT_NOBODY); /* R11 */
     ASSERT_IMPLIES(raft->role == RAFT_LEADER, raft_member_equal(raft->leader, raft->config.self));
     ASSERT_IMPLIES(raft->role == RAFT_LEADER, raft->state.leader.term_first_index <= last);
 }

@@ -94,6 +94,7 @@ static void send_append(struct raft *raft, struct raft_progress *peer)
     bool is_known = raft_log_term(&raft->log, prev, &prev_term);
     ASSERT(is_known);
     struct raft_message message = raft_message_make(raft, RAFT_APPEND, peer->member);
+    message.history = peer->state == RAFT_PROGRESS_REPLICATE ? NULL : &raft->leading;
     message.append.prev_index = prev;
     message.append.prev_term = prev_term;
     message.append.commit = raft->commit_index;
@@ -112,6 +113,7 @@ static void send_chunk(struct raft *raft, struct raft_progress *peer)
     const struct raft_snapshot *snapshot = &raft->snapshot;
     if (peer->snapshot_index != snapshot->index) raft_progress_become_snapshot(peer, snapshot->index); /* a newer one: start over */
     struct raft_message message = raft_message_make(raft, RAFT_SNAPSHOT, peer->member);
+    message.history = &raft->leading;
     message.snapshot.index = snapshot->index;
     message.snapshot.term = snapshot->term;
     message.snapshot.size = snapshot->size;
@@ -247,7 +249,7 @@ static void append_first_entry(struct raft *raft)
     if (is_birth)
         bytes = raft_membership_encode(raft->hard.cluster_id, raft_membership_now(raft)); /* record 1 */
     else
-        bytes = buf_create(0);
+        bytes = raft_leader_entry_make(raft);
     enum raft_entry_type type = is_birth ? RAFT_ENTRY_VOTERS : RAFT_ENTRY_LEADER;
     raft->state.leader.term_first_index = raft_append(raft, raft->hard.term, type, bytes);
     buf_unref(bytes);
@@ -260,6 +262,7 @@ void raft_leader_begin(struct raft *raft)
     raft->state.leader.since_us = raft->now_us;
     raft_leader_sync_peers(raft);
     append_first_entry(raft);
+    if (!raft_admit_own_log(raft)) return;
     raft_leader_replicate(raft);
     send_heartbeats(raft);
 }

@@ -21,6 +21,7 @@ static struct raft_message make_probe(const struct raft *raft, enum raft_message
     /* Learners that passed on what they were told would keep a dead leader alive for each other. */
     message.probe.leader = raft->role == RAFT_LEARNER && !raft->is_leader_connected ? RAFT_NO_MEMBER : raft->leader;
     message.probe.proposed_cluster_id = raft->config.proposed_cluster_id;
+    message.probe.rollback = raft->hard.rollback;
     message.probe.is_born = raft->role != RAFT_UNBORN;
     if (!message.probe.is_born) {
         raft_birth_describe(raft, &message.probe.voters);

@@ -111,6 +111,16 @@ struct raft {
     int64_t commit_index;
     int64_t leader_commit; /* as last heard; 0: unknown */
 
+    /* raft_rollback.c */
+    struct term_history committed, witnessed; /* see struct raft_recovered */
+    struct term_history leading;              /* of the whole log, while this node leads */
+    int64_t halted_tell_us;                   /* when a halted node tells the others again */
+    int64_t halted_start_us;                  /* RAFT_NEVER: it had no proof when it started */
+    struct {
+        int64_t term;
+        int32_t leader_id;
+    } compared; /* the last leader that has sent its history */
+
     enum raft_role role;
     union raft_role_state state;
 
@@ -148,7 +158,7 @@ struct raft {
     uint64_t last_write, durable_write; /* numbers of writes: the last one asked for, and the last one that is durable */
 
     /* Of the step under way. */
-    int64_t now_us;
+    int64_t now_us, wall_ms;
     uint64_t random;
     struct raft_actions *actions;
     bool is_write_open;    /* this step has asked for write last_write */
@@ -288,6 +298,23 @@ void raft_learner_lost_leader(struct raft *raft);
 void raft_install_on_chunk(struct raft *raft, const struct raft_message *message);
 void raft_install_done(struct raft *raft, int64_t index, bool is_failed);
 void raft_install_taken(struct raft *raft, int64_t index, int64_t size);
+
+/* ---- raft_rollback.c ------------------------------------------------------------------------------------------------- */
+
+static inline bool raft_is_halted(const struct raft *raft) { return raft->hard.rollback.fork_index != 0; }
+/* The bytes of a RAFT_ENTRY_LEADER. */
+struct buf *raft_leader_entry_make(const struct raft *raft);
+uint32_t raft_founding(const struct raft *raft);
+void raft_note_committed(struct raft *raft, int64_t from, int64_t to);
+void raft_note_snapshot(struct raft *raft);
+/* Raises the term to the last one that is known to have committed entries. */
+void raft_reach_known_terms(struct raft *raft);
+void raft_truncate_other_leaders_entries(struct raft *raft, const struct raft_message *message);
+/* Each of these two returns false if the leader lacks committed entries. This node has then halted. */
+bool raft_admit_leader(struct raft *raft, const struct raft_message *message);
+bool raft_admit_own_log(struct raft *raft);
+void raft_rollback_take(struct raft *raft, const struct raft_rollback *told);
+void raft_halted_tick(struct raft *raft);
 
 /* ---- raft_invariants.c ----------------------------------------------------------------------------------------------- */
 

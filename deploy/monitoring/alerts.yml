@@ -11,6 +11,13 @@ groups:
           summary: "{{ $labels.job }} has no active controller: no failed leader is replaced."
           runbook: docs/operate/runbook.md#skiffnoactivecontroller
 
+      - alert: SkiffMetadataRolledBack
+        expr: max by (job) (skiff_metadata_rolled_back) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The metadata of {{ $labels.job }} has gone back in time. No node serves clients until skiff recover has run."
+          runbook: docs/operate/runbook.md#skiffmetadatarolledback
+
       - alert: SkiffDiskFailed
         expr: skiff_offline_log_dirs > 0 or skiff_stalled_log_dirs > 0
         labels: {severity: critical}

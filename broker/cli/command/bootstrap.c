@@ -1,6 +1,7 @@
 #include "broker/cli/command/bootstrap.h"
 
 #include "broker/cli/command/progress.h"
+#include "broker/cli/command/table.h"
 #include "broker/client/credentials.h"
 #include "broker/client/local_brokers.h"
 #include "common/checked.h"
@@ -9,9 +10,11 @@
 #include "gen/kmsg.h"
 #include "proto/api.h"
 
+#include <stdio.h>
+
 #define TIMEOUT_MS               30000
 #define START_WAIT_MS            60000 /* as long as Kafka's tools wait */
-#define FIRST_ROUND_MS           2000 /* for each address, so that a silent host does not hide those behind it */
+#define FIRST_ROUND_MS           2000  /* for each address, so that a silent host does not hide those behind it */
 #define BROKER_PORT              9092
 #define ZOOKEEPER_PORT           2181
 #define DESCRIBE_CLUSTER_VERSION 1
@@ -155,12 +158,16 @@ static bool reach_cluster(const struct bootstrap *bootstrap, struct client *clie
     return false;
 }
 
-static void explain_unreached(const struct cli_command *command, const struct bootstrap *bootstrap, struct client *client)
+static void explain_unreached(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
 {
+    (void)snprintf(bootstrap->rollback, sizeof bootstrap->rollback, "%.*s",
+                   SLICE_ARG(table_printable(client_arena(client), client_rollback(client))));
     const char *local = local_brokers_list(client_arena(client));
     const char *waiting = local_brokers_list_waiting(client_arena(client));
     const char *why = client_failure(client) == ERR_REFUSED ? "" : TEXT(client, " (%s)", client_reason(client));
-    if (client_failure(client) == ERR_TLS || client_failure(client) == ERR_LOGIN)
+    if (client_rollback(client).p)
+        cli_note(command, "%s", bootstrap->rollback);
+    else if (client_failure(client) == ERR_TLS || client_failure(client) == ERR_LOGIN)
         cli_note(command, "%s", client_reason(client));
     else if (bootstrap->controllers)
         cli_note(command, "no controller at %s: %s", bootstrap->addresses, client_reason(client));
@@ -177,7 +184,7 @@ static void explain_unreached(const struct cli_command *command, const struct bo
 static bool may_be_starting(const struct client *client)
 {
     enum err err = client_failure(client);
-    return err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_UNREACHABLE_HOST;
+    return !client_rollback(client).p && (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_UNREACHABLE_HOST);
 }
 
 /* Init containers rely on this. A person has been told already what is wrong. */

@@ -16,6 +16,7 @@ struct bootstrap {
     /* Set by bootstrap_connect(); they live as long as the client. */
     const char *addresses;       /* "HOST:PORT,...", of which one has answered */
     struct property_list config; /* what the file at `config_path` says */
+    char rollback[512];          /* client_rollback() if no cluster was reached, or "" */
 };
 
 /* clang-format off */

@@ -4,6 +4,7 @@
 #include "broker/cli/link/link_view.h"
 #include "broker/client/diagnosis.h"
 #include "common/checked.h"
+#include "controller/metadata/update.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -29,6 +30,9 @@ static const struct problem_kind NO_CONTROLLER = {
     "SkiffNoActiveController", "critical",
     "Start the controllers that are down, or fix the network, until a majority runs. Do not empty any disk. If a majority of the disks is "
     "permanently lost, see `skiff recover --help`."};
+static const struct problem_kind ROLLED_BACK = {
+    "SkiffMetadataRolledBack", "critical",
+    "Start all nodes, and run the command that `skiff doctor` names. Do not empty or restore any disk."};
 static const struct problem_kind NO_BROKER_ANSWERS = {
     "SkiffNodeDown", "critical", "Start the brokers. If they run, read their logs and check their addresses with `skiff doctor`."};
 static const struct problem_kind OFFLINE = {
@@ -229,7 +233,8 @@ static void put_membership_problems(struct json *json, const struct cluster_view
     }
     if (diagnose_few_voters(view, &size))
         put_problem(json, &FEW_VOTERS, "Only %zu of %zu nodes can vote: the quorum stops if one voter fails.", size.voters, size.nodes);
-    if (other.n) put_problem(json, &MIXED_VERSIONS, "Some nodes run %.*s, others %.*s.", SLICE_ARG(version), SLICE_ARG(other));
+    if (other.n)
+        put_problem(json, &MIXED_VERSIONS, "Some nodes run %.*s, others %.*s.", SLICE_ARG(version), SLICE_ARG(other));
     else if (diagnose_unfinished_upgrade(view, &level, &supported))
         put_problem(json, &UNFINISHED_UPGRADE, "The upgrade is not finished: skiff.version is %d, and the nodes support %d.", level,
                     supported);
@@ -257,6 +262,11 @@ void page_put_problems(struct page_job *job, const struct cluster_view *view, co
     struct json *json = &job->json;
     const struct page_order *order = &job->order;
     json_begin_array(json, "problems");
+    if (strcmp(order->not_ready, ROLLBACK_REASON) == 0) {
+        put_problem(json, &ROLLED_BACK, "The metadata has gone back in time, and no node serves clients.");
+        json_end(json);
+        return;
+    }
     if (view->active_controller < 0)
         put_problem(json, &NO_CONTROLLER,
                     "Node %d reaches no active controller. Without one no failed leader is replaced, and groups stop.%s", order->node_id,

@@ -105,8 +105,12 @@ static struct exam take_exam(const struct cli_command *command, struct bootstrap
     struct exam exam = {.client = bootstrap_connect(command, bootstrap)};
     if (!exam.client) {
         exam.client = client_create_unconnected(TIMEOUT_MS);
-        exam_add(&exam, FINDING_ERROR, "bootstrap", EXAM_NO_NODE, "no broker is reached",
-                 "start one, or give an address of its `listeners` with --bootstrap-server");
+        if (bootstrap->rollback[0])
+            exam_add(&exam, FINDING_ERROR, "rollback", EXAM_NO_NODE, bootstrap->rollback,
+                     "start all nodes first, so that the advice knows what each one has; do not empty or restore any disk");
+        else
+            exam_add(&exam, FINDING_ERROR, "bootstrap", EXAM_NO_NODE, "no broker is reached",
+                     "start one, or give an address of its `listeners` with --bootstrap-server");
         return exam;
     }
     struct progress *progress = progress_begin("asking the brokers");

@@ -24,6 +24,7 @@ static const struct {
     {"under-replicated", "docs/operate/runbook.md#skiffunderreplicated"},
     {"few-voters", "docs/operate/runbook.md#skifffewvoters"},
     {"controller", "docs/operate/runbook.md#skiffnoactivecontroller"},
+    {"rollback", "docs/operate/runbook.md#skiffmetadatarolledback"},
     {"node-down", "docs/operate/runbook.md#skiffnodedown"},
     {"version", "docs/operate/runbook.md#skiffmixedversions"},
     {"saturated", "docs/operate/production.md#use-more-cores"},

@@ -100,7 +100,8 @@ static enum err write_adoption(struct migration *migration)
     if (!err) err = kafka_logs_prepare(migration);
     for (struct migrated_dir *dir = migration->dirs; !err && dir < migration->dirs + migration->dir_count; dir++) {
         dir->meta.broker_epoch = broker && dir->has_logs ? broker->epoch : 0;
-        err = migration_write_meta(migration, dir);
+        err = file_remove_wait(migration->env, dir->path, HISTORY_FILE); /* the export of an older version leaves it behind */
+        if (!err) err = migration_write_meta(migration, dir);
     }
     return err;
 }

@@ -10,10 +10,10 @@
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/salvage.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/quorum/raft_contacts.h"
 #include "controller/quorum/raft_recovery.h"
+#include "controller/quorum/rollback_proof.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 
@@ -26,23 +26,26 @@
 #define QUESTION_TIMEOUT_MS  2000
 #define ENDPOINT_CONTROLLERS 2
 
-static const char USAGE[] = "usage: skiff recover --config FILE [--lost ID,...] [--dry-run] [--yes]\n\n"
-                            "For a cluster that has lost the disks of half of its voters or more. Makes a new quorum from the metadata of\n"
-                            "this stopped node, with this node as its only voter. Shows first what is kept and what is lost.\n";
+static const char USAGE[] =
+    "usage: skiff recover --config FILE [--lost ID,...] [--from DIR] [--dry-run] [--yes]\n\n"
+    "For a cluster that has lost the disks of half of its voters or more, or whose metadata has gone back in time. Makes a\n"
+    "new quorum from the metadata of this stopped node, with this node as its only voter. Shows first what is kept.\n";
 
 struct recover_run {
     const struct cli_command *command;
     bool is_dry, is_confirmed;
     const char *lost_text; /* NULL: not given */
+    const char *from;      /* NULL: not given */
     int32_t lost[BROKERS_MAX];
     uint32_t lost_count;
     struct config config;
     struct listeners listeners;
     struct node_dirs dirs;
     int64_t written_s;
-    struct raft_node_config raft_config;
-    struct raft_recovery recovery;
-    struct raft_status status;
+    struct raft_node_config raft_config, copy_config;
+    struct raft_recovery recovery, copy;
+    const struct raft_recovery *source; /* one of the two */
+    struct raft_status status;          /* of the source */
     struct image image;
 };
 
@@ -76,7 +79,7 @@ static int find_metadata_to_recover(struct recover_run *run, struct env *env, co
 static int replay_whole_log(struct recover_run *run)
 {
     char why[REPLAY_ERROR_MAX] = "";
-    enum err err = raft_recovery_replay(&run->recovery, &run->image, why);
+    enum err err = raft_recovery_replay(run->source, &run->image, why);
     return err == ERR_OK ? CLI_OK : cli_failed(run->command, "%s: use the newest version of Skiff that the cluster has run", why);
 }
 
@@ -85,7 +88,7 @@ static int choose_lost_nodes(struct recover_run *run)
     const struct raft_voters *voters = &run->status.membership.current;
     struct slice rest = slice_str(run->lost_text), word;
     int64_t id = 0;
-    for (uint32_t i = 0; !run->lost_text && i < voters->count; i++)
+    for (uint32_t i = 0; !run->lost_text && !raft_rollback(run->recovery.raft) && i < voters->count; i++)
         if (voters->voters[i].id != run->raft_config.node_id) run->lost[run->lost_count++] = voters->voters[i].id;
     while (str_split(&rest, ',', &word)) {
         if (!str_parse_i64(str_trim(word), &id) || id < 0 || id > INT32_MAX || run->lost_count == BROKERS_MAX)
@@ -132,6 +135,34 @@ static int refuse_living_quorum(const struct recover_run *run)
 
 /* ---- telling, asking, doing ------------------------------------------------------------------------------------------ */
 
+static void print_rollback_report(const struct recover_run *run, const struct raft_rollback *rollback)
+{
+    char advice[ROLLBACK_TEXT_MAX];
+    bool has_original = raft_rollback(run->source->raft) && raft_has_original(run->source->raft);
+    raft_rollback_describe(rollback, advice);
+    (void)printf("This node has halted because %s.\n", advice);
+    if (!rollback->keeper.has_original)
+        (void)printf(
+            "No node that has started has the lost metadata. Topics, settings and ACLs return to their state in this copy. In each\n"
+            "  partition the longest log leads, once all its brokers run.\n");
+    else if (has_original)
+        (void)printf("This is the original history. What was written on the old copy stays where it only continues a partition.\n");
+    else
+        (void)printf("This is the history of the OLD COPY; node %d has the original. Keep this one only if clients have depended on it.\n",
+                     rollback->keeper.id);
+    (void)printf("Set aside: records that contradict the kept history, and logs of topics or moved replicas that it does not have.\n"
+                 "  Leader epochs and producer ids move beyond all that were used.\n\n");
+}
+
+static void print_loss_report(void)
+{
+    (void)printf("Lost: whatever the quorum decided after that entry: topics, settings, which replicas are in sync. If the cluster\n"
+                 "  went on without this node, the records of that time can be lost, too. Compare --dry-run on all surviving\n"
+                 "  nodes, brokers included, and recover the one with the highest term and, within it, the highest entry.\n"
+                 "  Tiered topics keep what the object store has, and need it to get a leader. This cluster takes the store\n"
+                 "  over once the lost one has left it alone for half a minute.\n\n");
+}
+
 static void print_recovery_report(const struct recover_run *run)
 {
     char voters[200], when[32] = "?";
@@ -146,12 +177,11 @@ static void print_recovery_report(const struct recover_run *run)
                  "  It has %zu topics and %zu brokers, and all that this node has seen committed.\n",
                  run->status.last_index, run->status.last_term, when, age_s / 3600, age_s / 60 % 60, (size_t)map_count(&run->image.topics),
                  (size_t)map_count(&run->image.brokers));
-    (void)printf("Lost: whatever the quorum decided after that entry: topics, settings, which replicas are in sync. If the cluster\n"
-                 "  went on without this node, the records of that time can be lost, too. Compare --dry-run on all surviving\n"
-                 "  nodes, brokers included, and recover the one with the highest term and, within it, the highest entry.\n"
-                 "  Tiered topics keep what the object store has, and need it to get a leader. This cluster takes the store\n"
-                 "  over once the lost one has left it alone for half a minute.\n\n"
-                 "Taken for lost (--lost):");
+    if (raft_rollback(run->recovery.raft))
+        print_rollback_report(run, raft_rollback(run->recovery.raft));
+    else
+        print_loss_report();
+    (void)printf("Taken for lost (--lost):");
     for (uint32_t i = 0; i < run->lost_count; i++) (void)printf("%s node %d", i ? "," : "", run->lost[i]);
     (void)printf("%s.\n", run->lost_count ? "" : " no node");
     recover_report_partitions(&run->image, &run->config, (struct node_ids){run->lost, run->lost_count});
@@ -171,9 +201,8 @@ static bool ask_to_recover(const struct recover_run *run)
 static int write_new_quorum(struct recover_run *run)
 {
     struct writer state;
-    uint32_t generation = raft_generation(run->recovery.raft).number + 1;
-    image_salvage(&run->image, raft_recovery_generations_passed(&run->recovery), (struct node_ids){run->lost, run->lost_count},
-                  &run->config);
+    uint32_t generation = raft_recovery_next_generation(&run->recovery);
+    raft_recovery_salvage(&run->recovery, run->source, &run->image, (struct node_ids){run->lost, run->lost_count}, &run->config);
     writer_init(&state, 4096);
     snapshot_write(&run->image, &state);
     enum err err = raft_recovery_commit(&run->recovery, writer_slice(&state));
@@ -182,15 +211,17 @@ static int write_new_quorum(struct recover_run *run)
         return cli_failed(run->command, "cannot write to %s: %s: fix that, and run this again", run->dirs.controller, err_text(err));
     (void)printf("Node %d is now the only voter of generation %u. Next:\n"
                  "  1. Start it, and then restart the other surviving nodes.\n"
-                 "  2. Start empty nodes under the ids of the lost ones.\n"
+                 "  2. %s\n"
                  "  3. Give the controllers their votes: skiff quorum add ID... --bootstrap-server HOST:PORT\n",
-                 run->raft_config.node_id, generation);
+                 run->raft_config.node_id, generation,
+                 raft_rollback(run->recovery.raft) ? "Restart the clients, and look at what was set aside: skiff doctor"
+                                                   : "Start empty nodes under the ids of the lost ones.");
     return CLI_OK;
 }
 
 static int recover_opened(struct recover_run *run)
 {
-    raft_status(run->recovery.raft, &run->status);
+    raft_status(run->source->raft, &run->status);
     int status = choose_lost_nodes(run);
     if (status == CLI_OK) status = replay_whole_log(run);
     if (status != CLI_OK) return status;
@@ -205,6 +236,26 @@ static int recover_opened(struct recover_run *run)
     return write_new_quorum(run);
 }
 
+static int recover_from_copy(struct recover_run *run, struct env *env)
+{
+    if (!raft_rollback(run->recovery.raft))
+        return cli_failed(run->command, "--from is only for a node that has halted for a rollback of the metadata, and this one has not");
+    run->written_s = recover_last_write_s(run->from);
+    run->copy_config = run->raft_config;
+    run->copy_config.node_id = RAFT_NOBODY;
+    run->copy_config.directory = run->from;
+    if (run->written_s == 0)
+        return cli_failed(run->command, "%s has no metadata: give a copy of the folder that has the other node's quorum-state", run->from);
+    enum err err = raft_recovery_open(&run->copy, env, &run->copy_config);
+    if (err != ERR_OK) return cli_failed(run->command, "cannot use the metadata in %s: %s", run->from, err_text(err));
+    run->source = &run->copy;
+    bool is_own = uuid_equal(raft_cluster_id(run->copy.raft), raft_cluster_id(run->recovery.raft)) &&
+                  raft_generation(run->copy.raft).number < raft_recovery_next_generation(&run->recovery);
+    int status = is_own ? recover_opened(run) : cli_failed(run->command, "%s has the metadata of another cluster or quorum", run->from);
+    raft_recovery_close(&run->copy);
+    return status;
+}
+
 static int recover_node(struct recover_run *run, struct env *env, const char *file)
 {
     int status = find_metadata_to_recover(run, env, file);
@@ -214,7 +265,8 @@ static int recover_node(struct recover_run *run, struct env *env, const char *fi
         return cli_failed(run->command, "cannot use the metadata in %s (%s): leave it as it is, and try another node", run->dirs.controller,
                           err_text(err));
     image_init(&run->image, env_random64(env));
-    status = recover_opened(run);
+    run->source = &run->recovery;
+    status = run->from ? recover_from_copy(run, env) : recover_opened(run);
     image_deinit(&run->image);
     raft_recovery_close(&run->recovery);
     return status;
@@ -222,12 +274,13 @@ static int recover_node(struct recover_run *run, struct env *env, const char *fi
 
 int command_recover(int argc, char **argv)
 {
-    const char *file = NULL, *lost = NULL;
+    const char *file = NULL, *lost = NULL, *from = NULL;
     bool is_dry = false, is_confirmed = false;
     const char *client_config = NULL;
     const struct cli_option options[] = {
         {"--config", "FILE", "the server.properties of this node", .text = &file},
-        {"--lost", "ID,...", "nodes whose records are gone (all other voters)", .text = &lost},
+        {"--lost", "ID,...", "nodes whose records are gone (all other voters; after a rollback none)", .text = &lost},
+        {"--from", "DIR", "after a rollback: keep this copy of another node's metadata", .text = &from},
         {"--dry-run", NULL, "only show what would be kept and lost", .flag = &is_dry},
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},
         CLI_OPTION_CLIENT_CONFIG(&client_config),
@@ -246,6 +299,7 @@ int command_recover(int argc, char **argv)
     struct recover_run *run = mem_alloc(sizeof *run);
     run->command = &command;
     run->lost_text = lost;
+    run->from = from;
     run->is_dry = is_dry;
     run->is_confirmed = is_confirmed;
     config_init(&run->config, show_config_line, NULL);

@@ -284,6 +284,7 @@ void disks_on_inventory_timer(struct env_timer *timer, int64_t now_us)
         if (!dir->is_online) continue;
         if (dir->checkpoints[CHECKPOINT_OF_LOGS].is_under_way) log_dir_want_inventory(dir);
         write_checkpoint(dir, CHECKPOINT_OF_LOGS);
+        log_dir_write_history(dir);
     }
 }
 
@@ -302,6 +303,7 @@ static void take_checkpoint(struct log_dir *dir)
     notice_failed_logs(used);
     log_dir_want_sweep(dir);
     for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint_with(dir, which, used);
+    log_dir_write_history(dir);
     log_dir_save_logs(dir, used);
     mem_free(used.logs);
 }

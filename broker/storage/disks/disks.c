@@ -317,7 +317,8 @@ void disks_stop(struct disks *disks)
 /* Whether an operation on the directory is under way. */
 static bool is_busy(const struct log_dir *dir)
 {
-    bool is_busy = dir->is_committing || dir->journal.is_writing || dir->is_writing_meta || dir->operations > 0;
+    bool is_busy =
+        dir->is_committing || dir->journal.is_writing || dir->is_writing_meta || dir->history.is_under_way || dir->operations > 0;
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++) is_busy |= dir->checkpoints[i].is_under_way;
     return is_busy;
 }
@@ -346,6 +347,7 @@ enum err disks_close(struct disks *disks)
 static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)
 {
     if (!dir->is_online || log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir)) return false;
+    log_dir_write_history_wait(dir);
     if (!dir->was_clean && !dir->disks->has_registered) return true;
     return log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
 }
@@ -383,6 +385,7 @@ static void abandon_dir(struct log_dir *dir)
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++)
         if (dir->checkpoints[i].is_under_way) file_replace_abandon(&dir->checkpoints[i].replace);
     if (dir->is_writing_meta) file_replace_abandon(&dir->meta_replace);
+    if (dir->history.is_under_way) file_replace_abandon(&dir->history.replace);
     disk_repair_free(dir->journal.waiting_repair);
     log_dir_destroy(dir);
 }
@@ -401,6 +404,7 @@ void disks_destroy(struct disks *disks)
     map_deinit(&disks->kept.logs);
     mem_free(disks->damaged);
     mem_free(disks->lost);
+    buf_unref(disks->history.bytes);
     mem_free(disks);
 }
 

@@ -152,9 +152,13 @@ struct disk_claims disks_claims(const struct disks *disks);
  * error when all have failed, or after disks_stop(). A directory without space is waited for. */
 void disks_write_epoch(struct disks *disks, int64_t broker_epoch, const char *cluster_id,
                        void (*done)(void *user, enum err err, int64_t now_us), void *user);
+/* Every directory gets this history of the metadata: with its next checkpoint or inventory, or at once. */
+struct term_history;
+void disks_note_history(struct disks *disks, const struct term_history *history, bool is_urgent);
 /* The broker epoch that is being written now; INT64_MAX: none. */
 int64_t disks_epoch_under_way(const struct disks *disks);
 bool disks_is_any_online(const struct disks *disks);
+bool disks_is_any_filling(const struct disks *disks);
 int32_t disks_count_stalled(const struct disks *disks);
 /* Directory number `i` of log.dirs; NULL: there are not so many. */
 const struct log_dir *disks_dir(const struct disks *disks, size_t i);

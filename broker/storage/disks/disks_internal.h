@@ -91,6 +91,7 @@ struct log_dir_journal {
     struct list to_write; /* logs that wait for the next frame */
     struct list writing;  /* logs in the frame that is under way */
     bool is_writing;
+    bool lacks_space; /* the last frame must be written again, and no entry can be added until then */
     int64_t writing_since_us;
     struct env_op write;
     struct flush_watch watch;
@@ -147,13 +148,13 @@ struct log_dir {
     size_t operations;   /* truncations and deletions under way */
     struct log_dir_space space;
 
-    enum err inventory_err;    /* why the start could not read the inventory that meta.properties promises */
-    bool is_inventory_due;     /* the one on the disk is outdated, and must not get a new broker epoch (D-HOME) */
-    struct map originals;      /* of moves to this directory, during the start (disk_place.c) */
-    struct map absent;         /* by struct topic_id_partition (disk_inventory.c) */
+    enum err inventory_err;          /* why the start could not read the inventory that meta.properties promises */
+    bool is_inventory_due;           /* the one on the disk is outdated, and must not get a new broker epoch (D-HOME) */
+    struct map originals;            /* of moves to this directory, during the start (disk_place.c) */
+    struct map absent;               /* by struct topic_id_partition (disk_inventory.c) */
     struct topic_id_partition *held; /* for disks_claims() */
-    struct list moves;         /* to this directory; the first one is under way */
-    struct list arriving;      /* frozen logs of other directories, which the checkpoints here must name already */
+    struct list moves;               /* to this directory; the first one is under way */
+    struct list arriving;            /* frozen logs of other directories, which the checkpoints here must name already */
 
     struct map held_names;   /* names that kept logs have, or are about to get (disk_kept.c) */
     uint64_t wanted_listing; /* the value of `dropped` that their renames wait for */
@@ -174,6 +175,11 @@ struct log_dir {
     struct file_replace meta_replace;
     bool is_writing_meta;
     bool is_meta_due; /* there was no space for meta.properties: write it again when there may be some */
+    struct {
+        struct file_replace replace;
+        bool is_under_way;
+        int64_t index, writing_index; /* the last entry that the file has, and that it is about to get */
+    } history;
 };
 
 struct disks {
@@ -189,9 +195,9 @@ struct disks {
     uint32_t journaled_count, journaled_max; /* logs, in all directories */
     bool is_stopped;
     bool has_registered;
-    bool awaits_checkpoint;     /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
+    bool awaits_checkpoint;      /* disks_may_attach() said no, because a checkpoint on a disk may still have the name */
     bool is_freeing_descriptors; /* disks_may_append() waits for flushes */
-    bool awaits_dir_with_space; /* and that disk was not full: ask again when only full ones are left */
+    bool awaits_dir_with_space;  /* and that disk was not full: ask again when only full ones are left */
     struct env_timer checkpoint, inventory, space;
     int64_t earlier_broker_epoch; /* the highest that a directory had at the start */
     struct histogram flushes;
@@ -214,6 +220,10 @@ struct disks {
     struct env_timer discard;
     struct list asides; /* disk_aside.c */
     struct kept_logs kept;
+    struct {
+        struct buf *bytes;
+        int64_t index, urgent_index; /* the last entry in `bytes`, and the last one that must not wait for a checkpoint */
+    } history;
 };
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
@@ -255,6 +265,12 @@ NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
 /* To be called before the traces of damage are removed. Takes the broker epoch off the disk until this broker has registered. */
 NODISCARD enum err log_dir_note_damage(struct log_dir *dir);
 
+/* ---- disk_history.c ---- */
+
+/* Both do nothing if the file is up to date. */
+void log_dir_write_history(struct log_dir *dir);
+void log_dir_write_history_wait(struct log_dir *dir);
+
 /* ---- disk_commit.c ---- */
 
 void log_dir_start_commit(struct log_dir *dir);
@@ -276,6 +292,8 @@ static inline bool log_dir_is_held_up(const struct log_dir *dir) { return log_di
 /* ---- disk_journal.c ---- */
 
 void log_dir_start_frame(struct log_dir *dir);
+/* Does nothing unless the last frame has found no space. */
+void log_dir_retry_frame(struct log_dir *dir);
 /* Begins or ends a sweep, if it is time. */
 void log_dir_sweep(struct log_dir *dir);
 void log_dir_want_sweep(struct log_dir *dir);

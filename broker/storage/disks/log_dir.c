@@ -269,3 +269,13 @@ void log_dir_destroy(struct log_dir *dir)
     mem_free(dir->path);
     mem_free(dir);
 }
+
+void log_dir_read_history(struct env *env, const char *path, struct term_history *newest)
+{
+    struct term_history found;
+    struct buf *bytes = NULL;
+    if (file_read_wait(env, path, HISTORY_FILE, TERM_HISTORY_BYTES_MAX, &bytes) != ERR_OK) return;
+    bool is_own = term_history_parse(&found, buf_slice(bytes)) && uuid_equal(found.cluster_id, log_dir_cluster_id(env, path));
+    if (is_own && term_history_last(&found).last > term_history_last(newest).last) *newest = found;
+    buf_unref(bytes);
+}

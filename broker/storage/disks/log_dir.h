@@ -9,6 +9,7 @@
  *   reserved-space                     ours: space for a start on a full file system (disk_space.c)
  *   skiff.journal                      ours: the newest small appends of all logs (broker/storage/log/journal.h)
  *   skiff.inventory                    ours: the replicas that live here (disk_inventory.c)
+ *   skiff.history                      ours: the metadata that the broker has applied (disk_history.c)
  *   .lock                              locked by the process that uses the directory
  *
  * One owner thread: the env's. */
@@ -16,6 +17,7 @@
 #define SKIFF_BROKER_STORAGE_DISKS_LOG_DIR_H
 
 #include "common/env.h"
+#include "common/term_history.h"
 #include "common/uuid.h"
 
 /* Checks, before anything is started, that the directory belongs to this node. If not, returns an error with its reason. Everything else
@@ -26,5 +28,7 @@ bool log_dir_is_disk_error(enum err err);
 bool log_dir_has_served(struct env *env, const char *path, int32_t node_id);
 /* The cluster that meta.properties names. Zero: there is none yet, or the file cannot be read, which the start will report. */
 struct uuid log_dir_cluster_id(struct env *env, const char *path);
+/* Replaces *newest if the directory has a history that reaches further. Waits for the disk. */
+void log_dir_read_history(struct env *env, const char *path, struct term_history *newest);
 
 #endif

@@ -20,6 +20,7 @@
 #define CHECKPOINT_PARTITION      "partition.metadata"
 #define LEADER_EPOCH_FILE         "leader-epoch-checkpoint"
 #define KEPT_SPACE_FILE           "reserved-space"
+#define HISTORY_FILE              "skiff.history"
 #define INVENTORY_FILE            "skiff.inventory"
 #define SCRUB_NOTES_FILE          "skiff.scrub"
 #define GENERATION_PREFIX         "journal-generation-"
@@ -90,7 +91,7 @@ struct file_replace {
     char *directory, *path, *temporary;
     bool is_renamed;
     bool is_from_reserve; /* few descriptors were left when it began */
-    bool is_cancelled; /* set by the caller when the directory is being deleted: the new file is then not renamed */
+    bool is_cancelled;    /* set by the caller when the directory is being deleted: the new file is then not renamed */
 };
 /* If this returns an error, done() does not come. */
 NODISCARD enum err file_replace_start(struct file_replace *replace, struct env *env, const char *directory, const char *name,

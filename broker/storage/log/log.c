@@ -66,7 +66,7 @@ bool plog_is_skiffs_note(const char *name)
 bool log_dir_is_skiffs_note(const char *name)
 {
     return strcmp(name, JOURNAL_FILE) == 0 || strcmp(name, INVENTORY_FILE) == 0 || strcmp(name, SCRUB_NOTES_FILE) == 0 ||
-           strcmp(name, KEPT_SPACE_FILE) == 0;
+           strcmp(name, KEPT_SPACE_FILE) == 0 || strcmp(name, HISTORY_FILE) == 0;
 }
 
 bool plog_is_unfinished_work(const char *name) { return has_name_parts(name, "", ".swap") || has_name_parts(name, "", SKIPPED_SUFFIX); }

@@ -17,7 +17,12 @@ static uint8_t *flags_of(struct record_flags *flags, uint64_t value)
     return &flags->of[record_partition(value)][record_client(value)][record_number(value)];
 }
 
-void copies_on_acked(void *cluster, uint64_t value) { *flags_of(&((struct cluster *)cluster)->mistakes.fates, value) |= FATE_ACKED; }
+void copies_on_acked(void *cluster, uint64_t value)
+{
+    struct cluster_mistakes *mistakes = &((struct cluster *)cluster)->mistakes;
+    *flags_of(&mistakes->fates, value) |= FATE_ACKED;
+    mistakes->acked_count++;
+}
 
 /* ---- reading the disks ---- */
 

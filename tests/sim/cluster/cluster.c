@@ -74,6 +74,10 @@ static void look_at_node(struct cluster *cluster, struct cluster_node *node)
     look_at_standstill(cluster, node);
     cluster_view(node, &view, !loop || loop == node->controller_env ? &raft : NULL);
     if (loop == node->controller_env) view.shard_count = 0;
+    if (cluster->mistakes.rollback.has_begun) {
+        if (view.image) rollback_look(cluster, view.image);
+        return;
+    }
     const struct image *newest = cluster_newest_image(cluster);
     learn_topics(cluster, newest);
     checker_look(&cluster->checker, node->index, &view, newest);
@@ -182,6 +186,8 @@ static void run_end(struct cluster *cluster)
 static void check_no_false_alarm(struct cluster *cluster)
 {
     bool has_lost_files = cluster->mistakes.counts.made[MISTAKE_REMOVED_FILES] > 0;
+    if (!cluster->mistakes.rollback.has_begun && sim_mark_count(cluster->sim, "a node halted for a rollback") > 0)
+        verdict_fail(&cluster->verdict, "R-ROLLBACK", "a node has halted, though no metadata has gone back");
     if (!has_lost_files && sim_mark_count(cluster->sim, "recovery found a damaged journal") > 0)
         verdict_fail(&cluster->verdict, "J-REUSE", "a node calls its journal damaged, though nothing rots here");
     /* A failed commit loses pages, which is damage, too. */

@@ -197,6 +197,7 @@ static void start_controller(struct process *process)
         voter->port = listeners->voters[i].port;
         (void)snprintf(voter->host, sizeof voter->host, "%s", listeners->voters[i].host);
     }
+    broker_read_history(node->controller_env, config, &options.raft.witnessed);
     FEATURE_FOR_EACH (node->cluster, feature, before_quorum) feature->before_quorum(node, &options.raft);
     if (controller_node_create(node->controller_env, &options, &node->controller) != ERR_OK) on_failed(node, "the controller cannot start");
 }

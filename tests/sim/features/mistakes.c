@@ -3,11 +3,10 @@
 
 #include "broker/server/broker_node.h"
 
-#define METADATA_DIRECTORY "/data/controller" /* it stands for a metadata.log.dir on another disk, which no mistake touches */
-#define SETTLE_US          (60L * SIM_SECOND)
-#define CHECKPOINTED_US    (1500L * SIM_MS) /* a fetch waits for 500 ms, and so does the checkpoint */
-#define SCRUB_PASSES_MAX   4
-#define PATIENCE_US        (3L * SIM_SECOND)
+#define SETTLE_US        (60L * SIM_SECOND)
+#define CHECKPOINTED_US  (1500L * SIM_MS) /* a fetch waits for 500 ms, and so does the checkpoint */
+#define SCRUB_PASSES_MAX 4
+#define PATIENCE_US      (3L * SIM_SECOND)
 
 static void draw_mistakes(struct cluster *cluster, struct prng *prng)
 {
@@ -159,7 +158,8 @@ static bool awaits_election(struct cluster *cluster)
     bool is_leaderless = false;
     for (uint32_t i = cluster->workload.first_broker; i < cluster->node_count; i++)
         if (!image || is_down(&cluster->nodes[i]) || !image_is_active(image, (int32_t)i)) return false;
-    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) is_leaderless |= cluster->checker.partitions[p].leader == NO_LEADER;
+    MAP_FOR_EACH (&image->topics, const struct image_topic, topic)
+        for (int32_t i = 0; i < topic->partition_count; i++) is_leaderless |= topic->partitions[i].leader == NO_LEADER;
     return is_leaderless;
 }
 
@@ -197,6 +197,7 @@ static bool attend_until_whole(struct cluster *cluster, struct cluster_node *vic
 /* Returns false if the cluster is not whole afterwards. */
 static bool make_mistake(struct cluster *cluster, enum mistake mistake)
 {
+    static const char *const names[MISTAKE_COUNT] = {"removed files", "old copy", "power cuts", "rollback"};
     struct cluster_mistakes *mistakes = &cluster->mistakes;
     struct workload *workload = &cluster->workload;
     struct cluster_node *victim = &cluster->nodes[prng_range(&mistakes->prng, workload->first_broker, cluster->node_count - 1)];
@@ -206,18 +207,29 @@ static bool make_mistake(struct cluster *cluster, enum mistake mistake)
         sim_disk_keep_copy(victim->node);
         pass_ms(cluster, 100, 3000);
     }
+    if (mistake == MISTAKE_ROLLBACK) {
+        rollback_keep_copies(cluster);
+        pass_ms(cluster, 100, 1000);
+        faults_crash(victim, SIM_CRASH_PROCESS); /* so that the controller decides something */
+        pass_ms(cluster, 100, 4000);
+    }
     if (mistakes->is_calm) {
         workload->rests_until_us = INT64_MAX;
         if (!sim_wait(cluster->sim, is_at_rest, cluster, SETTLE_US)) return false;
         (void)sim_wait(cluster->sim, has_verdict, cluster, CHECKPOINTED_US);
     }
+    const bool changes_files = mistake == MISTAKE_OLD_COPY || mistake == MISTAKE_REMOVED_FILES;
+    rollback_note_witnesses(cluster);
     take_nodes_down(cluster, mistake, victim);
-    if (mistake != MISTAKE_OS_POWER) change_files(victim, mistake);
+    if (changes_files) change_files(victim, mistake);
     mistakes->counts.made[mistake]++;
-    faults_tell(cluster, mistake == MISTAKE_OS_POWER ? "power cuts" : mistake == MISTAKE_OLD_COPY ? "old copy" : "removed files", victim);
-    if (mistake != MISTAKE_OS_POWER && prng_chance(&mistakes->prng, 1, 2)) bring_victim_up_early(victim);
+    faults_tell(cluster, names[mistake], victim);
+    if (changes_files && prng_chance(&mistakes->prng, 1, 2)) bring_victim_up_early(victim);
+    if (mistake == MISTAKE_ROLLBACK) rollback_begin(cluster);
     bring_nodes_up(cluster);
+    if (mistake == MISTAKE_ROLLBACK) rollback_attend(cluster);
     if (!attend_until_whole(cluster, victim)) return false;
+    if (mistake == MISTAKE_ROLLBACK && !has_verdict(cluster)) rollback_end(cluster);
     if (mistakes->is_calm) copies_check(cluster, true);
     victim->has_changed_files = false;
     workload->rests_until_us = 0;
@@ -227,11 +239,13 @@ static bool make_mistake(struct cluster *cluster, enum mistake mistake)
 /* The checker of the quorum allows one new disk in a run. */
 static void make_mistakes(struct cluster *cluster)
 {
-    struct prng *prng = &cluster->mistakes.prng;
+    struct prng *prng = &cluster->mistakes.prng, rollbacks = sim_prng(cluster->sim, "rollbacks");
     for (int64_t left = prng_range(prng, 1, 2); left > 0 && !has_verdict(cluster) && !cluster->mistakes.counts.replaced_disks; left--) {
         if (!seed_allows(cluster->run, "mistake", prng)) continue;
         bool is_power = cluster->is_flushed_later && prng_chance(prng, 3, 4);
-        if (make_mistake(cluster, is_power ? MISTAKE_OS_POWER : (enum mistake)prng_below(prng, MISTAKE_OS_POWER))) continue;
+        enum mistake mistake = is_power ? MISTAKE_OS_POWER : (enum mistake)prng_below(prng, MISTAKE_OS_POWER);
+        if (left == 1 && !cluster->is_flushed_later && prng_chance(&rollbacks, 1, 3)) mistake = MISTAKE_ROLLBACK;
+        if (make_mistake(cluster, mistake)) continue;
         char why[256];
         cluster_explain(cluster, why, sizeof why);
         verdict_fail(&cluster->verdict, "N-STUCK", "after the mistake: %s", why);
@@ -257,11 +271,15 @@ static void check_copies(struct cluster *cluster) { copies_check(cluster, false)
 static void report_mistakes(struct cluster *cluster, struct seed_run *run)
 {
     const struct mistake_counts *counts = &cluster->mistakes.counts;
-    const uint64_t made = counts->made[MISTAKE_REMOVED_FILES] + counts->made[MISTAKE_OLD_COPY] + counts->made[MISTAKE_OS_POWER];
+    uint64_t made = 0;
+    for (int mistake = 0; mistake < MISTAKE_COUNT; mistake++) made += counts->made[mistake];
     seed_count_work(run, "mistakes made", made, 5);
     seed_count(run, "removals of files", counts->made[MISTAKE_REMOVED_FILES], 20);
     seed_count(run, "old copies put back", counts->made[MISTAKE_OLD_COPY], 20);
     seed_count(run, "kills and power cuts without flushes", counts->made[MISTAKE_OS_POWER], 60);
+    seed_count(run, "rollbacks", counts->made[MISTAKE_ROLLBACK], 40);
+    seed_count(run, "recoveries from the original metadata", counts->recovered_originals, 200);
+    seed_count(run, "recoveries from an old copy", counts->recovered_old_copies, 200);
     seed_count(run, "truncations refused", sim_mark_count(cluster->sim, "a follower refused a truncation"), 60);
     seed_count(run, "tails set aside", sim_mark_count(cluster->sim, "a replica set records aside"), 400);
     seed_count(run, "acknowledged records only set aside", counts->saved, 400);
@@ -281,6 +299,7 @@ const struct sim_feature with_mistakes = {
           FAULT_BIT(FAULT_SPLIT) | FAULT_BIT(FAULT_CUT) | FAULT_BIT(FAULT_SLOW) | FAULT_BIT(FAULT_STALL)),
     .draw = draw_mistakes,
     .override = configure_scrubber,
+    .before_quorum = rollback_recover_if_due,
     .operate = make_mistakes,
     .read = await_repairs,
     .finish = check_copies,

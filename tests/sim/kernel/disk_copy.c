@@ -73,24 +73,27 @@ void sim_disk_put_copy_of(struct sim_node *node, struct sim_node *original)
     LIST_FOR_EACH (&original->disk.saved, link) put_back(node, CONTAINER_OF(link, struct saved, node));
 }
 
-void sim_disk_put_back_beside(struct sim_node *node, const char *directory)
+static void put_back_part(struct sim_node *node, const char *directory, bool is_directory_old)
 {
     struct list older;
     list_init(&older);
     for (struct list_node *link; (link = list_pop_front(&node->disk.saved));) list_push_back(&older, link);
     sim_disk_keep_copy(node);
     sim_disk_wipe(node);
-    LIST_FOR_EACH (&older, link) {
+    LIST_FOR_EACH (is_directory_old ? &node->disk.saved : &older, link) {
         const struct saved *saved = CONTAINER_OF(link, struct saved, node);
         if (strstr(saved->path, directory) != saved->path) put_back(node, saved);
     }
-    LIST_FOR_EACH (&node->disk.saved, link) {
+    LIST_FOR_EACH (is_directory_old ? &older : &node->disk.saved, link) {
         const struct saved *saved = CONTAINER_OF(link, struct saved, node);
         if (strstr(saved->path, directory) == saved->path) put_back(node, saved);
     }
     for (struct list_node *link; (link = list_pop_front(&older));) list_push_back(&node->disk.saved, link);
     disk_forget_copy(&node->disk);
 }
+
+void sim_disk_put_back_beside(struct sim_node *node, const char *directory) { put_back_part(node, directory, false); }
+void sim_disk_put_back_only(struct sim_node *node, const char *directory) { put_back_part(node, directory, true); }
 
 static int compare_saved(const void *a, const void *b)
 {

@@ -169,6 +169,8 @@ void sim_disk_fail_commits(struct sim_node *node, uint32_t count);
 void sim_disk_fail_writes(struct sim_node *node, uint32_t count);
 /* The next `count` reads that wait for the medium fail with ERR_IO; until then env_pread_now() finds nothing in memory. */
 void sim_disk_fail_reads(struct sim_node *node, uint32_t count);
+/* Whether env_write_durable() needs free space also where it overwrites, as on Btrfs. */
+void sim_disk_copy_on_write(struct sim_node *node, bool is_on);
 /* Bytes of all files together above which writes fail with ERR_NO_SPACE. Default 1 TiB. */
 void sim_disk_set_capacity(struct sim_node *node, int64_t bytes);
 int64_t sim_disk_used(const struct sim_node *node);
@@ -184,8 +186,10 @@ void sim_disk_wipe(struct sim_node *node);
 void sim_disk_keep_copy(struct sim_node *node);
 bool sim_disk_has_copy(const struct sim_node *node);
 void sim_disk_put_back(struct sim_node *node);
-/* Puts the copy back, but leaves `directory` as it is. This and the next call use the copy up, and need a node that does not run. */
+/* Puts the copy back, but leaves `directory` as it is. This and the next two calls use the copy up, and need a node that does not run. */
 void sim_disk_put_back_beside(struct sim_node *node, const char *directory);
+/* Puts back only that directory. */
+void sim_disk_put_back_only(struct sim_node *node, const char *directory);
 /* Asks for each file, in the order of the paths. */
 void sim_disk_remove_files(struct sim_node *node, bool (*is_removed)(void *context, const char *path), void *context);
 typedef void sim_file_fn(void *context, const char *path, struct slice bytes);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # computes
-"""Lets Spin explore replication.pml. Reports in TAP.
+"""Lets Spin explore replication.pml and rollback.pml. Reports in TAP.
 
     check.py [NAME]...      some of the runs below, or all
     check.py --list         their names
@@ -12,8 +12,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-MODEL = Path(__file__).resolve().with_name("replication.pml")
-BUILD = MODEL.parents[3] / "build/model"
+HERE = Path(__file__).resolve().parent
+BUILD = HERE.parents[2] / "build/model"
 MEMORY_MB = 6000
 USUAL_LIMITS = {"RECORDS": 1, "CRASHES": 2, "LOST_DISKS": 1, "SUSPICIONS": 1, "TIERED": 0}
 
@@ -23,6 +23,7 @@ COMPLETE_RUNS = {
     "two_records": {"RECORDS": 2, "SUSPICIONS": 0},
     "three_crashes": {"CRASHES": 3, "SUSPICIONS": 0},
     "tiered": {"TIERED": 1, "SUSPICIONS": 0},
+    "rollback": {"ENTRIES": 3, "ELECTIONS": 4},
 }
 # Without one of these rules, some state must lose one, within the limits of that complete run.
 RULES = {
@@ -38,34 +39,41 @@ RULES = {
     "elr_clearing": "suspicions",
     "upload_limit": "tiered",
     "store_check": "tiered",
+    "history_check": "rollback",
+    "own_log_check": "rollback",
+    "term_ids": "rollback",
+    "log_dir_history": "rollback",
+    "known_terms": "rollback",
+    "two_leaders_check": "rollback",
 }
 
 
-def explore(name, definitions):
+def explore(name, model, definitions):
     """Returns the verifier's output. A loss leaves its steps in build/model/NAME/steps.txt."""
     folder = BUILD / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    shutil.copy(MODEL, folder)
+    shutil.copy(HERE / model, folder)
 
     def run(*command):
         return subprocess.check_output(command, cwd=folder, text=True)
 
     spin = ["spin", *(f"-D{key}={value}" for key, value in definitions.items())]
-    run(*spin, "-a", MODEL.name)
+    run(*spin, "-a", model)
     run("gcc", "-O1", "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MB}", "-o", "pan", "pan.c")
     output = run("./pan", "-n", "-w25", "-m100000")
     if "assertion violated" in output:
         with open(folder / "steps.txt", "w") as steps:
-            subprocess.run([*spin, "-t", "-p", "-g", MODEL.name], cwd=folder, stdout=steps)
+            subprocess.run([*spin, "-t", "-p", "-g", model], cwd=folder, stdout=steps)
     return output
 
 
 def check(name):
-    limits = USUAL_LIMITS | COMPLETE_RUNS[RULES.get(name, name)]
-    output = explore(name, limits | {"WITHOUT": name if name in RULES else "nothing"})
+    run = RULES.get(name, name)
+    model, limits = ("rollback.pml", COMPLETE_RUNS[run]) if run == "rollback" else ("replication.pml", USUAL_LIMITS | COMPLETE_RUNS[run])
+    output = explore(name, model, limits | {"WITHOUT": name if name in RULES else "nothing"})
     if name in RULES:
-        loss = re.search(r"assertion violated .*committed.*\(at depth (\d+)\)", output)
+        loss = re.search(r"assertion violated .*(?:committed|\.log\.ids).*\(at depth (\d+)\)", output)
         is_good, title = bool(loss), f"without {name}, a check fails" + (f" at depth {loss[1]}" if loss else "")
     else:
         is_good = "errors: 0" in output and not re.search("Search not completed|depth too small|out of memory|MEMLIM", output)

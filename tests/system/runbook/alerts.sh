@@ -67,6 +67,23 @@ page_skiffnoactivecontroller() {
   step 3
 }
 
+page_skiffmetadatarolledback() {
+  local i keeper others=()
+  given cluster stop
+  for i in 0 1 2; do given cp -a "$TEST_VOLUMES/$i/data/controller" "$work/metadata$i"; done
+  given cluster start --wait
+  given cluster stop
+  for i in 0 1 2; do given rm -r "$TEST_VOLUMES/$i/data/controller" && given mv "$work/metadata$i" "$TEST_VOLUMES/$i/data/controller"; done
+  for i in 0 1 2; do given cluster restart "$i"; done
+  fires "gone back in time"
+  given eventually holds 'sum(skiff_metadata_rolled_back) == 3'
+  step 1 "stop node [0-2] and run"
+  keeper=$(grep -oPm1 'stop node \K[0-2]' "$work/output" | head -n 1)
+  on_node "$keeper" && step 2 "only voter"
+  for i in 0 1 2; do ((i == keeper)) || { others+=("$i") && on_node "$i" && step 3; }; done
+  FIRST=${others[0]} SECOND=${others[1]} step 4
+}
+
 page_skiffdiskfailed() {
   create_topic spread --partitions 8
   fault 1 "fdatasync 5 /second/"

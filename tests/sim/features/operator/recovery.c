@@ -91,7 +91,7 @@ static enum err write_recovered_quorum(struct raft_recovery *recovery, const str
     image_init(&image, 1);
     enum err err = raft_recovery_replay(recovery, &image, why);
     if (err == ERR_OK) {
-        image_salvage(&image, raft_recovery_generations_passed(recovery), lost_nodes(loss), NULL);
+        raft_recovery_salvage(recovery, recovery, &image, lost_nodes(loss), NULL);
         snapshot_write(&image, &state);
         err = raft_recovery_commit(recovery, writer_slice(&state));
     }

@@ -20,7 +20,7 @@ static struct raft_entry entry_of(int64_t term)
 }
 
 /* Node 1 of the voters 1 .. `voters`, each with directory id == node id, with these terms in its log. */
-static struct world begin(uint32_t voters, const int64_t *terms, int64_t count)
+static struct world begin_as_witness(uint32_t voters, const int64_t *terms, int64_t count, const struct term_history *witnessed)
 {
     struct world w = {.now_us = 1000000};
     struct raft_config config = {
@@ -29,12 +29,17 @@ static struct world begin(uint32_t voters, const int64_t *terms, int64_t count)
     config.message_bytes_max = 1 << 20;
     struct raft_entry entries[4];
     for (int64_t i = 0; i < count; i++) entries[i] = entry_of(terms[i]);
-    struct raft_recovered recovered = {.first_index = 1, .count = count, .entries = entries};
+    struct raft_recovered recovered = {.first_index = 1, .count = count, .entries = entries, .witnessed = *witnessed};
     recovered.hard_state = (struct raft_hard_state){.term = terms[count - 1], .vote = RAFT_NO_MEMBER, .cluster_id = CLUSTER};
     recovered.hard_state.founders.count = voters;
     for (uint32_t i = 0; i < voters; i++) recovered.hard_state.founders.voters[i] = member_of((int32_t)i + 1, (uint8_t)(i + 1));
     w.raft = raft_create(&config, &recovered, w.now_us, 7);
     return w;
+}
+
+static struct world begin(uint32_t voters, const int64_t *terms, int64_t count)
+{
+    return begin_as_witness(voters, terms, count, &(struct term_history){0});
 }
 
 static void step(struct world *w, struct raft_event event)
@@ -86,6 +91,67 @@ static void lead(struct world *w, uint32_t voters)
 }
 
 static void end(struct world *w) { raft_destroy(w->raft); }
+
+/* The first entry of term 2, from the leader that has this node id and term id. */
+static void receive_from_leader_of_term_2(struct world *w, int32_t id, bool has_history, int64_t commit)
+{
+    struct term_history history = {CLUSTER, 0, 2, {{1, 1, 1, 0}, {2, TERM_IS_OPEN, 2, id}}};
+    struct writer bytes = {0};
+    writer_i64(&bytes, id);
+    struct raft_entry entry = {.term = 2, .type = RAFT_ENTRY_LEADER, .bytes = writer_take(&bytes)};
+    struct raft_message message = {
+        .type = RAFT_APPEND, .from = member_of(id, (uint8_t)id), .term = 2, .history = has_history ? &history : NULL};
+    message.append.prev_index = message.append.prev_term = 1;
+    message.append.commit = commit;
+    message.append.entries = &entry;
+    message.append.count = 1;
+    receive(w, message);
+    buf_unref(entry.bytes);
+}
+
+START_TEST(r_rollback_entries_of_two_leaders_of_one_term_are_not_taken_for_equal)
+{
+    struct world w = begin(3, (int64_t[]){1}, 1);
+    receive_from_leader_of_term_2(&w, 2, true, 1);
+    settle(&w);
+    receive_from_leader_of_term_2(&w, 3, true, 1);
+    ck_assert_int_eq(w.actions.persist.truncate_from, 2);
+    settle(&w);
+    receive_from_leader_of_term_2(&w, 2, false, 2);
+    ck_assert_int_eq(status_of(&w).commit_index, 1);
+    receive_from_leader_of_term_2(&w, 3, false, 2);
+    ck_assert_int_eq(status_of(&w).commit_index, 2);
+    ck_assert_ptr_null(raft_rollback(w.raft));
+    receive_from_leader_of_term_2(&w, 2, true, 2);
+    ck_assert_int_eq(raft_rollback(w.raft)->fork_index, 2);
+    end(&w);
+}
+END_TEST
+
+START_TEST(r_rollback_neither_a_deposed_leader_nor_the_directory_of_another_cluster_is_a_proof)
+{
+    const struct term_history witnessed = {_i ? CLUSTER : (struct uuid){{8}}, 0, 2, {{1, 1, 1, 0}, {2, 5, 3, 7}}};
+    struct world w = begin_as_witness(3, (int64_t[]){1}, 1, &witnessed);
+    receive_from_leader_of_term_2(&w, 2, true, 2);
+    ck_assert_ptr_null(raft_rollback(w.raft));
+    ck_assert_int_eq(status_of(&w).term, _i ? 3 : 2);
+    ck_assert_int_eq(status_of(&w).last_index, _i ? 1 : 2);
+    end(&w);
+}
+END_TEST
+
+START_TEST(r_rollback_a_cluster_that_was_founded_anew_under_the_same_id_is_ignored)
+{
+    struct world w = begin(3, (int64_t[]){1}, 1);
+    receive_from_leader_of_term_2(&w, 2, false, 2);
+    settle(&w);
+    receive(&w,
+            (struct raft_message){.type = RAFT_HEARTBEAT, .from = member_of(3, 3), .term = 9, .founding = 2, .generation = {(uint32_t)_i}});
+    ck_assert_int_eq(status_of(&w).term, 2);
+    ck_assert(!w.actions.is_superseded && !raft_rollback(w.raft));
+    end(&w);
+}
+END_TEST
 
 START_TEST(r_notrunc_entries_of_an_older_term_than_what_is_committed_are_ignored)
 {
@@ -182,6 +248,9 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
+        TEST(r_rollback_entries_of_two_leaders_of_one_term_are_not_taken_for_equal),
+        TEST_LOOP(r_rollback_neither_a_deposed_leader_nor_the_directory_of_another_cluster_is_a_proof, 0, 2),
+        TEST_LOOP(r_rollback_a_cluster_that_was_founded_anew_under_the_same_id_is_ignored, 0, 2),
         TEST(r_notrunc_entries_of_an_older_term_than_what_is_committed_are_ignored),
         TEST(r_match_a_learner_acknowledges_in_the_term_of_its_leader_only),
         TEST(r_conf_messages_borrow_from_where_the_log_is_after_the_step),
