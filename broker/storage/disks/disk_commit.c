@@ -24,7 +24,7 @@ void disk_log_flush(struct disk_log *log)
 {
     struct log_dir *dir = log->dir;
     if (!log->log || !dir->is_online || list_is_linked(&log->to_sync)) return;
-    bool is_small = dir->journal.is_in_use && plog_journal_bytes(log->log) > 0;
+    bool is_small = dir->journal.is_in_use && !dir->journal.lacks_space && plog_journal_bytes(log->log) > 0;
     list_push_back(is_small ? &dir->journal.to_write : &dir->to_flush, &log->to_sync);
     disks_schedule(dir->disks);
 }

@@ -21,16 +21,45 @@ static void end_frame_flushes(struct log_dir *dir, enum err err, int64_t now_us)
     while (!list_is_empty(&dir->journal.writing)) disk_log_end_flush(disk_log_to_sync(list_first(&dir->journal.writing)), err, now_us);
 }
 
+/* Btrfs needs new space for each write, and so does XFS for blocks that a reflink copy shares. The frame stays due, because later ones
+ * would not be found behind a gap. To recovery that is only a slow write. */
+static void flush_without_journal(struct log_dir *dir)
+{
+    struct log_dir_journal *journal = &dir->journal;
+    if (!journal->lacks_space) {
+        env_mark(dir->env, "a frame of a journal found no space");
+        log_line(env_logger(dir->env), LOG_WARN, "log",
+                 "log directory %s has no space to write its journal. Each partition is flushed separately until it has, which is as safe "
+                 "but slower",
+                 dir->path);
+    }
+    journal->lacks_space = true;
+    for (struct list_node *node; (node = list_pop_front(&journal->to_write));) list_push_back(&dir->to_flush, node);
+    for (struct list_node *node; (node = list_pop_front(&journal->writing));) {
+        struct disk_log *log = disk_log_to_sync(node);
+        plog_flush_cancel(log->log);
+        log->is_flushing = false;
+        if (log->owner) list_push_back(&dir->to_flush, node);
+        disk_log_free_when_over(log);
+    }
+    log_dir_on_no_space(dir);
+}
+
 static void on_frame_written(struct env_op *op, enum err err, int64_t now_us)
 {
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, journal.write);
     struct log_dir_journal *journal = &dir->journal;
     journal->is_writing = false;
-    flush_watch_end(&journal->watch, err == ERR_OK);
+    flush_watch_end(&journal->watch, err == ERR_OK || err == ERR_NO_SPACE);
     if (!list_is_empty(&journal->writing)) histogram_add(&dir->disks->flushes, now_us - journal->writing_since_us, now_us);
-    if (err == ERR_OK) journal_written(journal->ring);
-    end_frame_flushes(dir, err, now_us);
-    if (err != ERR_OK) log_dir_fail(dir, "a write to the journal", err);
+    if (err == ERR_NO_SPACE && dir->is_online && !MUTANT("journal_without_space_fails")) {
+        flush_without_journal(dir);
+    } else {
+        if (err == ERR_OK) journal_written(journal->ring);
+        journal->lacks_space = false;
+        end_frame_flushes(dir, err, now_us);
+        if (err != ERR_OK) log_dir_fail(dir, "a write to the journal", err);
+    }
     log_dir_continue_repair(dir);
     disks_schedule(dir->disks);
 }
@@ -73,18 +102,33 @@ static void fill_frame(struct log_dir *dir)
     }
 }
 
-void log_dir_start_frame(struct log_dir *dir)
+static bool may_write_frame(const struct log_dir *dir)
+{
+    return dir->journal.is_in_use && !dir->journal.is_writing && dir->is_online && !dir->disks->is_stopped;
+}
+
+static void write_frame(struct log_dir *dir)
 {
     struct log_dir_journal *journal = &dir->journal;
-    if (!journal->is_in_use || journal->is_writing || !dir->is_online || dir->disks->is_stopped) return;
-    fill_frame(dir);
-    if (!journal_has_news(journal->ring)) return;
     journal->is_writing = true;
     journal->writing_since_us = env_now_us(dir->env);
     journal->write = (struct env_op){.done = on_frame_written};
     flush_watch_begin(&journal->watch, dir);
     journal->written_bytes += journal_write(journal->ring, &journal->write);
+}
+
+void log_dir_start_frame(struct log_dir *dir)
+{
+    if (!may_write_frame(dir) || dir->journal.lacks_space) return;
+    fill_frame(dir);
+    if (!journal_has_news(dir->journal.ring)) return;
+    write_frame(dir);
     if (MUTANT("journal_entry_counts_before_write")) end_frame_flushes(dir, ERR_OK, env_now_us(dir->env));
+}
+
+void log_dir_retry_frame(struct log_dir *dir)
+{
+    if (may_write_frame(dir) && dir->journal.lacks_space) write_frame(dir);
 }
 
 /* ---- write-backs ---- */

@@ -231,6 +231,13 @@ void log_dir_on_no_space(struct log_dir *dir)
 
 bool log_dir_is_filling(const struct log_dir *dir) { return dir->space.is_filling; }
 
+bool disks_is_any_filling(const struct disks *disks)
+{
+    for (size_t i = 0; i < disks->dir_count; i++)
+        if (disks->dirs[i]->is_online && disks->dirs[i]->space.is_filling) return true;
+    return false;
+}
+
 bool disks_is_filling(void *disks, const char *path)
 {
     const struct log_dir *dir = NULL;
@@ -347,6 +354,7 @@ void disks_on_space_timer(struct env_timer *timer, int64_t now_us)
             warn_of_filling(dir, now_us);
             trim_if_wanted(dir, now_us);
         }
+        log_dir_retry_frame(dir);
         if (!dir->space.is_full || now_us < dir->space.retain_at_us) continue;
         disks->options.events->on_space_wanted(disks->options.user, dir);
         dir->space.retain_at_us = saturating_add_i64(now_us, RETAIN_EVERY_US);

@@ -17,6 +17,7 @@ struct journal {
     struct journal_frame frame; /* being filled, or being written */
     size_t frame_max;           /* the file is so much longer than the ring */
     bool is_writing;
+    size_t sealed_size; /* of the frame that is being written */
     int64_t released;
     int64_t reusable; /* `released` as the last durable frame has it */
 };
@@ -96,10 +97,11 @@ static size_t seal_next_frame(struct journal *journal)
 
 size_t journal_write(struct journal *journal, struct env_op *op)
 {
-    ASSERT(journal_has_news(journal));
-    size_t size = seal_next_frame(journal);
-    env_write_durable(journal->env, op, journal->file, journal->buf, size, journal->frame.position % journal->frame.ring_bytes);
-    return size;
+    ASSERT(journal->is_writing || journal_has_news(journal));
+    if (!journal->is_writing) journal->sealed_size = seal_next_frame(journal);
+    int64_t at = journal->frame.position % journal->frame.ring_bytes;
+    env_write_durable(journal->env, op, journal->file, journal->buf, journal->sealed_size, at);
+    return journal->sealed_size;
 }
 
 void journal_written(struct journal *journal)

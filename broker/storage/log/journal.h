@@ -35,7 +35,7 @@ void journal_add(struct journal *journal, const struct journal_entry *entry);
 /* Whether there are entries or a release to write. */
 bool journal_has_news(const struct journal *journal);
 /* Writes the frame, and returns its size on the disk. If op->done() brings ERR_OK, the owner calls journal_written(); until then no entry
- * may be added. After an error the journal is of no more use. */
+ * may be added. After ERR_NO_SPACE another call writes the same frame again. After any other error the journal is of no more use. */
 size_t journal_write(struct journal *journal, struct env_op *op);
 void journal_written(struct journal *journal);
 

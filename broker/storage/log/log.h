@@ -324,6 +324,8 @@ bool plog_flush_begin(struct plog *log, struct file_set *set, struct plog_flush 
 /* Returns whether the flushed end has moved. An error makes the log failed. Must be called for every flush that was begun, also after
  * plog_truncate_to(), plog_delete() and plog_destroy(). */
 bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err err);
+/* In its place, if a flush through the journal has not touched the disk: the next flush covers the same records. */
+void plog_flush_cancel(struct plog *log);
 
 /* Whether its flushes write past the page cache. */
 bool plog_is_direct(const struct plog *log);

@@ -81,6 +81,9 @@ static enum err cut_back(struct plog *log, struct group *group)
     env_mark(log->shared->env, "log: a write found the disk full");
     while (group->undo_count > 0) producer_state_undo(&log->producers, &group->undos[--group->undo_count]);
     enum err err = active->file ? env_truncate(log->shared->env, active->file, active->size) : ERR_OK;
+    /* XFS needs space even to cut nothing, if a reflink copy shares the last block. */
+    int64_t size = -1;
+    if (err == ERR_NO_SPACE && env_file_size(active->file, &size) == ERR_OK && size == active->size) err = ERR_OK;
     active->allocated = 0;
     /* The next flush must commit the file: an entry in the journal would not make this cut durable. */
     if (active->file) file_set_add_file(&log->unsynced, active->file);

@@ -146,6 +146,8 @@ bool plog_flush_done(struct plog *log, const struct plog_flush *flush, enum err 
     return moved;
 }
 
+void plog_flush_cancel(struct plog *log) { (void)plog_flush_done(log, &(struct plog_flush){.generation = log->generation + 1}, ERR_OK); }
+
 /* ---- the recovery point -------------------------------------------------------------------------------------------- */
 
 /* A log that starts over counts as flushed up to its new start at once. Its files end elsewhere until the truncation's last step. */

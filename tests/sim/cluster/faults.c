@@ -232,7 +232,9 @@ static void slow_down(struct cluster *cluster)
 void faults_fill_disk(struct cluster_node *node, int64_t until_us)
 {
     if (!sim_node_is_running(node->node)) return;
-    sim_disk_set_capacity(node->node, sim_disk_used(node->node) + prng_range(&node->cluster->faults, 0, 4000));
+    int64_t room = prng_range(&node->cluster->faults, 0, 4000);
+    sim_disk_copy_on_write(node->node, room % 2);
+    sim_disk_set_capacity(node->node, sim_disk_used(node->node) + room);
     node->undo_full_at = until_us;
     node->cluster->checker.has_full_disk = true;
 }

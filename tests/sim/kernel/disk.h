@@ -52,7 +52,7 @@ struct inode {
     struct entries live_entries, durable_entries; /* directories */
     struct list changes;
     struct direct_write *direct; /* files.c; from env_write_at_commit() until that commit has ended */
-    struct bytes pages; /* of the page cache: a set of page_flags for each; 0 for what is behind the end */
+    struct bytes pages;          /* of the page cache: a set of page_flags for each; 0 for what is behind the end */
 };
 
 struct disk {
@@ -65,7 +65,7 @@ struct disk {
     int64_t commit_least_us, commit_mean_us, stall_until_us;
     uint32_t commits_to_fail, writes_to_fail, reads_to_fail, cold_per_million;
     int64_t capacity, used;
-    bool keeps_reservations, ignores_case;
+    bool keeps_reservations, ignores_case, copies_on_write;
     struct list saved; /* disk_copy.c */
 };
 

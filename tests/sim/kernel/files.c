@@ -538,8 +538,10 @@ void sim_file_commit(struct env *env, struct env_op *op, struct env_file *const 
 void sim_file_write_durable(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, size_t size, int64_t position)
 {
     struct slice bytes = slice_make(env_first_block(buf), size);
+    const struct disk *disk = &node_of(env)->disk;
+    bool lacks_space = disk->copies_on_write && disk->capacity - disk->used < (int64_t)size;
     ASSERT(file_of(file)->flags & ENV_OPEN_DIRECT);
-    begin_commit(env, op, &file, 1, NULL, 0, sim_file_pwritev(env, file, &bytes, 1, position));
+    begin_commit(env, op, &file, 1, NULL, 0, lacks_space ? ERR_NO_SPACE : sim_file_pwritev(env, file, &bytes, 1, position));
 }
 
 void sim_file_rewrite(struct env *env, struct env_op *op, struct env_file *file, struct buf *buf, int64_t position)
@@ -609,6 +611,7 @@ void sim_disk_make_image(struct sim_node *node)
 void sim_disk_fail_commits(struct sim_node *node, uint32_t count) { node->disk.commits_to_fail = count; }
 void sim_disk_fail_writes(struct sim_node *node, uint32_t count) { node->disk.writes_to_fail = count; }
 void sim_disk_fail_reads(struct sim_node *node, uint32_t count) { node->disk.reads_to_fail = count; }
+void sim_disk_copy_on_write(struct sim_node *node, bool is_on) { node->disk.copies_on_write = is_on; }
 void sim_disk_set_capacity(struct sim_node *node, int64_t bytes) { node->disk.capacity = bytes; }
 int64_t sim_disk_used(const struct sim_node *node) { return node->disk.used; }
 void sim_disk_keep_reservations(struct sim_node *node) { node->disk.keeps_reservations = true; }

@@ -445,6 +445,25 @@ START_TEST(the_journal_has_its_space_from_the_start)
 }
 END_TEST
 
+START_TEST(a_frame_without_space_leaves_the_directory_online_and_is_written_later)
+{
+    start_and_fill();
+    rig_append(rig, 0, 100);
+    sim_disk_copy_on_write(rig->host.node, true);
+    sim_disk_set_capacity(rig->host.node, sim_disk_used(rig->host.node));
+    CHECK(rig_settle(rig) && disks_is_any_online(rig->disks) && marks("a frame of a journal found no space") == 1);
+    CHECK(plog_flushed_end(log_of(0)) == plog_end(log_of(0)));
+    sim_disk_set_capacity(rig->host.node, INT32_MAX);
+    if (_i > 0) append_durably(1, 100);
+    if (_i > 1) {
+        sim_run_for(rig->sim, 2 * SWEEP_US);
+        append_durably(0, 100);
+        CHECK(plog_is_journaled(log_of(0)));
+    }
+    check_power_cut_loses_nothing();
+}
+END_TEST
+
 START_TEST(without_space_for_a_journal_the_files_are_flushed)
 {
     sim_disk_set_capacity(rig->host.node, rig->options.journal_bytes / 2);
@@ -505,6 +524,7 @@ int main(void)
         TEST(no_log_is_attached_when_setting_a_stray_aside_fails_in_the_last_directory),
         TEST(a_journal_that_cannot_be_read_stops_the_start),
         TEST(the_journal_has_its_space_from_the_start),
+        TEST_LOOP(a_frame_without_space_leaves_the_directory_online_and_is_written_later, 0, 3),
         TEST(without_space_for_a_journal_the_files_are_flushed),
         TEST(without_space_for_the_replay_the_start_says_so_and_loses_nothing),
         TEST_LOOP(j_repair_a_power_cut_at_any_step_of_it_loses_nothing, 0, REPAIR_EVENTS + 1),
