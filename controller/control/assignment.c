@@ -1,6 +1,8 @@
 #include "controller/control/assignment.h"
 
 #include "common/assert.h"
+#include "common/mutant.h"
+#include "controller/control/feature_control.h"
 #include "controller/metadata/cordon.h"
 
 static bool has_active(const struct image *image, struct node_ids replicas)
@@ -82,11 +84,14 @@ struct refusal assignment_check_automatic(struct control *control, uint32_t repl
     return NOT_REFUSED;
 }
 
-void assignment_first_state(const struct image *image, struct node_ids replicas, struct partition_state *state)
+void assignment_first_state(const struct image *image, struct node_ids replicas, int32_t min_isr, struct partition_state *state)
 {
     *state = (struct partition_state){.leader = NO_LEADER, .last_known_leader = NO_BROKER};
     for (uint32_t i = 0; i < replicas.count; i++)
         if (image_is_active(image, replicas.ids[i])) state->isr[state->isr_count++] = replicas.ids[i];
     ASSERT(state->isr_count > 0);
     state->leader = state->isr[0];
+    if ((int32_t)state->isr_count >= min_isr || image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
+    for (uint32_t i = 0; i < replicas.count && !MUTANT("new_partition_has_no_elr"); i++)
+        if (!image_is_active(image, replicas.ids[i])) state->elr[state->elr_count++] = replicas.ids[i];
 }

@@ -10,8 +10,9 @@ struct refusal assignment_check(struct control *control, int32_t partition, stru
 struct refusal assignment_check_ids(struct control *control, struct node_ids replicas, uint32_t replica_count);
 /* Checks that there are enough brokers to choose `replica_count` replicas from, and that one of them is active. */
 struct refusal assignment_check_automatic(struct control *control, uint32_t replica_count);
-/* The first state of a partition: its active replicas are in sync, the first of them leads. */
-void assignment_first_state(const struct image *image, struct node_ids replicas, struct partition_state *state);
+/* The first state of a partition: its active replicas are in sync, the first of them leads. If they are too few to commit anything, the
+ * others lack nothing and form the ELR. */
+void assignment_first_state(const struct image *image, struct node_ids replicas, int32_t min_isr, struct partition_state *state);
 /* Refuses a closed broker (cordon.h), unless it has a replica already, which `before` says. */
 struct refusal assignment_check_open(struct control *control, struct node_ids replicas, struct node_ids before);
 

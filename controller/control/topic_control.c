@@ -1,6 +1,7 @@
 #include "controller/control/topic_control.h"
 
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/control/assignment.h"
@@ -23,6 +24,7 @@ struct growth {
     struct uuid topic_id;
     int32_t first, count; /* partitions */
     uint32_t replica_count;
+    int32_t min_isr;
 };
 
 /* ---- names ----------------------------------------------------------------------------------------------------------- */
@@ -121,10 +123,21 @@ static struct refusal check_once(struct control *control, const struct map *ment
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------ */
 
+/* Never more than the topic will have, because a leader must commit nothing while empty replicas are in the ELR. */
+static int32_t min_isr_of_new_topic(const struct image *image, const struct create_topics_request_topics *topic)
+{
+    int64_t least = INT64_MAX, value = 0;
+    for (int32_t i = 0; i < topic->configs_count; i++)
+        if (slice_equal_str(topic->configs[i].name, "min.insync.replicas"))
+            least = min_i64(least, str_parse_i64(topic->configs[i].value, &value) ? value : 1);
+    return least == INT64_MAX ? image_min_isr_configured(image, &(struct image_topic){0})
+                              : (int32_t)min_i64(max_i64(least, 1), REPLICAS_MAX);
+}
+
 static void add_partition(const struct growth *growth, int32_t partition, struct node_ids replicas)
 {
     struct partition_state state;
-    assignment_first_state(growth->control->image, replicas, &state);
+    assignment_first_state(growth->control->image, replicas, growth->min_isr, &state);
     records_add_partition(growth->control->records, growth->topic_id, partition, replicas, &state);
 }
 
@@ -247,6 +260,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
     if (is_refused(refusal)) return refusal;
 
     struct growth growth = {.control = control, .placement = &creation->placement, .topic_id = new_topic_id(control)};
+    growth.min_isr = min_isr_of_new_topic(control->image, topic);
     records_add_topic(control->records, growth.topic_id, topic->name);
     refusal = topic->assignments_count ? create_by_hand(&growth, topic) : create_automatically(&growth, topic);
     if (!is_refused(refusal)) refusal = count_partitions(control, growth.count);
@@ -467,6 +481,7 @@ static struct refusal grow_one(struct control *control, struct placement *placem
                             .placement = placement,
                             .topic_id = now->id,
                             .first = now->partition_count,
+                            .min_isr = image_min_isr_configured(control->image, now),
                             .count = topic->count - now->partition_count,
                             .replica_count = now->partitions[0].replica_count -
                                              image_removing(image_reassignment_get(control->image, now->id, 0)).count};

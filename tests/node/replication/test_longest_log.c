@@ -1,8 +1,9 @@
 /* Q-LONGEST on whole nodes: all replicas crash before a checkpoint has the high watermark, and one returns from an old copy. */
 #include "tests/node/fixture/one_partition.h"
 
-#define OLD_RECORDS 10
-#define ALL_RECORDS 100
+#define OLD_RECORDS     10
+#define ALL_RECORDS     100
+#define RESOURCE_BROKER 4
 
 static const struct image_partition *state(void) { return &fixture_topic(f, 4, TOPIC)->partitions[0]; }
 static int32_t tails_on(int32_t node)
@@ -98,6 +99,24 @@ START_TEST(a_member_of_the_elr_that_has_not_crashed_is_elected_without_a_wait)
 }
 END_TEST
 
+START_TEST(a_partition_that_began_with_too_few_replicas_outlives_the_disk_of_its_leader)
+{
+    f = fixture_create_nodes("num.shards=1", 5);
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "", "min.insync.replicas", 0, "2"), KAFKA_NONE);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    AWAIT(!image_is_active(broker_node_image(f->nodes[4].broker), 1));
+    fixture_create_topic_on(f, TOPIC, (int32_t[]){0, 1}, 2);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    sim_disk_wipe(host_of(0));
+    sim_node_start(host_of(_i));
+    sim_run_for(f->sim, 20L * SIM_SECOND);
+    sim_node_start(host_of(1 - _i));
+    AWAIT(state()->isr_count == 2);
+    ck_assert_int_le(state()->unclean_epoch, 0);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -105,6 +124,7 @@ int main(void)
         TEST(q_longest_the_election_waits_five_seconds_and_a_longer_log_is_then_set_aside),
         TEST(q_longest_the_wait_begins_with_the_first_candidate),
         TEST(a_member_of_the_elr_that_has_not_crashed_is_elected_without_a_wait),
+        TEST_LOOP(a_partition_that_began_with_too_few_replicas_outlives_the_disk_of_its_leader, 0, 2),
     };
     return check_main("longest_log", tests, COUNT_OF(tests), NULL, NULL);
 }
