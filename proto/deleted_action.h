@@ -7,6 +7,7 @@ enum deleted_action {
     DELETED_UNDELETE = 2,
     DELETED_UNDELETE_UNCLEAN = 3, /* also if a partition has no complete replica */
     DELETED_PURGE = 4,
+    DELETED_PREVIEW = 5, /* of a topic that exists: POLICY_VIOLATION says why it would not be kept */
 };
 
 #endif

@@ -90,6 +90,7 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_set_aside_logs = activity.set_aside_logs;
     response->skiff_unconfirmed_tails = activity.unconfirmed_tails;
     response->skiff_stalled_log_dirs = activity.stalled_dirs;
+    response->skiff_is_short_of_space = activity.is_filling;
     response->skiff_store_failing_seconds = activity.store_failing_s;
     response->skiff_store_access = (int32_t)activity.store_access;
     response->skiff_store_generation = call->dispatch->image->store_owner.generation;

@@ -208,6 +208,7 @@ struct replica_activity replica_manager_activity(const struct replica_manager *m
                                      .set_aside_logs = asides.others,
                                      .unconfirmed_tails = asides.unconfirmed,
                                      .stalled_dirs = disks_count_stalled(m->disks),
+                                     .is_filling = disks_is_any_filling(m->disks),
                                      .store_failing_s = tiers_failing_s(m->tiers),
                                      .store_access = tiers_store_access(m->tiers),
                                      .median_flush_us = (int64_t)histogram_quantile_us(disks_flushes(m->disks), 0.5, env_now_us(m->env))};

@@ -16,10 +16,10 @@
 void deletion_bootstrap(struct control *control) { note_put_broker(control, NO_BROKER, NOTE_KEEPS_DELETED, NOTE_SET); }
 
 /* The state in the coordinators' topics must not come back after clients have gone on without it. */
-static bool can_be_kept(const struct image *image, const struct image_topic *topic)
+static bool is_of_coordinators(const struct image_topic *topic)
 {
-    return image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION && strcmp(topic->name, "__consumer_offsets") != 0 &&
-           strcmp(topic->name, "__transaction_state") != 0 && strcmp(topic->name, "__share_group_state") != 0;
+    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
+           strcmp(topic->name, "__share_group_state") == 0;
 }
 
 static int64_t deletion_delay_ms(const struct control *control, const struct image_topic *topic)
@@ -48,10 +48,30 @@ static void cancel_reassignments(struct control *control, const struct image_top
     }
 }
 
+static void note_reuse_of_name(struct control *control, const char *name)
+{
+    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
+    MAP_FOR_EACH (&control->image->deleted, const struct image_deleted_topic, earlier) {
+        if (earlier->was_name_reused || strcmp(earlier->name, name) != 0) continue;
+        struct image_deleted_topic next = *earlier;
+        next.name = NULL;
+        next.was_name_reused = true;
+        records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UPDATE, earlier->topic->id, &next);
+    }
+}
+
+const char *deletion_why_final(const struct control *control, const struct image_topic *topic)
+{
+    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return "that needs skiff.version 8";
+    if (is_of_coordinators(topic)) return "the coordinators' topics are never kept";
+    return deletion_delay_ms(control, topic) > 0 ? NULL : "no file.delete.delay.ms or log.segment.delete.delay.ms above 0 is set for it";
+}
+
 void deletion_begin(struct control *control, const struct image_topic *topic)
 {
-    int64_t delay_ms = can_be_kept(control->image, topic) ? deletion_delay_ms(control, topic) : 0;
-    if (delay_ms <= 0) {
+    int64_t delay_ms = deletion_delay_ms(control, topic);
+    note_reuse_of_name(control, topic->name);
+    if (deletion_why_final(control, topic)) {
         records_add_remove_topic(control->records, topic->id);
         records_cut(control->records);
         return;

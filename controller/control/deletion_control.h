@@ -9,6 +9,8 @@
 void deletion_bootstrap(struct control *control);
 /* Deletes the topic. It is kept unless its delay is 0. */
 void deletion_begin(struct control *control, const struct image_topic *topic);
+/* Why the topic would not be kept; NULL: it would. */
+const char *deletion_why_final(const struct control *control, const struct image_topic *topic);
 /* Counts control->uncounted_ms, and purges the topics whose time is over. */
 void deletion_count_time(struct control *control);
 /* Ignores what is out of date: brokers repeat a report until the metadata shows its effect. */

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/mutant.h"
+#include "controller/control/deletion_control.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_control.h"
@@ -27,8 +28,12 @@ static struct delete_topics_response_skiff_topics describe_deleted(const struct 
                                                       .partitions = topic->partition_count,
                                                       .deleted_ms = deleted->deleted_ms,
                                                       .left_ms = max_i64(deleted->left_ms - control->uncounted_ms, 0)};
+    row.was_name_reused = deleted->was_name_reused;
+    row.sole_brokers = arena_calloc(control->arena, (size_t)min_i32(topic->partition_count, BROKERS_MAX), sizeof *row.sole_brokers);
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct node_ids complete = image_elr(&topic->partitions[i]);
+        struct node_ids complete = image_elr(&topic->partitions[i]), sole = {row.sole_brokers, (uint32_t)row.sole_brokers_count};
+        if (complete.count == 1 && sole.count < BROKERS_MAX && !node_ids_contain(sole, complete.ids[0]))
+            row.sole_brokers[row.sole_brokers_count++] = complete.ids[0];
         row.incomplete_partitions += complete.count == 0;
         row.offline_partitions += complete.count > 0 && !has_running_member(control->image, topic, i, complete);
     }
@@ -189,15 +194,25 @@ static struct refusal change_deleted_topic(struct control *control, const struct
     return NOT_REFUSED;
 }
 
+static struct refusal preview_deletion(struct control *control, struct uuid id)
+{
+    const struct image_topic *topic = image_topic_by_id(control->image, id);
+    if (!topic || !may_know_of_topic(control, topic->name)) return REFUSE(control, UNKNOWN_TOPIC_ID, "No topic has this id.");
+    const char *why = deletion_why_final(control, topic);
+    return why ? REFUSE(control, POLICY_VIOLATION, "%s", why) : NOT_REFUSED;
+}
+
 struct slice undelete_answer(struct control *control, const struct delete_topics_request *request, struct delete_topics_response *response)
 {
     struct slice change = SLICE_NULL;
     struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Deleted topics that are kept");
-    if (request->skiff_action < DELETED_LIST || request->skiff_action > DELETED_PURGE || request->topics_count > 0)
+    if (request->skiff_action < DELETED_LIST || request->skiff_action > DELETED_PREVIEW || request->topics_count > 0)
         refusal = REFUSE(control, INVALID_REQUEST, "Action %d on deleted topics is unknown, or comes with topics to delete.",
                          request->skiff_action);
     response->skiff_topics_count = 0;
-    if (!is_refused(refusal) && request->skiff_action == DELETED_LIST)
+    if (request->skiff_action == DELETED_PREVIEW && request->topics_count == 0)
+        refusal = preview_deletion(control, request->skiff_topic_id);
+    else if (!is_refused(refusal) && request->skiff_action == DELETED_LIST)
         list_deleted_topics(control, response);
     else if (!is_refused(refusal))
         refusal = change_deleted_topic(control, request, response, &change);

@@ -14,6 +14,7 @@ void records_add_deleted_topic(struct records *records, Skiff__DeletionStep step
         body.delay_ms = deleted->delay_ms;
         body.left_ms = deleted->left_ms;
         body.next_producer_id = deleted->next_producer_id;
+        body.was_name_reused = deleted->was_name_reused;
         body.dropped_by = deleted->dropped_by;
         body.n_dropped_by = deleted->dropped_count;
         if (deleted->name) body.name = deleted->name;

@@ -134,6 +134,7 @@ static void end_leadership(struct image_partition *partition)
 
 static void update_deleted_topic(struct image_deleted_topic *deleted, const Skiff__DeletedTopicRecord *record)
 {
+    deleted->was_name_reused = record->was_name_reused;
     deleted->delay_ms = record->delay_ms;
     deleted->left_ms = record->left_ms;
     deleted->dropped_count = (uint32_t)record->n_dropped_by;

@@ -24,6 +24,7 @@ struct image_deleted_topic {
     int64_t next_producer_id;  /* no producer from this id on has written to it */
     int32_t *dropped_by;       /* brokers that drop their logs of it */
     uint32_t dropped_count;
+    bool was_name_reused; /* so consumers may have the positions of another topic */
 };
 static inline struct node_ids image_dropped_by(const struct image_deleted_topic *deleted)
 {

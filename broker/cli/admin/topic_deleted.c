@@ -1,37 +1,76 @@
 /* The verbs of `skiff topic` for deleted topics that are kept (docs/use/topics.md). A change names its topic by the id from the list, so a
  * request that is repeated cannot hit another one. */
-#include "broker/cli/admin/tool.h"
+#include "broker/cli/admin/topic_deleted.h"
+
+#include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/admin/undelete_groups.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/units.h"
-#include "broker/client/client.h"
+#include "broker/client/deleted_topics.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
-#include "proto/deleted_action.h"
 #include "proto/errors.h"
 
 #include <stdio.h>
 
-#define DELETED_TIMEOUT_MS     30000
-#define DELETED_ACTION_VERSION 6
+#define WARNING_TIMEOUT_MS 2000 /* a node that hangs must not hold up a deletion */
 
-/* NULL: client_reason() says why. */
-static const struct delete_topics_response *ask_about_deleted(struct client *client, enum deleted_action action, struct uuid id)
+/* ---- before a deletion ---- */
+
+static bool *ask_which_brokers_drop_deleted(struct tool *tool, const struct metadata_response *metadata)
 {
-    struct delete_topics_request request = {.timeout_ms = DELETED_TIMEOUT_MS / 2, .skiff_action = (int8_t)action, .skiff_topic_id = id};
-    const struct delete_topics_response *response = router_ask_any(&(struct router){.client = client, .index = client_seed_index(client)},
-                                                                   API_DELETE_TOPICS, DELETED_ACTION_VERSION, &request);
-    if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
-    if (!response->skiff_action)
-        client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
-    else if (response->skiff_error_message.n > 0)
-        client_complain(client, "%.*s", SLICE_ARG(response->skiff_error_message));
-    else
-        client_complain(client, "%s. `skiff topic deleted` shows what is kept now", kafka_error_name(response->skiff_error_code));
+    bool *drops = arena_calloc(tool->arena, (size_t)metadata->brokers_count, sizeof *drops);
+    for (int32_t i = 0; i < metadata->brokers_count; i++) {
+        const struct api_versions_response *facts =
+            client_ask_facts(tool->client, metadata->brokers[i].host, (uint16_t)metadata->brokers[i].port);
+        drops[i] = facts && facts->skiff_is_short_of_space;
+    }
+    return drops;
+}
+
+/* NULL: each partition has a replica on a broker that keeps it. */
+static const struct metadata_response_partitions *find_dropped_partition(const struct metadata_response *metadata, const bool *drops,
+                                                                         const struct metadata_response_topics *topic)
+{
+    for (const struct metadata_response_partitions *p = topic->partitions; p < topic->partitions + topic->partitions_count; p++) {
+        int32_t dropping = 0;
+        for (int32_t i = 0; i < metadata->brokers_count; i++)
+            for (int32_t k = 0; drops[i] && k < p->isr_nodes_count; k++) dropping += p->isr_nodes[k] == metadata->brokers[i].node_id;
+        if (dropping > 0 && dropping == p->isr_nodes_count) return p;
+    }
     return NULL;
+}
+
+/* A release that does not know the question refuses it, and then nothing can be said. */
+static void warn_of_each(struct tool *tool, const struct metadata_response *metadata, const struct names *names)
+{
+    const bool *drops = ask_which_brokers_drop_deleted(tool, metadata);
+    for (size_t i = 0; i < names->count; i++) {
+        const struct metadata_response_topics *topic = topic_lookup(metadata, slice_str(names->at[i]));
+        if (!topic) continue;
+        const struct delete_topics_response *answer = deleted_topics_send(tool->client, DELETED_PREVIEW, topic->topic_id);
+        const struct metadata_response_partitions *dropped = find_dropped_partition(metadata, drops, topic);
+        if (!answer) return;
+        if (answer->skiff_error_code == KAFKA_POLICY_VIOLATION)
+            cli_note(&tool->command, "%.*s cannot be undeleted: %.*s", SLICE_ARG(topic->name),
+                     SLICE_ARG(table_printable(tool->arena, answer->skiff_error_message)));
+        else if (dropped)
+            cli_note(&tool->command,
+                     "%.*s probably cannot be undeleted: the brokers of partition %d are short of space (log.dir.priority.bytes), and drop "
+                     "deleted topics at once",
+                     SLICE_ARG(topic->name), dropped->partition_index);
+    }
+}
+
+void topic_warn_of_final_deletions(struct tool *tool, const struct names *names)
+{
+    const struct metadata_response *metadata = topic_lookup_all(tool);
+    client_set_timeout(tool->client, WARNING_TIMEOUT_MS);
+    if (metadata) warn_of_each(tool, metadata, names);
+    client_set_timeout(tool->client, tool->bootstrap.timeout_ms);
 }
 
 /* ---- the list ---- */
@@ -113,6 +152,15 @@ static const struct delete_topics_response_skiff_topics *choose_deleted(struct c
     return count == 1 ? found : NULL;
 }
 
+/* Below skiff.version 9 only a later topic that is still kept shows that. */
+static bool was_name_reused(const struct delete_topics_response *list, const struct delete_topics_response_skiff_topics *topic)
+{
+    for (const struct delete_topics_response_skiff_topics *later = topic + 1; later < list->skiff_topics + list->skiff_topics_count;
+         later++)
+        if (slice_equal(later->name, topic->name)) return true;
+    return topic->was_name_reused;
+}
+
 static bool change_deleted(struct tool *tool, const struct delete_topics_response *list, struct uuid id)
 {
     const struct cli_command *command = &tool->command;
@@ -124,7 +172,10 @@ static bool change_deleted(struct tool *tool, const struct delete_topics_respons
         !confirm_on_terminal(command, tool->client, "permanently remove the deleted topic %s with %d partition(s)", name,
                              topic->partitions))
         return false;
-    const struct delete_topics_response *answer = topic ? ask_about_deleted(tool->client, action, topic->topic_id) : NULL;
+    bool may_be_shorter = topic && action == DELETED_UNDELETE_UNCLEAN && topic->incomplete_partitions > 0;
+    bool may_mislead = may_be_shorter || (topic && action != DELETED_PURGE && was_name_reused(list, topic));
+    if (may_mislead && !undelete_check_no_consumer_runs(tool, name)) return false;
+    const struct delete_topics_response *answer = topic ? deleted_topics_ask(tool->client, action, topic->topic_id) : NULL;
     if (!answer) return TOOL_FAIL(tool, "%s: %s", name, client_reason(tool->client));
     tool_put_result(tool, "topic", name, action == DELETED_PURGE ? "purged" : "undeleted");
     if (action == DELETED_PURGE) {
@@ -138,7 +189,7 @@ static bool change_deleted(struct tool *tool, const struct delete_topics_respons
         cli_note(command, "%d of them had no complete replica, and may lack records", topic->incomplete_partitions);
     if (topic->offline_partitions > 0)
         cli_note(command, "%d of them stay offline until a broker that has their records runs", topic->offline_partitions);
-    return true;
+    return topic->incomplete_partitions == 0 || undelete_lower_offsets(tool, name, topic->offline_partitions);
 }
 
 static bool run_deleted_verb(struct tool *tool)
@@ -148,7 +199,7 @@ static bool run_deleted_verb(struct tool *tool)
     if (id_text && (!uuid_parse(slice_str(id_text), &id) || uuid_is_zero(id)))
         return TOOL_MISUSED(tool, "'%s' is not a topic id; `skiff topic deleted` lists them", id_text);
     if (!tool_connect(tool)) return false;
-    const struct delete_topics_response *list = ask_about_deleted(tool->client, DELETED_LIST, UUID_ZERO);
+    const struct delete_topics_response *list = deleted_topics_ask(tool->client, DELETED_LIST, UUID_ZERO);
     if (!list) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
     if (!tool_has(tool, "deleted")) return change_deleted(tool, list, id);
     if (!tool->is_json) print_deleted_topics(tool->client, list);

@@ -2,6 +2,7 @@
 #include "broker/cli/command/bootstrap.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
+#include "broker/cli/nodes/node_checks.h"
 #include "broker/cli/nodes/node_job.h"
 #include "broker/cli/nodes/node_list.h"
 #include "common/array.h"
@@ -41,6 +42,8 @@ static bool is_node_removal_confirmed(const struct cli_command *command, const s
     if (!client) return !cli_failed(command, "%s", reason);
     bool is_confirmed = view_load(&view, client) || !cli_failed(command, "%s", client_reason(client));
     const struct view_node *node = is_confirmed ? view_node(&view, job->id) : NULL;
+    struct slice needing = node ? node_list_deleted_topics(client, node->id) : SLICE_NULL;
+    if (needing.n) cli_note(command, "these deleted topics can then no longer be undeleted: %.*s", SLICE_ARG(needing));
     if (node)
         is_confirmed = confirm_on_terminal(command, client, "move %lld replica(s) off node %d%s, and remove it from the cluster",
                                            (long long)node->replicas, node->id, node->is_voter ? ", take its vote" : "");

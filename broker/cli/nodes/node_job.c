@@ -172,6 +172,11 @@ static enum round_end check_node_job(struct run *run, const struct view_node *no
     if (work->rack_loss.n && !job->allows_fewer_racks && node && !node->is_drained)
         return end_round(run, ROUND_FAILED, "%.*s would be in fewer racks: add a broker in rack %.*s first, or give --allow-fewer-racks",
                          SLICE_ARG(work->rack_loss), SLICE_ARG(node->rack));
+    bool empties = job->action == NODE_DRAIN || job->action == NODE_REMOVE;
+    struct slice needing = empties ? node_list_deleted_topics(run->view.client, job->id) : SLICE_NULL;
+    if (needing.n)
+        node_progress_say(&run->progress, "notice", "These deleted topics cannot be undeleted without broker %d: %.*s.", job->id,
+                          SLICE_ARG(needing));
     announce_work(run, work);
     run->is_checked = true;
     if (!job->is_dry_run) return ROUND_WORKING;

@@ -2,6 +2,7 @@
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_change.h"
+#include "broker/cli/admin/topic_deleted.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
@@ -216,6 +217,7 @@ static bool run_topic_delete(struct tool *tool)
     bool is_whole = true;
     if (!tool->command.word_count && !tool_has(tool, "--match")) return TOOL_MISUSED(tool, "name a topic, or give --match");
     if (!choose_deleted_topics(tool, &names, &descriptions)) return false;
+    if (names.count) topic_warn_of_final_deletions(tool, &names);
     if (names.count && !confirm(&tool->command, tool->client, "delete %zu topic(s): %s", names.count, names_join(&descriptions, ", ")))
         return false;
     for (size_t i = 0; i < names.count; i++) {

@@ -32,3 +32,12 @@ says "the newer one is purged" '^orders: purged status 0' purge orders
 must "the older one is deleted again" run topics --delete --topic orders
 says "and purged" '^orders: purged status 0' purge orders
 check "then their logs go" await 20 has_no_logs
+
+must "a topic that is not kept" run topics --create --topic brief --config file.delete.delay.ms=0
+says "its deletion says so beforehand" 'brief cannot be undeleted: no file.delete.delay.ms.* Deleted topic brief' delete brief --yes
+must "a topic on one broker" run topics --create --topic lone --replica-assignment 2
+says "its deletion has no warning" '^Deleted topic lone. status 0' delete lone --yes
+must "a fourth broker, so that one can go" cluster add --wait
+for verb in drain remove; do
+  check "node $verb names it" shows 'cannot be undeleted without broker 2: lone' "$tools/skiff" node "$verb" 2 --dry-run -b "$bootstrap"
+done

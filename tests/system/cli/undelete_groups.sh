@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# An undelete makes no consumer skip records, and a deletion on a disk that is short of space says what will follow.
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+[[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own commands"
+command -v kcat >/dev/null || skip_all "kcat is not installed"
+
+topic() { "$tools/skiff" topic "$@" --bootstrap-server "$bootstrap" 2>&1; echo "status $?"; }
+says() { matches "$1" "$2" "$(topic "${@:3}" | paste -sd' ')"; } # NAME REGEX ARGUMENT...
+write() { seq "$1" "$2" | kcat -q -b "$bootstrap" -P -t orders -p 0; }
+group_is() { shows "$2" "$tools/skiff" consumer-groups --bootstrap-server "$bootstrap" --describe --state --group "$1"; }
+start_consumer() { # GROUP
+  kcat -q -E -u -b "$bootstrap" -X auto.offset.reset=earliest -X session.timeout.ms=3000 -X heartbeat.interval.ms=300 \
+    -G "$1" orders >"$work/read" 2>/dev/null &
+  background=($!)
+}
+# kcat may never end by itself once its topic is gone.
+stop_consumer() { { kill -KILL "${background[@]}" && wait "${background[@]}"; } 2>/dev/null; background=(); }
+data=$work/cluster/1/data
+
+# Node 0 is the controller, and has the offsets.
+configure_roles 2 1 0
+for node in 0 1; do
+  printf '%s\n' log.dir.priority.bytes=0 group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 \
+    offsets.topic.replication.factor=1 auto.create.topics.enable=false group.min.session.timeout.ms=3000 \
+    >>"$work/cluster/$node/server.properties"
+done
+must "both nodes start" cluster start --wait
+says "the offsets get their topic" 'status 0' create __consumer_offsets --replica-assignment 0 cleanup.policy=compact
+
+# ---- The topic comes back shorter ----
+says "a topic" 'status 0' create orders --replica-assignment 1
+must "with 40 records" write 1 40
+cluster pause 1 && cp -a "$data/orders-0" "$work/copy" && cluster resume 1
+must "and 10 more" write 41 50
+must "one group has read all" "$tools/admin" "$bootstrap" commit ahead orders 50
+must "another only some" "$tools/admin" "$bootstrap" commit behind orders 20
+start_consumer early
+must "a third one runs" await 20 grep -qx 50 "$work/read"
+says "it is deleted" 'status 0' delete orders --yes
+must "and its log is put away" await 20 compgen -G "$data/orders~deleted~*-0"
+cluster stop 1
+cp "$work"/copy/*.log "$data"/orders~deleted~*-0/
+must "the broker returns with 40 records" cluster restart 1 --wait
+must "which it reports" await 20 shows 'incomplete in 1' topic deleted
+says "a running consumer is in the way" 'running consumers of group early could skip records.* status 1' undelete orders --unclean
+stop_consumer
+must "it has left" await 20 group_is early Empty
+says "the undelete lowers an offset" 'group ahead had read more of partition 0 .* lowered to 40.* status 0' undelete orders --unclean
+must "new records" write 101 110
+same "which that group reads" "$(seq 101 110)" "$(timeout 20 kcat -q -b "$bootstrap" -e -G ahead orders)"
+check "the other group has kept its offset" shows '^20$' "$tools/admin" "$bootstrap" committed behind orders
+
+# ---- It takes the place of a newer topic ----
+says "it is deleted again" 'status 0' delete orders --yes
+id=$(topic deleted | awk '$1 == "orders" { print $2 }')
+says "and created anew" 'status 0' create orders --replica-assignment 1
+must "with 20 records" write 201 220
+start_consumer running
+must "a consumer reads them" await 20 grep -qx 220 "$work/read"
+says "that is deleted, too" 'status 0' delete orders --yes
+says "and purged" 'status 0' purge orders --id "$(topic deleted | awk -v old="$id" '$1 == "orders" && $2 != old { print $2 }')"
+says "the consumer is in the way" 'running consumers of group running could skip records.* status 1' undelete orders
+stop_consumer
+must "it has left" await 20 group_is running 'Empty|does not exist'
+says "the older one comes back" 'orders: undeleted.* status 0' undelete orders
+start_consumer running
+must "the consumer reads that one" await 60 grep -qx 110 "$work/read"
+same "from its start" "$(seq 40; seq 101 110)" "$(<"$work/read")"
+stop_consumer
+
+# ---- A disk that is short of space ----
+echo log.dir.priority.bytes=1000000000000000 >>"$work/cluster/1/server.properties"
+must "the broker wants more free space than it has" cluster restart 1 --wait
+says "a deletion says so beforehand" 'orders probably cannot be undeleted.* short of space.* Deleted topic orders' delete orders --yes
