@@ -1,7 +1,8 @@
 # Tests with real processes. Every executable script in a folder here is a test of `make check`, unless a list below names it.
 system = $(foreach name,$1,$(or $(sort $(wildcard tests/system/$(name).sh)),$(error tests/system/$(name).sh is not there)))
 stores = $(patsubst %,tests/system/store/%.py,$1)
-NO_TESTS := $(call system,ansible/hosts disks/faulty_node released/build released/make_data runbook/installed soak/soak tier/any_s3)
+NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data runbook/installed \
+              soak/soak tier/any_s3)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
                 $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
 
@@ -62,6 +63,11 @@ released-build:
 soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--minutes 120 --seed N')
 	@$(call PREPARE,tests) && $(BUILD) MODE=tsan build/tsan/skiff
 	@tests/system/soak/soak.sh $(SOAK)
+
+CUTS ?= 12
+power-cuts: ## long: power cuts on ext4, XFS and Btrfs (root; CUTS=12 in each run)
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(foreach kind,ext4 xfs btrfs,'tests/system/log/real_power_cuts.sh $(kind) $(CUTS)')
 
 # `make check-backup` runs all tests of that folder, the long ones too.
 SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))
