@@ -34,9 +34,12 @@ void backups_note_beginning(struct cluster *cluster)
 {
     const struct workload *workload = &cluster->workload;
     backups_of(cluster)->began_us = sim_now_us(cluster->sim);
-    for (uint32_t p = 0; p < workload->partition_count; p++)
-        backups_of(cluster)->partitions[p].owed_end =
-            workload_topic_of(workload, p)->is_transactional ? txn_history_end(workload->txns, p) : workload->history.partitions[p].count;
+    for (uint32_t p = 0; p < workload->partition_count; p++) {
+        const struct workload_topic *topic = workload_topic_of(workload, p);
+        const struct history_partition *known = &workload->history.partitions[p];
+        int64_t committed = topic->has_acks_one ? known->readable_end : known->count; /* acks=1 answers before the commit */
+        backups_of(cluster)->partitions[p].owed_end = topic->is_transactional ? txn_history_end(workload->txns, p) : committed;
+    }
 }
 
 /* The backup is one more consumer: the histories find what contradicts it, now or later. */
