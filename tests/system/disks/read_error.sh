@@ -9,7 +9,7 @@ skiff=$root/tests/system/disks/faulty_node.sh
 has_said() { [[ $(node_log 0) == *"/large-0/"*"cannot be read"* ]]; }
 consume() { kcat -q -E -b "$bootstrap" -C -e -t large -p 0 -o beginning -f '%s\n'; }
 
-start_cluster 1
+start_cluster 1 --set log.flush.direct.min.bytes=0 # or the records may be sent from memory
 must "a topic" "$tools/admin" "$bootstrap" create large 1 1
 seq -f "%01000g" 1 2000 | kcat -b "$bootstrap" -P -t large -p 0
 printf 'sendfile 5 /large-0/' >"$work/cluster/0/fault"
