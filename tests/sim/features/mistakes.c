@@ -244,7 +244,8 @@ static void make_mistakes(struct cluster *cluster)
         if (!seed_allows(cluster->run, "mistake", prng)) continue;
         bool is_power = cluster->is_flushed_later && prng_chance(prng, 3, 4);
         enum mistake mistake = is_power ? MISTAKE_OS_POWER : (enum mistake)prng_below(prng, MISTAKE_OS_POWER);
-        if (left == 1 && !cluster->is_flushed_later && prng_chance(&rollbacks, 1, 3)) mistake = MISTAKE_ROLLBACK;
+        bool may_roll_back = !cluster->is_flushed_later && !cluster_has(cluster, WITH(TLS) | WITH(ACLS));
+        if (left == 1 && may_roll_back && prng_chance(&rollbacks, 1, 3)) mistake = MISTAKE_ROLLBACK;
         if (make_mistake(cluster, mistake)) continue;
         char why[256];
         cluster_explain(cluster, why, sizeof why);
