@@ -338,6 +338,20 @@ void view_load_versions(struct cluster_view *view)
 
 /* ---- the whole ------------------------------------------------------------------------------------------------------- */
 
+bool view_is_in_sync_by_own_account(const struct cluster_view *view, int32_t broker_id)
+{
+    struct metadata_request request = {.topics_count = -1};
+    const struct metadata_response *response = client_ask(view->client, broker_id, API_METADATA, METADATA_VERSION, &request);
+    for (int32_t t = 0; response && t < response->topics_count; t++)
+        for (int32_t i = 0; i < response->topics[t].partitions_count; i++) {
+            const struct metadata_response_partitions *partition = &response->topics[t].partitions[i];
+            struct node_ids replicas = {partition->replica_nodes, (uint32_t)partition->replica_nodes_count};
+            struct node_ids isr = {partition->isr_nodes, (uint32_t)partition->isr_nodes_count};
+            if (node_ids_contain(replicas, broker_id) && !node_ids_contain(isr, broker_id)) return false;
+        }
+    return response != NULL;
+}
+
 bool view_load_without_quorum(struct cluster_view *view, struct client *client)
 {
     size_t count = 0;

@@ -69,6 +69,8 @@ struct api_versions_response;
 struct slice view_version_of(const struct api_versions_response *response);
 /* Asks for min.insync.replicas of all topics. Returns false like view_load(). */
 NODISCARD bool view_load_min_isr(struct cluster_view *view);
+/* Asks that broker whether all its replicas are in sync. One that is behind may still show the ISRs from before its restart. */
+bool view_is_in_sync_by_own_account(const struct cluster_view *view, int32_t broker_id);
 /* NULL: there is no such node. */
 struct view_node *view_node(const struct cluster_view *view, int32_t id);
 bool view_is_under_replicated(const struct view_partition *partition);

@@ -241,6 +241,7 @@ static enum round_end advance_refill(struct run *run, const struct view_node *no
         return ROUND_WORKING;
     }
     if (work->blocked) return end_blocked(run, ROUND_FAILED, work);
+    if (node->is_broker && !view_is_in_sync_by_own_account(&run->view, node->id)) return ROUND_WORKING;
     if (node->is_voter && !node->is_voting)
         return end_round(run, ROUND_HINDERED, "node %d has its replicas, but not its vote: see skiff quorum status", node->id);
     node_progress_say(&run->progress, "done", "Node %d is complete: its %lld replica(s) are in sync.", node->id, (long long)node->replicas);
