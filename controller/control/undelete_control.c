@@ -153,12 +153,19 @@ static struct refusal check_undelete(struct control *control, const struct image
     return refusal;
 }
 
+/* Q-LONGEST. A member of the ELR may have crashed and come back with old logs. Brokers report them only when the topic is back. */
+static bool must_compare_logs(const struct control *control, const struct image_partition *partition)
+{
+    return partition->elr_count > 1 && image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG &&
+           !MUTANT("undelete_takes_first_of_elr");
+}
+
 static void undelete_kept_topic(struct control *control, const struct image_deleted_topic *deleted)
 {
     records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE, deleted->topic->id, NULL);
     for (int32_t i = 0; i < deleted->topic->partition_count; i++) {
         struct partition_edit edit;
-        if (!find_undeleted_leader(&edit, control, deleted, i)) continue;
+        if (must_compare_logs(control, &deleted->topic->partitions[i]) || !find_undeleted_leader(&edit, control, deleted, i)) continue;
         records_add_partition_change(control->records, deleted->topic->id, i, &edit.after);
         records_cut(control->records);
     }
