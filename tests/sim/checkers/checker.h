@@ -73,6 +73,7 @@ struct checker_node {
     int64_t durable;      /* was once, and was not seen cut: enough to have been counted */
     int64_t owed;         /* is for sure: the least that a restart must find */
     int64_t broker_epoch; /* of its committed registration */
+    bool has_old_logs;    /* old_logs.c has put them back */
     int64_t lost_epoch;   /* the one that it had when its disk was lost: a newer one must count on nothing of then */
     int32_t vote;         /* in `term`; RAFT_NOBODY: none */
     int32_t voters;       /* as it last knew them: see voters_of() */

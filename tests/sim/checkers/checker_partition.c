@@ -218,11 +218,12 @@ static void check_leader(struct checker *checker, uint32_t partition, const stru
 }
 
 /* A wiped node owes again once its new life has begun, which its registration does: no set may count on the old one then. Before, one may
- * still come to count on what the old one had fetched. */
-static bool still_owes_nothing(const struct checker *checker, const struct checker_replica *before)
+ * still come to count on what the old one had fetched. Old logs of the same broker epoch keep their claim, so they owe from when they
+ * have caught up, or lead. */
+static bool still_owes_nothing(const struct checker *checker, const struct checker_replica *before, bool is_behind)
 {
     const struct checker_node *node = &checker->nodes[checker->current_node];
-    return before->owes_nothing && node->broker_epoch <= node->lost_epoch;
+    return before->owes_nothing && (node->broker_epoch <= node->lost_epoch || (node->has_old_logs && is_behind));
 }
 
 /* A leader may answer in the turn in which its replica moves elsewhere: nobody sees its last high watermark. */
@@ -259,10 +260,11 @@ static void look_at_replica(struct checker *checker, uint32_t partition, const s
     check_ends(checker, partition, info);
     check_start(checker, partition, info, committed);
     check_restart(checker, partition, &before, info, committed);
+    bool is_behind = info->role != PARTITION_LEADER && info->log_end < p->watermark;
     /* After a restart a node calls less durable than is: what was durable once stays so until it is cut. */
     *replica = (struct checker_replica){.is_seen = true,
                                         .is_known = true,
-                                        .owes_nothing = still_owes_nothing(checker, &before),
+                                        .owes_nothing = still_owes_nothing(checker, &before, is_behind),
                                         .is_empty = info->log_end == info->local_start,
                                         .moved_before = before.moved_before,
                                         .role = info->role,
