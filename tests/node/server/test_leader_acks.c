@@ -125,7 +125,10 @@ START_TEST(q_acks1_a_handover_waits_for_followers_that_are_behind)
     } else {
         sim_node_shift_wall_clock(host_of(0), -2L * 3600 * 1000);
     }
-    for (int32_t node = 1; node <= 2; node++) sim_disk_stall_commits(host_of(node), sim_now_us(f->sim) + (900L * SIM_MS));
+    for (int32_t node = 1; node <= 2; node++) {
+        if (_i) sim_env_hold_up(f->nodes[node].host.env, 900L * SIM_MS); /* with three disks that hang, the quorum would decide nothing */
+        if (!_i) sim_disk_stall_commits(host_of(node), sim_now_us(f->sim) + (900L * SIM_MS));
+    }
     produce_to_leader_for(3L * SIM_SECOND);
     ck_assert_int_ne(state()->leader, 0);
     check_nothing_is_lost();
