@@ -145,8 +145,8 @@ START_TEST(r_rollback_a_cluster_that_was_founded_anew_under_the_same_id_is_ignor
     struct world w = begin(3, (int64_t[]){1}, 1);
     receive_from_leader_of_term_2(&w, 2, false, 2);
     settle(&w);
-    receive(&w,
-            (struct raft_message){.type = RAFT_HEARTBEAT, .from = member_of(3, 3), .term = 9, .founding = 2, .generation = {(uint32_t)_i}});
+    receive(&w, (struct raft_message){
+                    .type = RAFT_HEARTBEAT, .from = member_of(3, 3), .term = 9, .founding = 2, .generation.number = (uint32_t)_i});
     ck_assert_int_eq(status_of(&w).term, 2);
     ck_assert(!w.actions.is_superseded && !raft_rollback(w.raft));
     end(&w);
