@@ -51,15 +51,21 @@ static bool is_member_assigned(struct client *client, const struct describe_grou
 }
 
 /* A classic group shows neither subscriptions nor assignments while it rebalances, so that is waited for. */
-static bool does_group_read(struct client *client, struct slice group, const char *topic, int64_t began_us)
+static bool does_group_read(struct tool *tool, struct slice group, const char *topic, int64_t began_us)
 {
+    struct client *client = tool->client;
+    int16_t error = KAFKA_NONE;
     struct group_description described = {0};
     bool is_rebalancing = false;
     do {
-        if (group_describe_any(client, group, &described) != KAFKA_NONE) return false;
+        error = group_describe_any(client, group, &described);
         is_rebalancing =
-            !described.consumer && str_ends_with(TEXT_OF_SLICE(client_arena(client), described.group->group_state), "Rebalance");
+            !error && !described.consumer && str_ends_with(TEXT_OF_SLICE(client_arena(client), described.group->group_state), "Rebalance");
     } while (is_rebalancing && client_may_try_again(client, began_us));
+    if (is_rebalancing || (error && error != KAFKA_GROUP_ID_NOT_FOUND))
+        cli_note(&tool->command, "group %.*s cannot be checked, and may skip records: %s", SLICE_ARG(table_printable(tool->arena, group)),
+                 error ? kafka_error_name(error) : "it is still rebalancing");
+    if (error) return false;
     for (int32_t i = 0; i < described.group->members_count; i++)
         if (is_member_assigned(client, &described.group->members[i], topic) || is_member_subscribed(client, &described, i, topic))
             return true;
@@ -73,7 +79,7 @@ bool undelete_check_no_consumer_runs(struct tool *tool, const char *topic)
     int64_t began_us = client_now_us(tool->client);
     bool is_clear = true;
     for (size_t i = 0; i < count; i++)
-        if (!slice_equal_str(groups[i].state, "Empty") && does_group_read(tool->client, groups[i].group, topic, began_us))
+        if (!slice_equal_str(groups[i].state, "Empty") && does_group_read(tool, groups[i].group, topic, began_us))
             is_clear = TOOL_FAIL(tool, "%s: the running consumers of group %.*s could skip records. Stop them, and try again", topic,
                                  SLICE_ARG(table_printable(tool->arena, groups[i].group)));
     return is_clear;
