@@ -17,7 +17,9 @@
 struct cluster;
 struct cluster_node;
 struct image;
+struct node_ids;
 struct raft_node_config;
+struct raft_recovery;
 
 enum mistake {
     MISTAKE_REMOVED_FILES, /* any of the files in a broker's log directories */
@@ -70,6 +72,8 @@ void rollback_look(struct cluster *cluster, const struct image *image);
 /* Waits for the cluster to halt or to go on, and does what a halted one asks for. */
 void rollback_attend(struct cluster *cluster);
 void rollback_recover_if_due(const struct cluster_node *node, struct raft_node_config *raft);
+/* What `skiff recover` writes, also for a lost majority. */
+enum err recover_write_generation(struct raft_recovery *recovery, const struct raft_recovery *source, struct node_ids lost);
 /* When the cluster is whole. */
 void rollback_end(struct cluster *cluster);
 

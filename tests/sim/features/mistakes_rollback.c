@@ -116,7 +116,7 @@ static void copy_metadata_file(void *to, const char *path, struct slice bytes)
     sim_disk_write(to, copy, bytes.p, bytes.n);
 }
 
-static enum err write_next_generation(struct raft_recovery *recovery, const struct raft_recovery *source)
+enum err recover_write_generation(struct raft_recovery *recovery, const struct raft_recovery *source, struct node_ids lost)
 {
     struct image image;
     struct writer state = {0};
@@ -124,7 +124,7 @@ static enum err write_next_generation(struct raft_recovery *recovery, const stru
     image_init(&image, 1);
     enum err err = raft_recovery_replay(source, &image, why);
     if (err == ERR_OK) {
-        raft_recovery_salvage(recovery, source, &image, (struct node_ids){0}, NULL);
+        raft_recovery_salvage(recovery, source, &image, lost, NULL);
         snapshot_write(&image, &state);
         err = raft_recovery_commit(recovery, writer_slice(&state));
     }
@@ -151,7 +151,7 @@ void rollback_recover_if_due(const struct cluster_node *node, struct raft_node_c
             err = raft_recovery_open(&copy, node->controller_env, &copy_config);
         }
         const bool has_copy = rollback->source && err == ERR_OK;
-        if (err == ERR_OK) err = write_next_generation(&recovery, has_copy ? &copy : &recovery);
+        if (err == ERR_OK) err = recover_write_generation(&recovery, has_copy ? &copy : &recovery, (struct node_ids){0});
         if (has_copy) raft_recovery_close(&copy);
         raft_recovery_close(&recovery);
     }

@@ -83,23 +83,6 @@ static void lose_quorum(struct cluster *cluster)
 
 /* ---- the recovery ---- */
 
-static enum err write_recovered_quorum(struct raft_recovery *recovery, const struct quorum_loss *loss)
-{
-    struct image image;
-    struct writer state = {0};
-    char why[REPLAY_ERROR_MAX];
-    image_init(&image, 1);
-    enum err err = raft_recovery_replay(recovery, &image, why);
-    if (err == ERR_OK) {
-        raft_recovery_salvage(recovery, recovery, &image, lost_nodes(loss), NULL);
-        snapshot_write(&image, &state);
-        err = raft_recovery_commit(recovery, writer_slice(&state));
-    }
-    writer_deinit(&state);
-    image_deinit(&image);
-    return err;
-}
-
 static void recover_if_due(const struct cluster_node *node, struct raft_node_config *raft)
 {
     struct quorum_loss *loss = quorum_loss_of(node->cluster);
@@ -107,7 +90,7 @@ static void recover_if_due(const struct cluster_node *node, struct raft_node_con
     if (!loss->is_due || node != loss->survivor) return;
     enum err err = raft_recovery_open(&recovery, node->controller_env, raft);
     if (err == ERR_OK) {
-        err = write_recovered_quorum(&recovery, loss);
+        err = recover_write_generation(&recovery, &recovery, lost_nodes(loss));
         raft_recovery_close(&recovery);
     }
     if (err != ERR_OK) verdict_fail(&node->cluster->verdict, "M-RECOVER", "node %u cannot be recovered: %s", node->index, err_text(err));
