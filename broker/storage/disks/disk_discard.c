@@ -34,7 +34,7 @@ const char *log_dir_unique_name(const struct log_dir *dir, const char *name, con
 enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to)
 {
     char from_path[PATH_BYTES_MAX], to_path[PATH_BYTES_MAX];
-    return relink_rename(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
+    return relink_rename_wait(dir->env, log_dir_entry(dir, from, from_path), log_dir_entry(dir, to, to_path));
 }
 
 static struct discarded *describe_discarded(struct log_dir *dir, const char *parent, const char *name, bool is_directory)

@@ -127,7 +127,10 @@ static void rename_listed_log(struct kept_log *kept)
     enum err err = plog_rename(log->log, log->alias);
     if (err != ERR_OK) {
         mem_free(old_name);
-        disk_log_on_error(log, "renaming the log of a deleted topic", err);
+        if (err == ERR_AGAIN)
+            disk_log_flush(log);
+        else
+            disk_log_on_error(log, "renaming the log of a deleted topic", err);
         return;
     }
     mem_free(log->alias);
@@ -138,6 +141,11 @@ static void rename_listed_log(struct kept_log *kept)
 static void end_rename(struct kept_log *kept)
 {
     struct disk_log *log = kept->log;
+    enum err err = plog_end_rename(log->log);
+    if (err != ERR_OK) {
+        log_dir_fail(log->dir, "renaming the log of a deleted topic", err);
+        return;
+    }
     if (!hidden_name_is(slice_str(log->alias))) release_log_name(kept, log->dir);
     mem_free(log->alias);
     log->alias = NULL;

@@ -12,7 +12,7 @@ static bool has_hidden_name(const struct disk_log *log)
     return hidden_name_parse(plog_topic(log->log), &id) && uuid_equal(id, log->target.topic_id);
 }
 
-/* A crash during relink_rename() leaves the same files under both names. Then there is no doubt about which log is right. */
+/* A crash during relink_rename_wait() leaves the same files under both names. Then there is no doubt about which log is right. */
 static bool are_twins_alike(const struct disk_log *a, const struct disk_log *b)
 {
     return a->dir == b->dir && plog_size(a->log) == plog_size(b->log) && plog_end(a->log) == plog_end(b->log) &&

@@ -23,6 +23,7 @@
 #include "broker/storage/disks/disks_internal.h"
 #include "broker/storage/log/log_clean.h"
 #include "broker/storage/log/log_mirror.h"
+#include "broker/storage/log/relink.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
@@ -276,7 +277,10 @@ static enum err rename_spare(struct disk_move *move, const char *name)
 {
     struct log_dir *dir = dir_of_spare(move);
     const char *path = dir->path;
-    enum err err = log_dir_rename(dir, move->spare, name);
+    char from[PATH_BYTES_MAX], to[PATH_BYTES_MAX];
+    enum err err = removal_rename_other(dir->env, log_dir_entry(dir, move->spare, from), log_dir_entry(dir, name, to));
+    /* An original that cannot be renamed is removed at once: its copy is durable. */
+    if (err == ERR_CROSS_DEVICE && move->step == MOVE_LEAVE) err = relink_remove(removal_without_loss(dir->env), from);
     if (err != ERR_OK) return err;
     mem_free(move->spare);
     move->spare = mem_strdup(name);

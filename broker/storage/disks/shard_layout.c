@@ -80,7 +80,7 @@ static enum err walk_folder(struct env *env, const char *path, bool wants_direct
 NOT_INLINED static enum err move_folder_entry(struct env *env, const char *from, const char *to, const char *name)
 {
     char old[PATH_BYTES_MAX], new[PATH_BYTES_MAX];
-    return log_dir_join(from, name, old) && log_dir_join(to, name, new) ? relink_rename(env, old, new) : ERR_LIMIT;
+    return log_dir_join(from, name, old) && log_dir_join(to, name, new) ? relink_rename_wait(env, old, new) : ERR_LIMIT;
 }
 
 /* Also of the unfinished copy of a move, so that the move goes on in the right shard. */

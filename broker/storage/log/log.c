@@ -145,6 +145,7 @@ void plog_unref(struct plog *log)
     mem_free(log->marks);
     mem_free(log->deletion);
     mem_free(log->directory);
+    mem_free(log->spare_directory);
     mem_free(log->name);
     mem_free(log->log_dir);
     mem_free(log);

@@ -406,8 +406,10 @@ void plog_end_delays(struct plog *log);
 /* The size of the first segment, if it is closed and ends at or below `high_watermark`; otherwise 0. */
 int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark);
 
-/* Gives the log and its directory another topic name. Nothing may work on its files. The caller commits the log directory. */
+/* Gives the log and its directory another topic name. Nothing may work on its files. ERR_AGAIN: flush the log, and call again.
+ * After ERR_OK the caller commits the log directory, and then calls plog_end_rename(). The former name is taken until then. */
 NODISCARD enum err plog_rename(struct plog *log, const char *topic);
+NODISCARD enum err plog_end_rename(struct plog *log);
 /* Renames the directory to TOPIC-PARTITION.UNIQUE-delete at once, so that a new log can take the name. Removes the directory in the
  * background when the rename is durable, then calls done() and destroys the log. If a truncation is under way, it takes no further step. */
 void plog_delete(struct plog *log, struct plog_op *op);

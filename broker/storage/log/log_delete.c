@@ -7,6 +7,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #include <stdio.h>
 
@@ -171,7 +172,7 @@ bool plog_advance_start(struct plog *log, int64_t offset)
 enum err plog_set_aside(struct env *env, const char *log_dir, const char *name)
 {
     char *from = plog_join_path(log_dir, name), *aside = plog_unique_name(env, name, "stray"), *to = plog_join_path(log_dir, aside);
-    enum err err = relink_rename(env, from, to);
+    enum err err = relink_rename_wait(env, from, to);
     if (!err) err = env_commit_wait(env, NULL, 0, &log_dir, 1);
     mem_free(from);
     mem_free(aside);
@@ -220,33 +221,63 @@ void plog_resume_deletion(struct plog *log)
     if (log->deletion && log->deletion->awaits_write_back) env_commit(log->shared->env, &log->deletion->op, NULL, 0, NULL, 0);
 }
 
-static enum err rename_log_directory(struct plog *log, const char *name)
+/* Takes `path`, and returns the former one. */
+static char *swap_log_directory(struct plog *log, char *path)
 {
-    char *path = plog_join_path(log->log_dir, name);
-    enum err err = log->has_directory || log->has_made_directory ? relink_rename(log->shared->env, log->directory, path) : ERR_OK;
-    if (err) {
-        mem_free(path);
-        return err;
-    }
-    mem_free(log->directory);
+    char *former = log->directory;
     log->directory = path;
     for (uint32_t i = 0; i < log->segment_count; i++) log->segments[i]->directory = path;
-    return ERR_OK;
+    return former;
 }
 
-static enum err rename_away(struct plog *log)
+enum err plog_end_rename(struct plog *log)
 {
-    char *name = plog_unique_name(log->shared->env, log->name, "delete");
-    enum err err = rename_log_directory(log, name);
+    enum err err = log->spare_directory ? relink_remove(removal_without_loss(log->shared->env), log->spare_directory) : ERR_OK;
+    mem_free(log->spare_directory);
+    log->spare_directory = NULL;
+    return err;
+}
+
+/* A directory that cannot be renamed is removed at once, because a new log may need its name. */
+static enum err rename_away(struct plog *log, struct removal_permit permit)
+{
+    char *name = plog_unique_name(permit.env, log->name, "delete"), *path = plog_join_path(log->log_dir, name);
+    enum err err = plog_end_rename(log);
+    if (!err) err = removal_rename_other(permit.env, log->directory, path);
+    if (err == ERR_CROSS_DEVICE) {
+        env_mark(permit.env, "a directory that cannot be renamed was deleted");
+        err = relink_remove(permit, log->directory);
+        log->has_directory = false;
+    }
+    mem_free(err ? path : swap_log_directory(log, path));
     mem_free(name);
     return err;
+}
+
+/* The first call makes the links, which the log's next flush commits. The second one gives them the name. */
+static enum err rename_by_links(struct plog *log, const char *path)
+{
+    struct env *env = log->shared->env;
+    if (!log->spare_directory) {
+        enum err err = relink_copy(env, log->directory, log->log_dir, &log->spare_directory);
+        if (!err && !MUTANT("links_are_not_flushed")) file_set_add_directory(&log->unsynced, log->spare_directory);
+        return err ? err : ERR_AGAIN;
+    }
+    enum err err = removal_rename(removal_without_loss(env), log->spare_directory, path);
+    if (err) return err;
+    mem_free(log->spare_directory);
+    log->spare_directory = mem_strdup(log->directory);
+    return ERR_OK;
 }
 
 enum err plog_rename(struct plog *log, const char *topic)
 {
     char name[TOPIC_NAME_MAX + 16];
     (void)snprintf(name, sizeof name, "%s-%d", topic, log->partition);
-    enum err err = rename_log_directory(log, name);
+    char *path = plog_join_path(log->log_dir, name);
+    enum err err = log->has_directory || log->has_made_directory ? removal_rename_other(log->shared->env, log->directory, path) : ERR_OK;
+    if (err == ERR_CROSS_DEVICE) err = rename_by_links(log, path);
+    mem_free(err ? path : swap_log_directory(log, path));
     if (err) return err;
     mem_free(log->name);
     log->name = mem_strdup(name);
@@ -265,7 +296,7 @@ void plog_delete(struct plog *log, struct plog_op *op)
     if (log->epochs_write) log->epochs_write->replace.is_cancelled = true;
     tail_truncate(&log->tail, INT64_MIN);
     struct deletion *deletion = mem_alloc(sizeof *deletion);
-    *deletion = (struct deletion){.log = log, .done = op, .err = log->has_directory ? rename_away(log) : ERR_OK};
+    *deletion = (struct deletion){.log = log, .done = op, .err = log->has_directory ? rename_away(log, op->permit) : ERR_OK};
     deletion->op.done = on_deletion_step;
     log->deletion = deletion;
     env_commit(log->shared->env, &deletion->op, NULL, 0, &log_dir, 1);

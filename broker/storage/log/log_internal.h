@@ -104,6 +104,7 @@ struct plog {
     struct file_set unsynced, flushing;
     bool is_flushing;
     bool has_directory;                /* with partition.metadata in it */
+    char *spare_directory;             /* in a rename by links (relink.h): first the links, then the former directory */
     bool is_name_taken;
     bool has_made_directory;           /* perhaps without: the disk was full. A deletion must remove it all the same. */
     bool is_metadata_dirty;            /* partition.metadata exists, but may not be durable */

@@ -4,7 +4,6 @@
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_internal.h"
 #include "common/mem.h"
-#include "common/mutant.h"
 
 #include <stdio.h>
 
@@ -28,39 +27,41 @@ static void link_listed(void *context, const char *name, bool is_directory)
     relinking->err = can_link ? env_link(relinking->env, from, to) : ERR_INVALID;
 }
 
-/* Until the rename the links are in a directory that the next start deletes. */
-static enum err link_directory(struct env *env, const char *from, const char *to)
+enum err relink_copy(struct env *env, const char *from, const char *parent, char **copy)
 {
-    char copy[PATH_BYTES_MAX];
-    char *parent = mem_strndup(to, (size_t)(strrchr(to, '/') - to)), *name = plog_unique_name(env, "links-0", "delete");
-    struct relinking relinking = {.env = env, .from = from, .copy = copy};
-    enum err err = join_relinked(parent, name, copy) ? env_mkdir(env, copy) : ERR_LIMIT;
+    char *name = plog_unique_name(env, "links-0", "delete"), *path = plog_join_path(parent, name);
+    struct relinking relinking = {.env = env, .from = from, .copy = path};
+    enum err err = env_mkdir(env, path);
     if (!err) err = env_list(env, from, link_listed, &relinking);
     if (!err) err = relinking.err;
-    if (!err && !MUTANT("links_are_not_flushed")) err = env_commit_wait(env, NULL, 0, &relinking.copy, 1);
-    if (!err) err = removal_rename(removal_without_loss(env), copy, to);
-    if (!err) err = env_commit_wait(env, NULL, 0, (const char *[]){parent}, 1);
-    if (err && plog_remove_directory(removal_without_loss(env), parent, name) == ERR_IO) err = ERR_IO;
-    mem_free(parent);
+    if (err && plog_remove_tree(removal_without_loss(env), path) == ERR_IO) err = ERR_IO;
+    if (!err) env_mark(env, "a directory was renamed by links");
     mem_free(name);
+    if (err) mem_free(path);
+    *copy = err ? NULL : path;
     return err;
 }
 
 /* The topic id goes first, so that no start takes a part of the files for the log. */
-static enum err unlink_directory(struct env *env, const char *path)
+enum err relink_remove(struct removal_permit permit, const char *path)
 {
-    char id_path[PATH_BYTES_MAX];
-    enum err err = join_relinked(path, CHECKPOINT_PARTITION, id_path) ? removal_unlink_other(env, id_path) : ERR_LIMIT;
-    if (!err) err = env_commit_wait(env, NULL, 0, &path, 1);
-    return err && err != ERR_NOT_FOUND ? err : plog_remove_tree(removal_without_loss(env), path);
+    char *id_path = plog_join_path(path, CHECKPOINT_PARTITION);
+    enum err err = removal_unlink_other(permit.env, id_path);
+    mem_free(id_path);
+    return err && err != ERR_NOT_FOUND ? err : plog_remove_tree(permit, path);
 }
 
-enum err relink_rename(struct env *env, const char *from, const char *to)
+enum err relink_rename_wait(struct env *env, const char *from, const char *to)
 {
     enum err err = removal_rename_other(env, from, to);
     if (err != ERR_CROSS_DEVICE) return err;
-    env_mark(env, "a directory was renamed by links");
-    err = link_directory(env, from, to);
-    if (err) return err;
-    return unlink_directory(env, from) == ERR_OK ? ERR_OK : ERR_IO; /* with both names there, the caller must not go on */
+    char *parent = mem_strndup(to, (size_t)(strrchr(to, '/') - to)), *copy = NULL;
+    err = relink_copy(env, from, parent, &copy);
+    if (!err) err = env_commit_wait(env, NULL, 0, (const char *[]){copy}, 1);
+    if (!err) err = removal_rename(removal_without_loss(env), copy, to);
+    if (!err) err = env_commit_wait(env, NULL, 0, (const char *[]){parent}, 1);
+    if (!err && relink_remove(removal_without_loss(env), from) != ERR_OK) err = ERR_IO; /* with both names there, nobody may go on */
+    mem_free(parent);
+    mem_free(copy);
+    return err;
 }
