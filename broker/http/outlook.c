@@ -28,6 +28,7 @@ void outlook_describe(struct controller_node *node, const char *login_listener, 
     const struct image_broker *broker = NULL;
     raft_node_quorum_view(controller_node_raft(node), &view);
     outlook->controller = view.leader_id == RAFT_NOBODY ? -1 : view.leader_id;
+    outlook->is_rolled_back = raft_rollback(raft_node_raft(controller_node_raft(node))) != NULL;
     for (size_t i = 0; i < view.count; i++) {
         const struct raft_controller_view *other = &view.controllers[i];
         if (other->state != RAFT_CONTROLLER_FAILS) continue;

@@ -56,6 +56,7 @@ struct page_login {
 /* What a node knows of the cluster without asking anybody. */
 struct page_outlook {
     int32_t controller;            /* the active one; negative: none */
+    bool is_rolled_back;           /* this node has halted, because the metadata has gone back in time */
     char silent_controllers[1024]; /* sentences about those that do not answer */
     char brokers[1024];            /* "HOST:PORT,..." of some that count as alive */
     char login_brokers[1024];      /* those brokers' listeners for logins */

@@ -4,7 +4,6 @@
 #include "broker/cli/link/link_view.h"
 #include "broker/client/diagnosis.h"
 #include "common/checked.h"
-#include "controller/metadata/update.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -262,7 +261,7 @@ void page_put_problems(struct page_job *job, const struct cluster_view *view, co
     struct json *json = &job->json;
     const struct page_order *order = &job->order;
     json_begin_array(json, "problems");
-    if (strcmp(order->not_ready, ROLLBACK_REASON) == 0) {
+    if (order->outlook.is_rolled_back) {
         put_problem(json, &ROLLED_BACK, "The metadata has gone back in time, and no node serves clients.");
         json_end(json);
         return;
