@@ -559,6 +559,8 @@ void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
     if (epoch_cache_cut_end(&log->epochs, 0)) plog_epochs_changed(log, 0);
     producer_state_clear(&log->producers);
     log->start_on_disk = plog_checkpoint_start(log);
+    /* A checkpoint may still name that start. Without a limit, recovery would then miss the segment that is about to go. */
+    log->recovery_claimed = max_i64(log->recovery_claimed, log->start_on_disk);
     log->start = log->flushed_end = offset;
     plog_accept_start(log);
     if (!err) err = drop_snapshots_above(log, -1);

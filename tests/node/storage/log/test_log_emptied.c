@@ -194,6 +194,33 @@ START_TEST(l_torn_a_log_that_could_not_start_over_is_not_called_damaged)
 }
 END_TEST
 
+/* No checkpoint is written between the two truncations. One that is written during the second has the first start, and no end. */
+START_TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged)
+{
+    bool is_over = false;
+    for (uint64_t operation = 1; !is_over; operation++) {
+        struct bench bench;
+        struct bench_op wait = bench_op_make();
+        struct plog_recovery report;
+        bench_begin(&bench, operation);
+        bench_start_with_log(&bench);
+        plog_truncate_fully(bench.log, 4, &wait.op);
+        ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
+        wait = bench_op_make();
+        plog_truncate_fully(bench.log, 7, &wait.op);
+        struct plog_claims claims = bench_claims(&bench);
+        claims.aside_seed = 1;
+        sim_disk_crash_at(bench.host.node, sim_disk_operations(bench.host.node) + operation);
+        is_over = bench_wait(&bench, &wait);
+        sim_disk_crash_at(bench.host.node, 0);
+        if (sim_node_is_running(bench.host.node)) sim_node_crash(bench.host.node, SIM_CRASH_POWER);
+        bench_start(&bench);
+        CHECK_THAT(bench_open(&bench, &claims, &report) == ERR_OK, "%s", report.reason);
+        bench_end(&bench);
+    }
+}
+END_TEST
+
 /* ---- three nodes --------------------------------------------------------------------------------------------------- */
 
 /* Nodes 0 and 1 have two records. Then node 1 dies, and node 0 leads alone. */
@@ -408,6 +435,7 @@ int main(void)
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(l_torn_a_log_that_could_not_start_over_is_not_called_damaged, 0, 2),
+        TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
