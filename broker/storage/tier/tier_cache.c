@@ -12,7 +12,8 @@
 #define INDEX_COST       8        /* a decoded index takes about so many times its bytes */
 #define CACHE_TICK_US    100000   /* while there are items */
 #define UNUSED_US        2000000  /* an item that nobody has asked for so long makes room for another */
-#define FORGOTTEN_US     20000000 /* and after this time it goes anyway */
+#define ABANDONED_US     300000   /* so does one whose reader has not come for it so long after the load */
+#define FORGOTTEN_US     20000000 /* after this time an unused item goes anyway */
 #define HELD_US          10000000 /* a chunk that has been here so long makes room, too, though it is still read */
 #define LOAD_AGAIN_US    ((struct backoff){100000, 3200000})
 
@@ -33,6 +34,7 @@ struct cached {
     int64_t cost, segment_bytes;
     int64_t used_us; /* FAILED: when it may be loaded again */
     int64_t loaded_us;
+    bool is_awaited; /* a reader has asked for it, and not got it yet */
     uint32_t crc;
     struct store_call call;
     struct arena arena;
@@ -212,11 +214,21 @@ static void drop_cached_older(struct tier_cache *cache, enum cached_state state,
     }
 }
 
+/* A reader that waits asks again at once. One that does not has gone elsewhere, as a share group does after a release. */
+static void spend_abandoned(struct tier_cache *cache, int64_t now_us)
+{
+    LIST_FOR_EACH (&cache->lists[CACHED_READY], node) {
+        struct cached *cached = CONTAINER_OF(node, struct cached, node);
+        if (cached->is_awaited && now_us - cached->loaded_us > ABANDONED_US) list_cached(cached, CACHED_SPENT);
+    }
+}
+
 static void on_cache_tick(struct env_timer *tick, int64_t now_us)
 {
     struct tier_cache *cache = CONTAINER_OF(tick, struct tier_cache, tick);
     for (enum cached_state state = 0; state < CACHED_STATES; state++)
         if (state != CACHED_LOADING) drop_cached_older(cache, state, state == CACHED_FAILED ? now_us : now_us - FORGOTTEN_US);
+    spend_abandoned(cache, now_us);
     env_at_turn_end(cache->env, &cache->pump);
     if (map_count(&cache->by_key) > 0)
         env_timer_set(cache->env, tick, now_us + CACHE_TICK_US);
@@ -251,6 +263,7 @@ static void add_wish(struct tier_cache *cache, const struct tier_wish *wish, str
                               .cost = cost_of_wish(wish),
                               .segment_bytes = wish->segment->bytes,
                               .used_us = env_now_us(cache->env),
+                              .is_awaited = !wish->is_ahead,
                               .crc = chunk ? chunk->crc : 0,
                               .call = {.verb = STORE_GET,
                                        .is_awaited = true,
@@ -273,6 +286,7 @@ struct tier_item *tier_cache_get(struct tier_cache *cache, const struct tier_wis
     if (!cached || cached->state == CACHED_FAILED) return NULL;
     bool is_here = cached->state == CACHED_READY || cached->state == CACHED_SPENT;
     if (!wish->is_ahead) cached->used_us = env_now_us(cache->env);
+    if (!wish->is_ahead) cached->is_awaited = !is_here;
     if (!wish->is_ahead && (is_here || cached->state == CACHED_AHEAD)) list_cached(cached, is_here ? CACHED_READY : CACHED_WANTED);
     return is_here ? &cached->item : NULL;
 }

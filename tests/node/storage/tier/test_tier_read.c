@@ -153,6 +153,20 @@ START_TEST(readers_that_stay_at_their_offsets_starve_nobody)
 }
 END_TEST
 
+START_TEST(readers_that_have_left_hold_no_room_for_long)
+{
+    shelf_begin();
+    for (int64_t i = 0; i < 2; i++) shelve_segment(i * SEGMENT_LENGTH, NULL, 0);
+    for (int64_t i = 0; i < 2; i++) (void)read_one_batch(i * SEGMENT_LENGTH + CHUNK_BATCHES - 1, NULL); /* loads the indexes */
+    for (int64_t chunk = 1; chunk < CHUNKS + 5; chunk++) (void)try_one_batch(chunk * CHUNK_BATCHES + CHUNK_BATCHES - 1, NULL);
+    for (int round = 0; try_one_batch(2 * SEGMENT_LENGTH - 1, NULL) < 0; round++) {
+        ck_assert_int_lt(round, 18);
+        sim_run_for(shelf.sim, 100 * SIM_MS);
+    }
+    shelf_end();
+}
+END_TEST
+
 START_TEST(wrong_bytes_from_the_store_are_read_again)
 {
     shelf_begin();
@@ -288,6 +302,7 @@ int main(void)
     const struct test tests[] = {
         TEST(more_readers_than_fit_all_get_on_and_little_is_loaded_twice),
         TEST(readers_that_stay_at_their_offsets_starve_nobody),
+        TEST(readers_that_have_left_hold_no_room_for_long),
         TEST(wrong_bytes_from_the_store_are_read_again),
         TEST(o_map_replaced_batches_are_not_served),
         TEST(a_read_lists_the_aborted_transactions_that_overlap_it),
