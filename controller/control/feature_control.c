@@ -3,6 +3,7 @@
 #include "common/array.h"
 #include "common/mutant.h"
 #include "controller/control/deletion_control.h"
+#include "controller/control/partition_edit.h"
 #include "controller/control/scram_control.h"
 
 static const Skiff__FeatureRange *find_feature_range(Skiff__FeatureRange *const *ranges, size_t count, const char *name)
@@ -156,6 +157,27 @@ static struct refusal update_dependent_features(struct control *control, const s
     return NOT_REFUSED;
 }
 
+/* Q-REFUSE. Unclean elections are recorded from SKIFF_LEVEL_SAFE_DELETION on. A replica that is out of sync at that step may have missed
+ * one, and must not undo it later: the leader has acknowledged other records since. */
+static void assume_unclean_elections(struct control *control, const struct update_features_request *request)
+{
+    const struct image_topic *topic = NULL;
+    if (image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION ||
+        level_in_request(control, request, FEATURE_SKIFF) < (int32_t)SKIFF_LEVEL_SAFE_DELETION)
+        return;
+    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct image_partition *now = &topic->partitions[i];
+            struct partition_edit edit;
+            if (now->leader_epoch == 0 || now->isr_count + now->elr_count == now->replica_count) continue;
+            records_cut(control->records);
+            partition_edit_begin(&edit, control, topic, i);
+            edit.after.unclean_epoch = now->leader_epoch;
+            edit.moves_on = true;
+            partition_edit_commit(&edit, control->records);
+        }
+}
+
 void feature_update(struct control *control, int16_t version, const struct update_features_request *request,
                     struct update_features_response *response)
 {
@@ -171,7 +193,10 @@ void feature_update(struct control *control, int16_t version, const struct updat
     }
     if (!is_refused(first)) first = update_dependent_features(control, request);
     /* All or nothing (KIP-584). */
-    if (is_refused(first) || request->validate_only) records_rollback(control->records);
+    if (is_refused(first) || request->validate_only)
+        records_rollback(control->records);
+    else
+        assume_unclean_elections(control, request);
     response->error_message = SLICE_NULL;
     if (!is_refused(first)) return;
     response->results_count = 0;

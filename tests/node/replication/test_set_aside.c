@@ -591,10 +591,10 @@ START_TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything)
 }
 END_TEST
 
-/* The leader has long stopped recovering when node 2 comes back. */
+/* The leader has long stopped recovering when node 2 comes back. With `_i` the election was at a level that does not record it. */
 START_TEST(q_refuse_an_unclean_election_is_not_undone)
 {
-    begin_with("num.shards=1", 3);
+    begin_with(_i ? "num.shards=1\ninitial.features=skiff.version=7" : "num.shards=1", 3);
     set_topic("unclean.leader.election.enable", "true");
     sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
     AWAIT(replica_on(1).role == PARTITION_LEADER);
@@ -606,6 +606,12 @@ START_TEST(q_refuse_an_unclean_election_is_not_undone)
     AWAIT(replica_on(0).role == PARTITION_LEADER);
     sim_node_start(host_of(1));
     AWAIT(is_whole_on(0, 2) && !partition_state()->recovering);
+    if (_i) {
+        struct update_features_request_feature_updates level = {SLICE_LITERAL("skiff.version"), 8, .upgrade_type = 1};
+        struct update_features_request upgrade = {.timeout_ms = 10000, .feature_updates = &level, .feature_updates_count = 1};
+        fixture_connect_to(f, 0);
+        AWAIT(((const struct update_features_response *)fixture_ask(f, API_UPDATE_FEATURES, 1, &upgrade))->error_code == KAFKA_NONE);
+    }
     sim_node_start(host_of(2));
     AWAIT(is_whole_on(0, 3));
     ck_assert(replica_on(2).log_end == 0 && asides_on(2) == 1);
@@ -662,7 +668,7 @@ int main(void)
         TEST_LOOP(q_refuse_a_follower_with_committed_records_takes_over, 0, 4),
         TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
         TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),
-        TEST(q_refuse_an_unclean_election_is_not_undone),
+        TEST_LOOP(q_refuse_an_unclean_election_is_not_undone, 0, 2),
         TEST_LOOP(q_leader_after_crashes_without_flushes_the_longest_log_leads, 0, 2),
     };
     return check_main("set_aside", tests, COUNT_OF(tests), NULL, NULL);
