@@ -11,6 +11,7 @@
 #include "controller/metadata/snapshot.h"
 #include "controller/node/controller_node.h"
 #include "controller/quorum/raft_recovery.h"
+#include "tests/sim/workloads/client.h"
 
 #include <stdio.h>
 
@@ -195,6 +196,13 @@ static void recover_lost_quorum(struct cluster *cluster)
     if (best && copied * 2 >= cluster->workload.voter_count) recover_on(best, NULL);
 }
 
+/* If no node is a witness, only clients know of later leader epochs, and they refuse the earlier ones. The manual says to restart them. */
+static void restart_clients(struct workload *workload)
+{
+    for (uint32_t c = 0; c < workload->client_count; c++)
+        for (uint32_t p = 0; p < workload->partition_count; p++) workload->clients[c]->partitions[p] = (struct client_partition){-1, -1};
+}
+
 /* ---- the whole ---- */
 
 void rollback_begin(struct cluster *cluster)
@@ -223,6 +231,7 @@ void rollback_attend(struct cluster *cluster)
             verdict_fail(&cluster->verdict, "R-ROLLBACK", "the metadata has gone back below entry %lld, and no node has noticed",
                          (long long)cluster->mistakes.rollback.witnessed);
         if (!has_ended && !cluster->verdict.id) recover_lost_quorum(cluster);
+        restart_clients(&cluster->workload);
         return;
     }
     if (!has_ended) verdict_fail(&cluster->verdict, "R-ROLLBACK", "not all nodes have halted and name the same one");
