@@ -32,14 +32,18 @@ static int64_t deletion_delay_ms(const struct control *control, const struct ima
     return note_of_broker(control->image, NO_BROKER, NOTE_KEEPS_DELETED) ? NEW_CLUSTER_DELAY_MS : 0;
 }
 
-/* A partition keeps all its replicas, the added ones too, if too few complete ones would be left without these. */
+/* If too few complete replicas would be left without the added ones, these stay in place of others. */
 static void cancel_reassignments(struct control *control, const struct image_topic *topic)
 {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         struct partition_edit edit;
         if (!image_reassignment_get(control->image, topic->id, i)) continue;
         partition_edit_begin(&edit, control, topic, i);
-        if (partition_edit_revert(&edit)) partition_edit_commit(&edit, control->records);
+        if (!partition_edit_revert(&edit)) {
+            partition_edit_begin(&edit, control, topic, i);
+            partition_edit_cut_short(&edit);
+        }
+        partition_edit_commit(&edit, control->records);
         records_cut(control->records);
     }
     for (uint32_t i = 0; i < topic->configs.count; i++) {
@@ -50,14 +54,12 @@ static void cancel_reassignments(struct control *control, const struct image_top
 
 static void note_reuse_of_name(struct control *control, const char *name)
 {
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
-    MAP_FOR_EACH (&control->image->deleted, const struct image_deleted_topic, earlier) {
-        if (earlier->was_name_reused || strcmp(earlier->name, name) != 0) continue;
-        struct image_deleted_topic next = *earlier;
-        next.name = NULL;
-        next.was_name_reused = true;
-        records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UPDATE, earlier->topic->id, &next);
-    }
+    const struct image_deleted_topic *earlier = map_get(&control->image->deleted_names, slice_str(name));
+    if (!earlier || earlier->was_name_reused || image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
+    struct image_deleted_topic next = *earlier;
+    next.name = NULL;
+    next.was_name_reused = true;
+    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UPDATE, earlier->topic->id, &next);
 }
 
 const char *deletion_why_final(const struct control *control, const struct image_topic *topic)

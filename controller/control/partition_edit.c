@@ -404,6 +404,32 @@ bool partition_edit_revert(struct partition_edit *edit)
     return keeps_enough(edit);
 }
 
+/* Removes the last replicas of `from` that `spared` lacks, until the partition has `factor`. */
+static void remove_surplus(struct partition_state *after, struct node_ids from, struct node_ids spared, uint32_t factor)
+{
+    for (uint32_t i = from.count; i-- > 0 && after->replica_count > factor;) {
+        int32_t id = from.ids[i];
+        if (node_ids_contain(spared, id)) continue;
+        remove_id(after->replicas, &after->replica_count, id);
+        remove_id(after->isr, &after->isr_count, id);
+        remove_id(after->elr, &after->elr_count, id);
+    }
+}
+
+void partition_edit_cut_short(struct partition_edit *edit)
+{
+    struct partition_state *after = &edit->after;
+    const struct image_partition *before = edit->before;
+    const uint32_t factor = after->replica_count - after->adding_count;
+    int32_t ids[REPLICAS_MAX];
+    struct node_ids outside_isr = {ids, without(ids, image_replicas(before), image_isr(before))};
+    remove_surplus(after, outside_isr, image_elr(before), factor);
+    remove_surplus(after, image_elr(before), (struct node_ids){0}, factor);
+    remove_surplus(after, image_isr(before), (struct node_ids){&before->leader, 1}, factor);
+    after->adding_count = after->removing_count = 0;
+    ASSERT(after->replica_count == factor);
+}
+
 /* E6. */
 static void complete_reassignment(struct partition_edit *edit)
 {

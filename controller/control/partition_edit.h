@@ -84,6 +84,8 @@ void partition_edit_set_isr(struct partition_edit *edit, struct node_ids isr);
 bool partition_edit_reassign(struct partition_edit *edit, struct node_ids target);
 /* Cancels a reassignment. Returns false in the same case. */
 bool partition_edit_revert(struct partition_edit *edit);
+/* Ends a reassignment that cannot be cancelled, with as many replicas as it began with. Those of ISR and ELR are the last to leave. */
+void partition_edit_cut_short(struct partition_edit *edit);
 /* E8, in place of any other change. Returns the follower whose refusal counts, or NO_BROKER if there is none yet. */
 int32_t partition_edit_obey_refusal(struct partition_edit *edit);
 /* Applies the rules. Returns false if nothing changes. */

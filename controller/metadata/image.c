@@ -24,6 +24,7 @@ void image_init(struct image *image, uint64_t seed)
     map_init(&image->tiers, seed);
     map_init(&image->leftovers, seed);
     map_init(&image->deleted, seed);
+    map_init(&image->deleted_names, seed);
     map_init(&image->markers, seed);
     map_init(&image->quotas, seed);
     map_init(&image->scram_users[0], seed);

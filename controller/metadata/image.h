@@ -207,6 +207,7 @@ struct image {
     struct map tiers;              /* key -> struct image_tier */
     struct map leftovers;          /* id -> struct uuid: deleted topics that the object store may still have */
     struct map deleted;            /* id -> struct image_deleted_topic (image_deleted.h), in order of deletion */
+    struct map deleted_names;      /* name -> the last one of these that had it */
     struct map markers;            /* key -> struct image_marker (image_deleted.h) */
     struct map quotas;             /* entity -> struct image_quota */
     struct map scram_users[2];     /* for each mechanism: name -> Skiff__ScramRecord */

@@ -83,6 +83,7 @@ static struct image_topic *copy_under_hidden_name(struct image *image, const str
 static void forget_deleted_topic(struct image *image, struct image_deleted_topic *deleted)
 {
     map_remove(&image->deleted, MAP_KEY(&deleted->topic->id));
+    if (map_get(&image->deleted_names, slice_str(deleted->name)) == deleted) map_remove(&image->deleted_names, slice_str(deleted->name));
     image_topic_destroy(deleted->topic);
     mem_free(deleted->name);
     mem_free(deleted->dropped_by);
@@ -100,6 +101,7 @@ void image_deinit_deleted(struct image *image)
     MAP_FOR_EACH (&image->deleted, struct image_deleted_topic, deleted) forget_deleted_topic(image, deleted);
     MAP_FOR_EACH (&image->markers, struct image_marker, marker) mem_free(marker);
     map_deinit(&image->deleted);
+    map_deinit(&image->deleted_names);
     map_deinit(&image->markers);
 }
 
@@ -160,6 +162,8 @@ static const char *keep_deleted_topic(struct image *image, struct image_delta *d
     image_take_topic(image, topic);
     image_delta_topic_removed(delta, topic);
     map_put(&image->deleted, MAP_KEY(&deleted->topic->id), deleted);
+    map_remove(&image->deleted_names, slice_str(deleted->name));
+    map_put(&image->deleted_names, slice_str(deleted->name), deleted);
     return NULL;
 }
 

@@ -594,6 +594,27 @@ START_TEST(d_undelete_says_so_when_no_complete_replica_is_left)
 }
 END_TEST
 
+/* The replica on node 1 is dead, so the move cannot be cancelled without that on node 2. It cannot end either, as node 3 is paused. */
+START_TEST(a_move_that_cannot_be_cancelled_comes_back_with_its_replication_factor)
+{
+    f = fixture_create_nodes(THREE_NODES, 5);
+    fixture_create_topic_on(f, TOPIC, (int32_t[]){0, 1}, 2);
+    topic_id = fixture_topic(f, 0, TOPIC)->id;
+    set_on_topic("min.insync.replicas", "2");
+    produce(5);
+    sim_node_pause(host_of(3));
+    CHECK_EQ(fixture_reassign(f, TOPIC, (int32_t[]){2, 3}, 2), KAFKA_NONE);
+    EVENTUALLY(f, fixture_topic(f, 0, TOPIC)->partitions->isr_count == 3);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    EVENTUALLY(f, fixture_topic(f, 0, TOPIC)->partitions->isr_count == 2);
+    delete_events();
+    undelete();
+    EVENTUALLY(f, fixture_topic(f, 0, TOPIC) && fixture_topic(f, 0, TOPIC)->partitions->isr_count == 2);
+    CHECK(node_ids_equal(image_replicas(fixture_topic(f, 0, TOPIC)->partitions), (struct node_ids){(int32_t[]){2, 0}, 2}));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -613,6 +634,7 @@ int main(void)
         TEST_LOOP(d_undelete_a_node_that_was_away_keeps_its_log, 1, 4),
         TEST_LOOP(d_undelete_a_replica_that_was_dropped_does_not_lead, 0, 2),
         TEST(d_undelete_says_so_when_no_complete_replica_is_left),
+        TEST(a_move_that_cannot_be_cancelled_comes_back_with_its_replication_factor),
     };
     return check_main("undelete", tests, COUNT_OF(tests), NULL, NULL);
 }
