@@ -24,7 +24,15 @@ static int remove_inner_entry(const char *path, const struct stat *status, int t
 
 static void empty_folder(const char *folder) { ASSERT(nftw(folder, remove_inner_entry, 4, FTW_DEPTH | FTW_PHYS) == 0); }
 
-/* Returns the manifest, or NULL if the run has failed. */
+/* Full disks may have dropped each topic that was deleted by mistake. */
+static bool has_topic_left(const struct workload *workload)
+{
+    for (uint32_t t = 0; t < workload->topic_count; t++)
+        if (!workload->topics[t].is_deleted && !workload->topics[t].is_expendable) return true;
+    return false;
+}
+
+/* Returns the manifest, or NULL if the run has failed or nothing is left to back up. */
 static Skiff__Backup *back_up(struct cluster *cluster, struct job *job)
 {
     struct backups *backups = backups_of(cluster);
@@ -33,7 +41,7 @@ static Skiff__Backup *back_up(struct cluster *cluster, struct job *job)
         backups_note_beginning(cluster);
         if (operator_run(cluster, "backup %s --timeout 5 --topic topic[0-9]", backups->folder)) break;
         backups->failed_backups++;
-        if (!operator_may_retry(cluster)) return NULL;
+        if (!has_topic_left(&cluster->workload) || !operator_may_retry(cluster)) return NULL;
         if (operator_run(cluster, "restore %s --verify", backups->folder))
             verdict_fail(&cluster->verdict, "A-WHOLE", "a backup that has failed passes --verify");
     }
