@@ -97,6 +97,8 @@ enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, co
     if (MUTANT("start_overwrites_unused_entries")) return ERR_OK;
     enum err err =
         plog_aside_entries(dir->env, dir->path, log_dir_unique_name(dir, log_name, STRAY_ENDING, unique), log_name, entries, count);
+    if (err == ERR_NO_SPACE && log_dir_free_kept_space(dir))
+        err = plog_aside_entries(dir->env, dir->path, unique, log_name, entries, count);
     if (err) return err;
     log_line(env_logger(dir->env), LOG_WARN, "log",
              "the journal has records that cannot be written to their log. They are set aside in %s/%s", dir->path, unique);

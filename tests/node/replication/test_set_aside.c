@@ -272,21 +272,35 @@ static void remove_log_directory(struct fixture_node *node)
 
 static void remove_identity(struct fixture_node *node) { CHECK_EQ(env_unlink(node->host.env, "/data/" CHECKPOINT_META), ERR_OK); }
 
-/* The start overwrites the journal, which may have the last copy. The log is gone, or with `_i` the file that names the journal. */
+static void remove_log_and_fill_disk(struct fixture_node *node)
+{
+    remove_log_directory(node);
+    sim_disk_set_capacity(node->host.node, sim_disk_used(node->host.node));
+}
+
+/* The start overwrites the journal, which may have the last copy. 0: the log is gone. 1: the file that names the journal is. 2: as 0, and
+ * only the reserved space is left. */
 START_TEST(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled)
 {
     char note[PATH_BYTES_MAX + 32];
     begin("num.shards=1");
+    if (_i == 2) {
+        sim_disk_keep_reservations(host_of(1));
+        sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+        sim_node_start(host_of(1));
+        AWAIT(replica_on(1).isr_count == 2);
+    }
     produce_and_settle();
     sim_run_for(f->sim, 10L * SIM_SECOND);
     fixture_fill(f, TOPIC, -1, 3, fixture_batch("journaled"));
     sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
     sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
-    f->nodes[1].before_start = _i ? remove_identity : remove_log_directory;
+    f->nodes[1].before_start = _i == 0 ? remove_log_directory : _i == 1 ? remove_identity : remove_log_and_fill_disk;
     sim_node_start(host_of(1));
     sim_run_for(f->sim, 10L * SIM_SECOND);
     ck_assert_int_eq(asides_on(1), 1);
     check_set_aside(RECORDS, RECORDS + 3, note);
+    sim_disk_set_capacity(host_of(1), INT64_MAX);
     sim_node_start(host_of(0));
     AWAIT(replica_on(0).isr_count == 2 && asides_on(1) == 0);
     ck_assert_int_eq(replica_on(1).log_end, RECORDS + 3);
@@ -653,7 +667,7 @@ int main(void)
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
-        TEST_LOOP(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled, 0, 2),
+        TEST_LOOP(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled, 0, 3),
         TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed),
         TEST(d_claim_a_log_with_a_start_and_no_segment_is_damaged),
         TEST(q_aside_a_refill_with_another_history_removes_nothing),

@@ -390,8 +390,9 @@ static void on_ended(struct cluster_node *node)
     struct cluster *cluster = node->cluster;
     /* A start that finds a flipped bit must write that down before it goes on. */
     bool is_rotten_and_full = cluster->checker.nodes[node->index].has_rot && node->undo_full_at;
-    /* A start must also write the records that a power cut has left only in the journal (broker/storage/disks/DESIGN.md). */
-    bool cannot_replay = node->undo_full_at && strstr(node->ended_by, "lacks records that the journal has, and there is no space");
+    /* A start must also write the records that only the journal has, to their log or aside (broker/storage/disks/DESIGN.md). */
+    bool cannot_replay = node->undo_full_at && (strstr(node->ended_by, "lacks records that the journal has, and there is no space") ||
+                                                strstr(node->ended_by, "cannot be set aside: no space"));
     if (!node->is_stopping && !node->may_end && !node->has_bad_disk && !node->has_changed_files && !is_rotten_and_full && !cannot_replay)
         verdict_fail(&cluster->verdict, "N-END", "node %u ended, and its disk was well: %s", node->index, node->ended_by);
     checker_on_crash(&cluster->checker, node->index, false);
