@@ -105,6 +105,7 @@ static enum request_progress on_broker_request(void *user, struct request *reque
 {
     struct broker_shard *shard = user;
     if (shard->rollback && request->connection && !request->stand_in) {
+        if (request->api_key == API_SASL_HANDSHAKE || request->api_key == API_SASL_AUTHENTICATE) return request_serve_sasl(request);
         broker_answer_halted(shard, request);
         return REQUEST_DONE;
     }

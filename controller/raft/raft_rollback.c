@@ -153,10 +153,23 @@ static bool has_diverged(const struct raft *raft)
            !term_range_is_same(range, &(struct term_range){.term = rollback->original_term, .id = rollback->original_id});
 }
 
+/* After a restart no leader will say what is committed. The node's clients need that much to log in and to be told of the rollback. */
+static void commit_what_is_known(struct raft *raft)
+{
+    struct term_history own;
+    int64_t last = min_i64(term_history_last(&raft->committed).last, raft_log_last_index(&raft->log));
+    if (last <= raft->commit_index || raft->incoming.is_installing) return;
+    describe_own_log(raft, &own);
+    const struct term_range *known = term_history_find(&raft->committed, last);
+    if (known && term_range_is_same(known, term_history_find(&own, last))) raft_commit_to(raft, last);
+}
+
 static void halt(struct raft *raft)
 {
     raft->halted_tell_us = raft->now_us;
     raft_become_follower(raft, raft->hard.term, RAFT_NO_MEMBER);
+    /* A node that has only just started has applied none of its log, and its broker takes no records once it has halted. */
+    if (raft->commit_index == raft->snapshot.index) commit_what_is_known(raft);
 }
 
 void raft_rollback_take(struct raft *raft, const struct raft_rollback *told)
@@ -241,17 +254,6 @@ bool raft_admit_own_log(struct raft *raft)
 bool raft_stays_halted(const struct raft *raft)
 {
     return raft_is_halted(raft) && (raft->halted_start_us == RAFT_NEVER || raft->now_us - raft->halted_start_us >= TELL_AGAIN_US);
-}
-
-/* After a restart no leader will say what is committed. The node's clients need that much to log in and to be told of the rollback. */
-static void commit_what_is_known(struct raft *raft)
-{
-    struct term_history own;
-    int64_t last = min_i64(term_history_last(&raft->committed).last, raft_log_last_index(&raft->log));
-    if (last <= raft->commit_index || raft->incoming.is_installing) return;
-    describe_own_log(raft, &own);
-    const struct term_range *known = term_history_find(&raft->committed, last);
-    if (known && term_range_is_same(known, term_history_find(&own, last))) raft_commit_to(raft, last);
 }
 
 void raft_halted_tick(struct raft *raft)
