@@ -21,8 +21,14 @@ FAULTS = ("stop", *DISK_FAULTS, *PROXY_FAULTS, "clock")
 IDS = range(3)
 
 
+def launch(node: Node) -> Node:
+    return node.launch(LD_PRELOAD=os.path.dirname(TOOL) + "/disk-fault.so", SKIFF_FAULT=os.path.abspath(node.name + ".fault"),
+                       SKIFF_CLOCK=os.path.abspath(node.name + ".clock"))
+
+
 class Cluster:
-    def __init__(self, name: str, settings: dict[str, Any], has_proxies: bool = True) -> None:
+    def __init__(self, name: str, settings: dict[str, Any], has_proxies: bool = True, has_spare_disks: bool = False) -> None:
+        """A spare disk has the metadata and some of the partitions, and no fault strikes it."""
         protocols = {"INTERNAL": "PLAINTEXT", "CLIENT": "PLAINTEXT"}
         self.nodes = [Node(f"{name}-{i}", protocols, {"min.insync.replicas": 2, **settings}, node_id=i) for i in IDS]
         self.passes = {(source, target): threading.Event() for source in IDS for target in IDS}
@@ -34,15 +40,17 @@ class Cluster:
             node.settings |= {"advertised.listeners": ",".join(f"{listener}://{at}" for listener, at in addresses[i].items()),
                               "controller.quorum.voters": ",".join(f"{j}@{addresses[j]['CONTROLLER']}" for j in IDS),
                               "admin.http.listener": self.http[i]}
-            node.launch(LD_PRELOAD=os.path.dirname(TOOL) + "/disk-fault.so", SKIFF_FAULT=os.path.abspath(node.name + ".fault"),
-                        SKIFF_CLOCK=os.path.abspath(node.name + ".clock"))
+            if has_spare_disks:
+                node.settings["log.dirs"] = f"{os.path.abspath(node.name)}.spare,{node.settings['log.dirs']}"
+            launch(node)
         self.bootstrap = ",".join(node.await_start().address("CLIENT") for node in self.nodes)
-        assert eventually(lambda: all(self.create_topic(i) for i in IDS)), "the topics cannot be created"
+        for i in IDS:
+            self.create_topic(f"led-by-{i}", *((i + step) % 3 for step in IDS))
         assert eventually(self.is_whole)
 
-    def create_topic(self, led_by: int) -> bool:
-        return tool("topics", "--bootstrap-server", self.bootstrap, "--create", "--if-not-exists", "--topic", f"led-by-{led_by}",
-                    "--replica-assignment", ":".join(str((led_by + i) % 3) for i in IDS))[0] == 0
+    def create_topic(self, name: str, *replicas: int) -> None:
+        words = ("--create", "--if-not-exists", "--topic", name, "--replica-assignment", ":".join(map(str, replicas)))
+        assert eventually(lambda: tool("topics", "--bootstrap-server", self.bootstrap, *words)[0] == 0), f"{name} cannot be created"
 
     def add_proxy(self, target: int, port: int) -> str:
         def copy(data: bytes, source: socket.socket, sink: socket.socket, passes: threading.Event) -> None:
@@ -102,7 +110,10 @@ class Cluster:
             return caller.ask(api, version, request)
 
     def partition(self, led_by: int, seen_by: int) -> dict[str, Any]:
-        topic = self.ask(seen_by, "Metadata", 9, {"Topics": [{"Name": f"led-by-{led_by}"}]}, 10)["Topics"][0]
+        return self.partition_of(f"led-by-{led_by}", seen_by)
+
+    def partition_of(self, name: str, seen_by: int) -> dict[str, Any]:
+        topic = self.ask(seen_by, "Metadata", 9, {"Topics": [{"Name": name}]}, 10)["Topics"][0]
         return topic["Partitions"][0] if topic["Partitions"] else {"LeaderId": -1, "IsrNodes": []}
 
     def takes_record(self, led_by: int, seen_by: int, seconds: float = 1) -> bool:
