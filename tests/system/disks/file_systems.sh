@@ -19,6 +19,8 @@ mount_overlay() {
     mount -t overlay -o "lowerdir=$below/lower,upperdir=$below/upper,workdir=$below/spare" overlay "$disk"
 }
 mount_btrfs() { truncate -s 2G "$work/btrfs" && mkfs.btrfs -q "$work/btrfs" && mount -o loop,compress=zstd "$work/btrfs" "$disk"; }
+mount_xfs() { truncate -s 8G "$work/shared" && mkfs.xfs -q -m reflink=1 "$work/shared" && mount -o loop "$work/shared" "$disk"; }
+mount_without_case() { truncate -s 200M "$work/ntfs" && mkntfs -qFf "$work/ntfs" && lowntfs-3g -o ignore_case "$work/ntfs" "$disk"; }
 mount_large_sectors() {
   local device
   truncate -s 2G "$work/xfs" && device=$(losetup --find --show --sector-size 16384 "$work/xfs") || return
@@ -28,7 +30,7 @@ mount_large_sectors() {
 }
 
 start_node() { cluster restart 0 && await 30 "$probe" ready 1 "$bootstrap"; }
-has_records() { kcat -b "$bootstrap" -C -t numbers -e -q | cmp - "$work/records"; }
+has_records() { timeout 60 kcat -b "$bootstrap" -C -t numbers -e -q | cmp - "$work/records"; }
 # The first thread is the loop. This counts what it has had read from the disk.
 loop_read_bytes() { awk '$1 == "read_bytes:" { print $2 }' "/proc/$(node_pid 0)/task/$(node_pid 0)/io"; }
 
@@ -57,6 +59,42 @@ check_compression() {
 
 check_no_errors() { check "sectors of 16 KiB: no error of the disk" lacks '(WARN|ERROR) .(log|replica).' node_log 0; }
 
+write_to() { kcat -b "$bootstrap" -P -t "$1" -X enable.idempotence=true -X message.timeout.ms=60000 "${@:2}"; } # TOPIC [OPTION]...
+
+check_case() {
+  "$tools/admin" "$bootstrap" create Numbers 1 1 2>"$work/refusal" && write_to Numbers <<<other
+  check "NTFS: a name that differs only in case is refused" grep collides "$work/refusal"
+  cluster stop 0 && start_node
+  check "NTFS: the first topic keeps its records" has_records
+}
+
+fillings() { node_log 0 | grep -c 'is full and takes no records'; }
+has_filled_since() { (($(fillings) > $1)); }
+write_singly() { write_to "$1" -X batch.num.messages=1 -X max.in.flight=1 -l "$work/more"; }
+has_written_twice() { timeout 60 kcat -b "$bootstrap" -C -t "$1" -e -q | cmp - <(cat "$work/more" "$work/more"); }
+
+# A block that a copy shares needs new space for each write, also in the journal and where space was reserved.
+check_full_after_reflink() { # TOPIC RECORDS BYTES-OF-EACH
+  local before
+  seq -f "%0$3g" "$2" >"$work/more"
+  check "XFS, $1: a new topic takes records" write_singly "$1"
+  cp -a --reflink=always "$disk/data" "$disk/copy"
+  before=$(fillings)
+  fallocate -l "$(($(df --output=avail -m "$disk" | tail -n 1) - 16))M" "$disk/filler"
+  cat /dev/zero >>"$disk/filler" 2>/dev/null
+  write_singly "$1" &
+  background=($!)
+  check "XFS, $1: more of them find the disk full after a reflink copy" await 30 has_filled_since "$before"
+  rm -r "$disk/filler" "$disk/copy"
+  check "XFS, $1: they are taken when there is space" wait "${background[@]}"
+  cluster kill 0 && start_node
+  check "XFS, $1: and are there once after a crash" has_written_twice "$1"
+}
+check_reflinks() {
+  check_full_after_reflink tiny 1 10
+  check_full_after_reflink small 40 30000
+}
+
 run_on() { # NAME MOUNT CHECK
   reason=$("$2" 2>&1) || { skip "$1" "it cannot be mounted here: ${reason%%$'\n'*}"; return; }
   cluster configure --nodes 1 --port 0 --set log.scrub.interval.ms=100 >/dev/null
@@ -74,3 +112,5 @@ run_on overlayfs mount_overlay check_cold_reads
 ! mountpoint -q "$below" || umount "$below"
 run_on Btrfs mount_btrfs check_compression
 run_on "sectors of 16 KiB" mount_large_sectors check_no_errors
+run_on NTFS mount_without_case check_case
+run_on XFS mount_xfs check_reflinks
