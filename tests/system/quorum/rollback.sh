@@ -11,12 +11,12 @@ doctor() { "$skiff" doctor --bootstrap-server "$(address_of "$1")"; }
 write() { seq "$2" "$3" | kcat -q -b "$bootstrap" -P -t "$1" -p 0 -X enable.idempotence=true "${@:4}"; } # TOPIC FIRST LAST [OPTION]...
 has_records() { [[ $(timeout 20 kcat -q -b "$bootstrap" -C -e -t "$1") == "$(seq "$2")" ]]; }
 has_isr() { shows "isr=$2( |$)" "$probe" topic "$(address_of "$1")" kept; } # NODE REGEX
-put_back() { rm -r "$1" && mv "$work/copy" "$1"; }
-begin_again() { # NODES CONTROLLERS
+put_back() { rm -r "$1" && mv "$work/copy${2-}" "$1"; } # FOLDER [SUFFIX OF THE COPY]
+begin_again() { # NODES CONTROLLERS [OPTION OF local-cluster.sh]...
   cluster stop && rm -r "$work/cluster"
   configure_roles "$1" "$2" 0
   bootstrap=$(cluster bootstrap)
-  must "a new cluster of $1 starts" cluster start --wait
+  must "a new cluster of $1 starts" cluster start --wait "${@:3}"
 }
 
 # ---- Two old nodes outvote the intact one ----
@@ -87,3 +87,20 @@ cluster restart 0
 must "it serves" await 30 "$probe" ready 1 "$(address_of 0)"
 must "the broker joins" cluster restart 1 --wait
 check "the topic is back" await 30 has_records kept 5
+
+# ---- At skiff.version 8, the old metadata calls a replica in sync that has fallen behind since ----
+begin_again 3 1 --set initial.features=skiff.version=8 --set min.insync.replicas=1
+must "a topic on both brokers" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --topic kept --replica-assignment 1:2
+must "with records" write kept 1 5
+for node in 0 1 2; do cluster pause "$node" && cp -a "$(data_of "$node")/controller" "$work/copy$node" && cluster resume "$node"; done
+cluster stop 1
+must "node 2 alone takes more" write kept 6 50
+for node in 2 0; do cluster stop "$node"; done
+for node in 0 1 2; do put_back "$(data_of "$node")/controller" "$node" && cluster restart "$node"; done
+must "doctor names the command" await 30 fails_with 'stop node 0 and run .skiff recover' doctor 0
+cluster stop
+must "the controller is recovered" recover 0
+for node in 0 1 2; do must "node $node starts" cluster restart "$node" --wait; done
+must "both replicas are in sync" await 60 has_isr 0 '.,.'
+check "the longer log has led, although the shorter one came first" has_records kept 50
+prints_nothing "and nothing is set aside" strays
