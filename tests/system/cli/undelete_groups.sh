@@ -6,6 +6,7 @@ command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 topic() { "$tools/skiff" topic "$@" --bootstrap-server "$bootstrap" 2>&1; echo "status $?"; }
 says() { matches "$1" "$2" "$(topic "${@:3}" | paste -sd' ')"; } # NAME REGEX ARGUMENT...
+group() { "$tools/skiff" group "$@" --bootstrap-server "$bootstrap"; }
 write() { seq "$1" "$2" | kcat -q -b "$bootstrap" -P -t orders -p 0; }
 group_is() { shows "$2" "$tools/skiff" consumer-groups --bootstrap-server "$bootstrap" --describe --state --group "$1"; }
 start_consumer() { # GROUP
@@ -22,10 +23,11 @@ configure_roles 2 1 0
 for node in 0 1; do
   printf '%s\n' log.dir.priority.bytes=0 group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 \
     offsets.topic.replication.factor=1 auto.create.topics.enable=false group.min.session.timeout.ms=3000 \
-    >>"$work/cluster/$node/server.properties"
+    share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1 >>"$work/cluster/$node/server.properties"
 done
 must "both nodes start" cluster start --wait
 says "the offsets get their topic" 'status 0' create __consumer_offsets --replica-assignment 0 cleanup.policy=compact
+says "so do those of share groups" 'status 0' create __share_group_state --replica-assignment 0
 
 # ---- The topic comes back shorter ----
 says "a topic" 'status 0' create orders --replica-assignment 1
@@ -33,6 +35,7 @@ must "with 40 records" write 1 40
 cluster pause 1 && cp -a "$data/orders-0" "$work/copy" && cluster resume 1
 must "and 10 more" write 41 50
 must "one group has read all" "$tools/admin" "$bootstrap" commit ahead orders 50
+must "so has a share group" group reset workers --share --topic orders --to 50 --yes
 must "another only some" "$tools/admin" "$bootstrap" commit behind orders 20
 start_consumer early
 must "a third one runs" await 20 grep -qx 50 "$work/read"
@@ -46,6 +49,7 @@ says "a running consumer is in the way" 'running consumers of group early could 
 stop_consumer
 must "it has left" await 20 group_is early Empty
 says "the undelete lowers an offset" 'group ahead had read more of partition 0 .* lowered to 40.* status 0' undelete orders --unclean
+check "also that of the share group" shows '^orders +0 +40 ' group describe workers --window 0
 must "new records" write 101 110
 same "which that group reads" "$(seq 101 110)" "$(timeout 20 kcat -q -b "$bootstrap" -e -G ahead orders)"
 check "the other group has kept its offset" shows '^20$' "$tools/admin" "$bootstrap" committed behind orders

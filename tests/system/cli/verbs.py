@@ -72,6 +72,8 @@ def test_destroying():
     same("a name is no pattern", ["logs", "orders-eu"], column("topic list", "topic"))
     says("topic undelete orders.eu --json", 0, '"undeleted"')
     same("--match is one", ["orders-eu", "orders.eu"], column("topic delete --match 'orders?eu' -y", "topic"))
+    matches("the removal of a node names deleted topics before it asks", r"^status 1.*no longer be undeleted: [^\n]*orders.eu.*\[y/N\]",
+            on_terminal("node remove 1", (r"\[y/N\]", "n")))
     matches("a released verb asks on a terminal", "^status 1.*take the vote", on_terminal("quorum remove 7", (r"\[y/N\]", "n")))
     says("quorum remove 7", 0, "needs 1 of 1")
 
