@@ -326,7 +326,11 @@ static bool may_have_lost_acks_one(struct checker *checker, uint32_t partition, 
     if (!workload_topic_of(checker->workload, partition)->has_acks_one) return false;
     if (p->leader == NO_LEADER || !node_ids_contain(image_replicas(state), p->leader)) return true;
     bool is_missed = state->leader_epoch > p->leader_epoch + 1;
-    bool may_lose = is_missed || (state->leader != p->leader && p->may_lose_acks_one && !checker->workload->keeps_leaders);
+    /* Kafka, too, obeys an election that an admin asks for. */
+    bool is_asked_for =
+        state->leader == image_replicas(state).ids[0] && sim_now_us(checker->workload->sim) < checker->workload->elects_until_us;
+    bool may_lose =
+        is_missed || (state->leader != p->leader && p->may_lose_acks_one && (!checker->workload->keeps_leaders || is_asked_for));
     checker->lossless_changes += !may_lose && state->leader != p->leader;
     return may_lose;
 }

@@ -167,6 +167,7 @@ struct workload {
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool fetches_beside_writes;   /* on one connection, where a Fetch that waits holds up the requests behind it */
     bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */
+    int64_t elects_until_us;      /* an admin's election in all partitions may be under way */
     bool keeps_leaders;           /* Kafka would replace no leader now, so acks=1 may lose nothing */
     bool wants_election;          /* an unclean one, of all partitions without a leader */
     bool wants_change;            /* of some topic's setting */
