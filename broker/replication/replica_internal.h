@@ -293,6 +293,10 @@ void replica_refuse_queued(const struct replica *replica, enum kafka_error error
 /* Forgets refused batches that no longer count (producer_gaps.h). */
 void replica_produce_expire_gaps(const struct replica_manager *manager);
 void replica_produce_complete(struct produce_waiter *waiter);
+/* As doubts_confirm() in replica_doubt_internal.h. */
+void replica_produce_confirm(const struct replica *replica, int32_t leader_epoch, int64_t end);
+/* Refuses the batches that former leaders still wait for. */
+void replica_produce_stop(struct replica_manager *manager);
 /* Calls done() of all requests that have their answer. */
 void replica_produce_answer(struct replica_manager *manager, int64_t now_us);
 struct produce_queue *produce_queue_create(struct env *env);

@@ -528,6 +528,7 @@ void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bo
         const struct replica *replica = replica_in_set(node);
         if (replica->partition.role != PARTITION_OFFLINE) retire(replica);
     }
+    replica_produce_stop(m);
     replica_fetch_finish_all(m);
     replica_manager_schedule(m);
     m->set->stop.done = done;

@@ -4,6 +4,7 @@
 #include "broker/replication/batch_check_internal.h"
 #include "broker/replication/core/producer_gaps.h"
 #include "broker/replication/replica_deleted.h"
+#include "broker/replication/replica_doubt_internal.h"
 #include "broker/replication/replica_group_commit_internal.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_link_internal.h"
@@ -34,6 +35,7 @@ struct produce_queue {
     struct list answered;  /* requests: done() is due */
     bool is_appending;     /* the turn is ending, and its answers are still to come */
     struct producer_gaps gaps;
+    struct doubts doubts;
     struct env_timer resume;         /* while it is set, nothing is appended */
     struct replica_manager *manager; /* for the timer */
 };
@@ -127,13 +129,35 @@ static void settle_uncommitted(struct produce_partition *part, enum kafka_error 
     settle_refused(part, error);
 }
 
+static void settle_waiter(struct produce_partition *part, bool is_committed)
+{
+    if (is_committed)
+        settle_produce(part);
+    else
+        settle_uncommitted(part, part->waiter.error);
+}
+
 void replica_produce_complete(struct produce_waiter *waiter)
 {
     struct produce_partition *part = CONTAINER_OF(waiter, struct produce_partition, waiter);
-    if (waiter->error != KAFKA_NONE)
-        settle_uncommitted(part, waiter->error);
-    else
-        settle_produce(part);
+    bool is_committed = waiter->error == KAFKA_NONE;
+    if (is_committed || !doubts_add(&part->request->manager->produces->doubts, part)) settle_waiter(part, is_committed);
+}
+
+void replica_produce_confirm(const struct replica *replica, int32_t leader_epoch, int64_t end)
+{
+    doubts_confirm(&replica->manager->produces->doubts, replica->target, leader_epoch, end);
+}
+
+void replica_produce_stop(struct replica_manager *m) { doubts_check(&m->produces->doubts); }
+
+bool replica_manager_owes_plain_producer(const struct replica_manager *m)
+{
+    LIST_FOR_EACH (&m->produces->waiting, node) {
+        const struct replica_produce *request = CONTAINER_OF(node, struct replica_produce, node);
+        if (request->partition_count > 0 && produce_partition_may_repeat(request->partitions)) return true;
+    }
+    return false;
 }
 
 /* ---- before the append ---- */
@@ -681,6 +705,7 @@ struct produce_queue *produce_queue_create(struct env *env)
     list_init(&queue->to_append);
     list_init(&queue->waiting);
     list_init(&queue->answered);
+    doubts_init(&queue->doubts, settle_waiter);
     producer_gaps_init(&queue->gaps, env_random64(env));
     return queue;
 }
@@ -691,6 +716,7 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env)
     while ((node = list_pop_front(&queue->waiting)) != NULL) env_timer_clear(env, &CONTAINER_OF(node, struct replica_produce, node)->timer);
     while (list_pop_front(&queue->answered) != NULL) continue;
     env_timer_clear(env, &queue->resume);
+    doubts_deinit(&queue->doubts, env);
     batch_checker_destroy(queue->checker);
     schema_cache_destroy(queue->schemas);
     producer_gaps_deinit(&queue->gaps);

@@ -46,7 +46,7 @@ struct health_check {
     struct errand *errand; /* NULL: no round is under way */
     struct {
         int64_t trusted_until_us, timeout_us, late_flush_us;
-        bool is_stale, disconnects;
+        bool is_stale, disconnects, is_patient;
         int64_t flush_waits_us[SHARDS_MAX];
     } round;
 };
@@ -173,12 +173,15 @@ static void send_ping(const struct health_check *check, struct ping_link *link, 
 
 /* ---- this broker's own health ---- */
 
-/* A shard that commits records with its followers is still their leader, and can answer what it has. */
-static void note_shard_progress(struct broker_shard *shard)
+/* A shard that commits records with its followers is still their leader, and can answer what it has. Whether a late flush is slow or
+ * hangs shows only later, so for producers without idempotence it counts as progress until before the last disconnect. */
+static void note_shard_progress(struct broker_shard *shard, bool is_flush_late)
 {
     int64_t now_us = env_now_us(shard->env);
     uint64_t commits = replica_manager_replicated_commits(shard->replicas);
-    if (commits != shard->progress.commits) shard->progress.until_us = now_us + shard->node->health->round.timeout_us;
+    const struct health_check *check = shard->node->health;
+    bool may_be_slow = is_flush_late && check->round.is_patient && replica_manager_owes_plain_producer(shard->replicas);
+    if (commits != shard->progress.commits || may_be_slow) shard->progress.until_us = now_us + check->round.timeout_us;
     shard->progress.commits = commits;
     shard->makes_progress = commits > 0 && now_us < shard->progress.until_us && !MUTANT("slow_broker_drops_requests");
 }
@@ -191,8 +194,9 @@ static void check_shard_health(struct broker_shard *shard, struct shard_turn *tu
     controller_channel_set_trusted(shard->controller, check->round.trusted_until_us);
     shard->has_stale_metadata = check->round.is_stale;
     if (is_running) {
-        note_shard_progress(shard);
-        replica_manager_set_flushes_late(shard->replicas, check->round.flush_waits_us[shard->index] > check->round.late_flush_us);
+        bool is_flush_late = check->round.flush_waits_us[shard->index] > check->round.late_flush_us;
+        note_shard_progress(shard, is_flush_late);
+        replica_manager_set_flushes_late(shard->replicas, is_flush_late);
     }
     if (is_running && check->round.disconnects) (shard->makes_progress ? server_end_connections : server_close_connections)(&shard->server);
     shard_turn_end(turn, true);
@@ -253,6 +257,7 @@ static void begin_health_round(struct health_check *check, int64_t now_us)
     } else {
         plan_untrusted_round(check, now_us);
     }
+    check->round.is_patient = now_us - check->neighbours.timeout_us * 3 / 2 < check->untrusted_us;
     check->errand = shard_round_create(check->first->node, check_shard_health, on_shards_checked);
     errand_start(check->errand);
 }

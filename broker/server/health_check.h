@@ -6,7 +6,7 @@
  * timeouts. So it closes their connections, a few times, which makes them look for the leaders. If a neighbour shows it that there is
  * newer metadata, it also refuses Metadata requests. It serves all else, because it may have the only replica of a partition.
  *
- * A producer without idempotence stores a batch twice if it gets no answer. So a broker that still makes progress, and is only slow,
+ * A producer without idempotence stores a batch twice if it gets no answer. So a broker that still makes progress, or may only be slow,
  * answers the requests that it has begun before it closes a connection.
  *
  * One owner thread: the first shard's, except where a function takes a shard. */

@@ -98,6 +98,28 @@ START_TEST(a_stalled_follower_is_not_proposed_for_the_isr)
 }
 END_TEST
 
+static int16_t error_of_sent(void)
+{
+    const struct produce_response *response = caller_answer(&f->caller);
+    ck_assert_ptr_nonnull(response);
+    return response->responses->partition_responses->error_code;
+}
+
+/* Q-ACK. The leader's flush is slow, and its followers have the batch. */
+START_TEST(a_demoted_leader_acknowledges_what_its_successor_commits)
+{
+    begin_with("", 3);
+    produce_all();
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    sim_env_stall_commits(f->nodes[0].host.env, sim_now_us(f->sim) + (_i ? 20L : 3L) * SIM_SECOND);
+    send_all();
+    ck_assert_int_eq(error_of_sent(), _i ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_NONE);
+    ck_assert_int_ne(state()->leader, 0);
+    ck_assert_int_eq(replica_on(state()->leader).high_watermark, 2);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -105,6 +127,7 @@ int main(void)
         TEST(a_follower_rejoins_at_once_after_each_hiccup),
         TEST_LOOP(all_nodes_go_on_when_shared_storage_comes_back, 0, 2),
         TEST_LOOP(the_replicas_of_a_stalled_directory_give_way_and_come_back, 0, 2),
+        TEST_LOOP(a_demoted_leader_acknowledges_what_its_successor_commits, 0, 2),
         TEST(a_stalled_follower_is_not_proposed_for_the_isr),
     };
     return check_main("hiccups", tests, COUNT_OF(tests), NULL, NULL);

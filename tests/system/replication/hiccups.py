@@ -132,6 +132,27 @@ def overload(name):
     cluster.kill()
 
 
+def slow_leader(name, files):
+    """The leader's flushes take so long that it is demoted, while its followers have the batches that it has not acknowledged."""
+    cluster = Cluster(name, SMALL, has_proxies=False)
+    sick = (cluster.controller() + 1) % 3
+    topic = f"led-by-{sick}"
+    command = ["kcat", "-q", "-E", "-b", cluster.bootstrap, "-P", "-t", topic]
+    with (
+        subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as producer,
+        sending(lambda number: producer.stdin.write(b"%02000d\n" % number)) as sent,
+    ):
+        assert eventually(lambda: numbers_in(cluster, topic, "-c1"))
+        write(cluster.nodes[sick].name + ".fault", f"fdatasync -1500 .data/{files}")
+        yield "the leader is demoted", True, eventually(lambda: f"broker {sick} is demoted" in cluster.logs())
+        count = len(sent)
+        yield "the producer goes on", True, eventually(lambda: numbers_in(cluster, topic, "-o-1", "-c1") > [count])
+        cluster.heal()
+    stored = numbers_in(cluster, topic)
+    yield "each record is stored once", sorted(sent), sorted(stored)
+    cluster.kill()
+
+
 def storage(name, has_spare_disks):
     cluster = Cluster(name, SMALL, has_proxies=False, has_spare_disks=has_spare_disks)
 
@@ -158,6 +179,8 @@ CASES = {
     "storage": partial(storage, has_spare_disks=False),
     "storage-jbod": partial(storage, has_spare_disks=True),
     "overload": overload,
+    "slow-journal": partial(slow_leader, files="skiff.journal"),
+    "slow-disk": partial(slow_leader, files=""),
     **{f"acks-one-{fault}": partial(acks_one, fault=fault) for fault in ("stop", "flush", "proxy")},
 }
 names = sys.argv[4:] or list(CASES)
