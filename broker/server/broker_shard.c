@@ -523,7 +523,8 @@ void broker_shard_destroy(struct broker_shard *shard)
 
 bool broker_shard_is_active(const struct broker_shard *shard)
 {
-    return shard->controller && controller_channel_is_active(shard->controller) && !fence_check_is_outdated(&shard->fence);
+    return shard->controller && !shard->rollback && controller_channel_is_active(shard->controller) &&
+           !fence_check_is_outdated(&shard->fence);
 }
 
 struct replica_manager *broker_shard_replicas(const struct broker_shard *shard) { return shard->replicas; }
