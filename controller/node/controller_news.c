@@ -81,6 +81,9 @@ static void collect_change(struct news *news, const struct partition_change *cha
         is_news = is_news && !sessions_is_stepping(news->node, had_leader ? change->old_leader : now->leader);
     bool is_lost = now->leader == NO_LEADER && now->isr_count + now->elr_count == 0; /* also where it had no leader before */
     if (!is_news && !is_lost) return;
+    /* An undeleted partition gets its leader as soon as the running replicas have reported their logs. */
+    for (uint32_t i = 0; change->is_new && i < now->elr_count; i++)
+        if (image_is_active(&news->node->image, image_elr(now).ids[i])) return;
     if (now->leader == NO_LEADER) {
         name_eligible(now, text, sizeof text);
         enum news_kind lost = elects_longest_log(&news->node->image, now) ? NEWS_CRASHED : NEWS_LOST;
