@@ -257,6 +257,7 @@ void log_reporter_stop(struct log_reporter *reporter);
 void log_reporter_destroy(struct log_reporter *reporter);
 /* To be called when a partition has lost its leader. */
 void replica_report_soon(struct replica_manager *manager);
+void replica_report_on_stop(const struct replica *replica);
 void replica_report_on_assigned(const struct replica *replica, const struct image_partition *now);
 /* To be asked when the leader lacks this follower's records from `offset` on. True: the log stays as it is for this leader epoch. */
 NODISCARD bool replica_refuses_truncation(const struct replica *replica, int64_t offset, int64_t leader_high_watermark);

@@ -526,6 +526,7 @@ void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bo
     stop_timers(m);
     LIST_FOR_EACH (&m->set->all, node) {
         const struct replica *replica = replica_in_set(node);
+        replica_report_on_stop(replica);
         if (replica->partition.role != PARTITION_OFFLINE) retire(replica);
     }
     replica_produce_stop(m);

@@ -49,6 +49,11 @@ static struct log_epochs list_newest_epochs(const struct plog *log)
     return list;
 }
 
+static bool has_crashed(const struct replica *replica)
+{
+    return !log_dir_was_clean(replica->dir) && !report_part(replica)->has_been_in_sync;
+}
+
 static struct replica_log_report describe_log(const struct replica *replica, int32_t leader_epoch)
 {
     return (struct replica_log_report){.target = replica->target,
@@ -59,7 +64,7 @@ static struct replica_log_report describe_log(const struct replica *replica, int
                                        .epochs = list_newest_epochs(replica->log),
                                        .refuses_truncation = replica_is_refusing(replica),
                                        .lacks_only_oldest = report_part(replica)->refusal.is_about_start,
-                                       .has_crashed = !log_dir_was_clean(replica->dir) && !report_part(replica)->has_been_in_sync,
+                                       .has_crashed = has_crashed(replica),
                                        .is_complete = replica_missing_from(replica) < 0 && !replica_is_linked(replica)};
 }
 
@@ -67,6 +72,15 @@ void replica_report_on_assigned(const struct replica *replica, const struct imag
 {
     report_part(replica)->has_been_in_sync |= node_ids_contain(image_isr(now), replica->manager->options.node_id);
     if (now->leader == NO_LEADER) replica_report_soon(replica->manager);
+}
+
+/* Q-LONGEST. After a clean stop the log would be trusted, though no election has compared it since its crash. */
+void replica_report_on_stop(const struct replica *replica)
+{
+    const struct image_partition *now = image_partition_get(replica->manager->image, replica->target.topic_id, replica->target.partition);
+    bool is_candidate =
+        now && now->leader == NO_LEADER && now->replica_count > 1 && node_ids_contain(image_elr(now), replica->manager->options.node_id);
+    if (is_candidate && has_crashed(replica) && !MUTANT("clean_stop_hides_crash")) disk_log_keep_crash_known(replica->disk);
 }
 
 static void on_report_due(struct env_timer *timer, int64_t now_us)

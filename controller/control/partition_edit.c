@@ -227,11 +227,14 @@ static int32_t longest_of_elr(const struct partition_edit *edit)
     bool have_all_reported = true, has_waited = false, follows_rollback = salvage_awaits_first_leader(edit->image, edit->before);
     if (!best) return edit->elects_at_once ? first_of(edit, elr) : NO_LEADER;
     int64_t reported_us = edit->logs->since_us + edit->logs->waited_us;
+    bool awaits_running = false;
+    for (uint32_t i = 0; i < elr.count; i++) awaits_running |= may_lead(edit, elr.ids[i]) && !candidate_log(edit, elr.ids[i]);
     for (uint32_t i = 0; i < replicas.count; i++) {
         const struct log_report *log = candidate_log(edit, replicas.ids[i]);
         have_all_reported &= log != NULL;
         if (!log) continue;
-        if (node_ids_contain(elr, log->broker_id)) has_waited |= !log->has_crashed || reported_us - log->first_us >= CRASHED_WAIT_US;
+        if (node_ids_contain(elr, log->broker_id))
+            has_waited |= (!log->has_crashed && !awaits_running) || reported_us - log->first_us >= CRASHED_WAIT_US;
         bool has_more = log->end_offset > best->end_offset && (follows_rollback ? log_report_continues : log_report_contains)(log, best);
         if (has_more && log_report_is_ahead(log, longest)) longest = log;
     }

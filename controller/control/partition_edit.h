@@ -38,9 +38,10 @@
  *      preferred or less demoted, the leader is asked to let its followers catch up, and is replaced when it has proposed OFF.
  *
  *  E10 A member of the ELR that has crashed may run on an old copy of its disk, which only a longer log shows. So an election from the ELR
- *      takes the reported log with the highest last epoch, and then the highest end. If all candidates have crashed, it waits until each
- *      replica has reported, or for five seconds from the first candidate's report. A replica outside the ELR wins if it is longer, and
- *      its epochs show that it contains the best log. A higher last epoch alone would not. From SKIFF_LEVEL_LONGEST_LOG on. */
+ *      takes the reported log with the highest last epoch, and then the highest end. It waits for the running members of the ELR,
+ *      and if all candidates have crashed for each replica, but only for five seconds from the first candidate's report. A replica outside
+ *      the ELR wins if it is longer, and its epochs show that it contains the best log. A higher last epoch alone would not. From
+ *      SKIFF_LEVEL_LONGEST_LOG on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 

@@ -14,6 +14,7 @@ const char *log_dir_entry_name(const struct log_dir *dir) { return dir->entry; }
 struct uuid log_dir_id(const struct log_dir *dir) { return dir->meta.directory_id; }
 bool log_dir_is_online(const struct log_dir *dir) { return dir->is_online; }
 bool log_dir_was_clean(const struct log_dir *dir) { return dir->was_clean; }
+void disk_log_keep_crash_known(const struct disk_log *log) { log->dir->keeps_crash_known = true; }
 bool log_dir_is_full(const struct log_dir *dir) { return dir->space.is_full; }
 const char *log_dir_produce_refusal(const struct log_dir *dir) { return dir->produce_refusal; }
 
@@ -348,7 +349,7 @@ static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)
 {
     if (!dir->is_online || log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir)) return false;
     log_dir_write_history_wait(dir);
-    if (!dir->was_clean && !dir->disks->has_registered) return true;
+    if (!dir->was_clean && (!dir->disks->has_registered || dir->keeps_crash_known)) return true;
     return log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
 }
 

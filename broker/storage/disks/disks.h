@@ -173,6 +173,8 @@ const char *log_dir_entry_name(const struct log_dir *dir);
 struct uuid log_dir_id(const struct log_dir *dir);
 bool log_dir_is_online(const struct log_dir *dir);
 bool log_dir_was_clean(const struct log_dir *dir); /* at the start */
+/* If the last stop was not clean, the next one leaves no mark of a clean shutdown in the log's directory either. */
+void disk_log_keep_crash_known(const struct disk_log *log);
 bool log_dir_is_full(const struct log_dir *dir);
 bool log_dir_is_stalled(const struct log_dir *dir);
 /* Also while the log is frozen by a move whose other directory is stalled. */

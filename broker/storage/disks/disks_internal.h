@@ -136,6 +136,7 @@ struct log_dir {
     bool is_cordoned;
     bool ignores_case;           /* in the names of files */
     bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
+    bool keeps_crash_known;
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     int32_t marked_version;      /* the skiff.version in that mark */
     const char *produce_refusal; /* see log_dir_produce_refusal() */

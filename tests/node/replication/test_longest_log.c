@@ -54,6 +54,26 @@ START_TEST(q_longest_the_replica_that_starts_first_does_not_lead_with_a_short_lo
 }
 END_TEST
 
+static void note_stopped(void *is_stopped, bool is_clean) { *(bool *)is_stopped = is_clean; }
+
+START_TEST(q_longest_a_clean_restart_does_not_hide_the_crash_before_it)
+{
+    bool is_stopped = false;
+    crash_all_and_put_back(2, "2", COPY_OF_SAME_EPOCH);
+    sim_node_start(host_of(2));
+    sim_run_for(f->sim, SIM_SECOND);
+    broker_node_stop(f->nodes[2].broker, 5000, note_stopped, &is_stopped);
+    AWAIT(is_stopped);
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(2));
+    sim_run_for(f->sim, SIM_SECOND);
+    for (int32_t node = 0; node < 2; node++) sim_node_start(host_of(node));
+    AWAIT(state()->isr_count == 3);
+    ck_assert_int_eq(replica_on(2).log_end, ALL_RECORDS);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(q_longest_the_election_waits_five_seconds_and_a_longer_log_is_then_set_aside)
 {
     crash_all_and_put_back(2, "2", COPY_OF_SAME_EPOCH);
@@ -121,6 +141,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(q_longest_the_replica_that_starts_first_does_not_lead_with_a_short_log, 0, 6 * COPY_KINDS),
+        TEST(q_longest_a_clean_restart_does_not_hide_the_crash_before_it),
         TEST(q_longest_the_election_waits_five_seconds_and_a_longer_log_is_then_set_aside),
         TEST(q_longest_the_wait_begins_with_the_first_candidate),
         TEST(a_member_of_the_elr_that_has_not_crashed_is_elected_without_a_wait),
