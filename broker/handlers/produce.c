@@ -298,5 +298,7 @@ enum request_progress handle_produce(struct call *call, const void *message)
         answer_produce(p);
         return REQUEST_DONE;
     }
+    struct record_batch first;
+    call->request->is_unsafe_to_repeat = record_batch_parse(p->produce.partitions->records, &first) == ERR_OK && first.producer_id < 0;
     return pass_batches_on(p, request->transactional_id);
 }

@@ -7,7 +7,8 @@
 #define DOUBT_CHECK_US 2000
 #define DOUBT_MAX_US   4000000 /* for two slow flushes; if the disk hangs, the producer waits so long for the new leader */
 
-bool produce_partition_may_repeat(const struct produce_partition *part)
+/* Whether sending the batch again could store it twice. */
+static bool may_be_stored_twice(const struct produce_partition *part)
 {
     return part->producer_id < 0 && !part->request->is_from_coordinator && !part->request->condition.is_set;
 }
@@ -22,7 +23,7 @@ static int32_t epoch_at_follower(const struct replica *replica, const struct pro
 
 bool doubts_add(struct doubts *doubts, struct produce_partition *part)
 {
-    if (part->waiter.error != KAFKA_NOT_LEADER_OR_FOLLOWER || !produce_partition_may_repeat(part)) return false;
+    if (part->waiter.error != KAFKA_NOT_LEADER_OR_FOLLOWER || !may_be_stored_twice(part)) return false;
     part->doubt.leader_epoch = epoch_at_follower(part->replica, part);
     if (part->doubt.leader_epoch < 0) return false;
     struct env *env = part->request->manager->env;

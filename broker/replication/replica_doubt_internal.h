@@ -16,8 +16,6 @@ struct doubts {
 
 void doubts_init(struct doubts *doubts, void (*settle)(struct produce_partition *part, bool is_committed));
 void doubts_deinit(struct doubts *doubts, struct env *env);
-/* Whether sending the batch again could store it twice. */
-bool produce_partition_may_repeat(const struct produce_partition *part);
 /* Takes a batch whose wait has failed. False: it must be refused at once. purgatory_cancel() takes it out again. */
 bool doubts_add(struct doubts *doubts, struct produce_partition *part);
 /* The new leader has committed the records of this epoch below `end`. A truncation on a slow disk would hide that for several flushes. */

@@ -9,6 +9,7 @@
 #include "common/checked.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "proto/codec.h"
 #include "proto/net/channel.h"
 
@@ -356,7 +357,7 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
     plog_epoch_end(replica->log, leader->epoch, &own_epoch, &own_end);
     int64_t target = partition_cut_offset(p, leader->end_offset, own_end);
     /* A leader knows exactly where only its own epoch began, and only while it has that offset. */
-    if (leader->epoch == p->leader_epoch - 1 && leader->end_offset > leader_start)
+    if (leader->epoch == p->leader_epoch - 1 && (leader->end_offset > leader_start || MUTANT("former_leader_trusts_log_start")))
         replica_produce_confirm(replica, leader->epoch, min_i64(leader->end_offset, part->high_watermark));
     if (replica_refuses_truncation(replica, max_i64(target, leader_start), part->high_watermark)) {
         delay(replica);

@@ -115,8 +115,6 @@ int64_t replica_manager_flush_wait_us(const struct replica_manager *manager);
 void replica_manager_set_flushes_late(struct replica_manager *manager, bool are_late);
 /* Grows whenever records are committed with the help of another broker. */
 uint64_t replica_manager_replicated_commits(const struct replica_manager *manager);
-/* Whether a request of a producer without idempotence waits for its answer. */
-bool replica_manager_owes_plain_producer(const struct replica_manager *manager);
 /* The object store. NULL: this node has none. Calls to it must have ended before the manager is destroyed. */
 struct store *replica_manager_store(const struct replica_manager *manager);
 /* For other users of that store: a failed call shows in the metrics and in the node's health. */

@@ -151,15 +151,6 @@ void replica_produce_confirm(const struct replica *replica, int32_t leader_epoch
 
 void replica_produce_stop(struct replica_manager *m) { doubts_check(&m->produces->doubts); }
 
-bool replica_manager_owes_plain_producer(const struct replica_manager *m)
-{
-    LIST_FOR_EACH (&m->produces->waiting, node) {
-        const struct replica_produce *request = CONTAINER_OF(node, struct replica_produce, node);
-        if (request->partition_count > 0 && produce_partition_may_repeat(request->partitions)) return true;
-    }
-    return false;
-}
-
 /* ---- before the append ---- */
 
 static struct batch_check describe_check(const struct replica *replica, const struct produce_partition *part)

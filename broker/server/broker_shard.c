@@ -114,7 +114,8 @@ static enum request_progress on_broker_request(void *user, struct request *reque
     if (shard->state == BROKER_STOPPED || is_unanswerable || fence_check_is_outdated(&shard->fence)) {
         if (request->stand_in) {
             request_close(request, "the broker stops, or is fenced");
-        } else if (is_unanswerable && !is_ping && shard->makes_progress) {
+        } else if (is_unanswerable && !is_ping &&
+                   (shard->makes_progress || (shard->may_be_slow && connection_has_unsafe_request(request->connection)))) {
             request_end_connection(request);
         } else {
             connection_close(request->connection);

@@ -174,16 +174,34 @@ static void send_ping(const struct health_check *check, struct ping_link *link, 
 /* ---- this broker's own health ---- */
 
 /* A shard that commits records with its followers is still their leader, and can answer what it has. Whether a late flush is slow or
- * hangs shows only later, so for producers without idempotence it counts as progress until before the last disconnect. */
+ * hangs shows only later, so producers without idempotence keep their connections for a while. */
 static void note_shard_progress(struct broker_shard *shard, bool is_flush_late)
 {
     int64_t now_us = env_now_us(shard->env);
     uint64_t commits = replica_manager_replicated_commits(shard->replicas);
     const struct health_check *check = shard->node->health;
-    bool may_be_slow = is_flush_late && check->round.is_patient && replica_manager_owes_plain_producer(shard->replicas);
-    if (commits != shard->progress.commits || may_be_slow) shard->progress.until_us = now_us + check->round.timeout_us;
+    if (is_flush_late && check->round.is_patient) shard->progress.slow_until_us = now_us + check->round.timeout_us;
+    shard->may_be_slow = now_us < shard->progress.slow_until_us;
+    if (commits != shard->progress.commits) shard->progress.until_us = now_us + check->round.timeout_us;
     shard->progress.commits = commits;
     shard->makes_progress = commits > 0 && now_us < shard->progress.until_us && !MUTANT("slow_broker_drops_requests");
+}
+
+static void disconnect_clients(struct broker_shard *shard)
+{
+    const struct health_check *check = shard->node->health;
+    bool is_trusted = env_now_us(shard->env) < check->round.trusted_until_us;
+    bool is_patience_over = shard->progress.has_spared && !shard->may_be_slow;
+    if (is_patience_over) shard->progress.has_spared = false;
+    if (!check->round.disconnects && (!is_patience_over || is_trusted)) return;
+    if (shard->makes_progress) {
+        server_end_connections(&shard->server);
+    } else if (shard->may_be_slow) {
+        shard->progress.has_spared = true;
+        server_close_safe_connections(&shard->server);
+    } else {
+        server_close_connections(&shard->server);
+    }
 }
 
 static void check_shard_health(struct broker_shard *shard, struct shard_turn *turn)
@@ -198,7 +216,7 @@ static void check_shard_health(struct broker_shard *shard, struct shard_turn *tu
         note_shard_progress(shard, is_flush_late);
         replica_manager_set_flushes_late(shard->replicas, is_flush_late);
     }
-    if (is_running && check->round.disconnects) (shard->makes_progress ? server_end_connections : server_close_connections)(&shard->server);
+    if (is_running) disconnect_clients(shard);
     shard_turn_end(turn, true);
 }
 

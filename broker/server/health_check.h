@@ -6,8 +6,9 @@
  * timeouts. So it closes their connections, a few times, which makes them look for the leaders. If a neighbour shows it that there is
  * newer metadata, it also refuses Metadata requests. It serves all else, because it may have the only replica of a partition.
  *
- * A producer without idempotence stores a batch twice if it gets no answer. So a broker that still makes progress, or may only be slow,
- * answers the requests that it has begun before it closes a connection.
+ * A producer without idempotence stores a batch twice if it gets no answer. So a broker that still makes progress, and is only slow,
+ * answers the requests that it has begun before it closes a connection. While its flush is late, it does so for such
+ * producers alone.
  *
  * One owner thread: the first shard's, except where a function takes a shard. */
 #ifndef SKIFF_BROKER_SERVER_HEALTH_CHECK_H

@@ -48,10 +48,12 @@ struct broker_shard {
     struct server server;
     struct local_calls local;
     struct fence_check fence;
-    bool has_stale_metadata, makes_progress; /* health_check.h */
+    bool has_stale_metadata, makes_progress, may_be_slow; /* health_check.h */
     struct {
         uint64_t commits;
         int64_t until_us; /* the last of them counts as progress for so long */
+        int64_t slow_until_us;
+        bool has_spared; /* a disconnect has left connections open, because the disk may only be slow */
     } progress;
     struct buf *rollback;    /* why the node has halted; NULL: it has not */
     struct list early;       /* struct early_request */

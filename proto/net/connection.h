@@ -65,6 +65,7 @@ struct request {
     int64_t charged;
     int64_t pending_bytes; /* its share of connection->pending_bytes */
     bool is_finished, is_silent, ends_connection, has_header_room;
+    bool is_unsafe_to_repeat; /* set by its handler: without an answer the client sends it again, and it takes effect twice */
 };
 
 /* Answers with `pieces`, and takes over their references. They follow the correlation id, so with a flexible response header the tagged
@@ -231,6 +232,9 @@ void server_stop_listening(struct server *server);
 void server_close_connections(struct server *server);
 /* Starts no further request on the present connections, and closes each when those that it has are answered. */
 void server_end_connections(struct server *server);
+/* Does that only where connection_has_unsafe_request() holds, and closes the other connections at once. */
+void server_close_safe_connections(struct server *server);
+bool connection_has_unsafe_request(const struct connection *connection);
 /* For /metrics. */
 struct server_traffic {
     struct {

@@ -278,6 +278,21 @@ void server_end_connections(struct server *server)
     LIST_FOR_EACH (&server->connections, node) connection_end_in_order(CONTAINER_OF(node, struct connection, node));
 }
 
+bool connection_has_unsafe_request(const struct connection *connection)
+{
+    LIST_FOR_EACH (&connection->requests, node)
+        if (CONTAINER_OF(node, struct request, node)->is_unsafe_to_repeat) return true;
+    return false;
+}
+
+void server_close_safe_connections(struct server *server)
+{
+    LIST_FOR_EACH (&server->connections, node) {
+        struct connection *connection = CONTAINER_OF(node, struct connection, node);
+        (connection_has_unsafe_request(connection) ? connection_end_in_order : connection_close)(connection);
+    }
+}
+
 void server_deinit(struct server *server)
 {
     server_stop_listening(server);

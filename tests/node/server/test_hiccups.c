@@ -4,15 +4,17 @@
 static const struct image_partition *state(void) { return &fixture_topic(f, 4, TOPIC)->partitions[0]; }
 static void produce_all(void) { fixture_fill(f, TOPIC, -1, 1, fixture_batch("value")); }
 
-static void send_all(void)
+static void send_all_with(struct caller *caller)
 {
     struct buf *batch = fixture_batch("value");
     struct produce_request_partition_data data = {.records = buf_slice(batch)};
     struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
-    caller_send(&f->caller, API_PRODUCE, 9,
+    caller_send(caller, API_PRODUCE, 9,
                 &(struct produce_request){.acks = -1, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1});
     buf_unref(batch);
 }
+
+static void send_all(void) { send_all_with(&f->caller); }
 
 /* The cases: the follower or the leader, stopped or cut off. */
 START_TEST(no_hiccup_leaves_one_replica_in_sync)
@@ -120,6 +122,31 @@ START_TEST(a_demoted_leader_acknowledges_what_its_successor_commits)
 }
 END_TEST
 
+/* The successor has other batches at these offsets. With `_i` it has deleted one, and no longer knows where its own epoch began. */
+START_TEST(a_demoted_leader_refuses_what_its_successor_never_had)
+{
+    static struct caller waiting[2];
+    begin_with("", 3);
+    produce_all();
+    for (size_t i = 0; i < COUNT_OF(waiting); i++) caller_connect(&waiting[i], &f->client, &f->nodes[0].host, BROKER_PORT);
+    sim_run_for(f->sim, 2L * SIM_SECOND);
+    sim_node_pause(host_of(0));
+    for (size_t i = 0; i < COUNT_OF(waiting); i++) send_all_with(&waiting[i]);
+    AWAIT(state()->leader > 0 && replica_on(state()->leader).role == PARTITION_LEADER);
+    fixture_connect_to(f, state()->leader);
+    produce_all();
+    struct delete_records_request_topics topic = {SLICE_LITERAL(TOPIC), &(struct delete_records_request_partitions){.offset = 2}, 1};
+    if (_i) (void)fixture_ask(f, API_DELETE_RECORDS, 2, &(struct delete_records_request){&topic, 1, .timeout_ms = 1});
+    sim_node_resume(host_of(0));
+    for (size_t i = 0; i < COUNT_OF(waiting); i++) {
+        const struct produce_response *response = caller_answer(&waiting[i]);
+        ck_assert_int_eq(response->responses->partition_responses->error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        caller_end(&waiting[i]);
+    }
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -128,6 +155,7 @@ int main(void)
         TEST_LOOP(all_nodes_go_on_when_shared_storage_comes_back, 0, 2),
         TEST_LOOP(the_replicas_of_a_stalled_directory_give_way_and_come_back, 0, 2),
         TEST_LOOP(a_demoted_leader_acknowledges_what_its_successor_commits, 0, 2),
+        TEST_LOOP(a_demoted_leader_refuses_what_its_successor_never_had, 0, 2),
         TEST(a_stalled_follower_is_not_proposed_for_the_isr),
     };
     return check_main("hiccups", tests, COUNT_OF(tests), NULL, NULL);

@@ -251,7 +251,7 @@ void admin_elect_leaders(struct admin_session *session)
     struct elect_leaders_request_topic_partitions topic = {slice_str(admin_topic_name(session->object)), partitions, 2};
     struct elect_leaders_request request = {0, &topic, session_one_in(session, 3) ? -1 : 1, ADMIN_TIMEOUT_MS};
     if (session_one_in(session, 6)) request.election_type = 7;
-    if (request.topic_partitions_count < 0)
+    if (request.topic_partitions_count < 0 && !request.election_type)
         session->cluster->workload.elects_until_us = sim_now_us(session->cluster->sim) + 3L * SIM_SECOND;
     if (request.election_type)
         session_send_invalid(session, API_ELECT_LEADERS, 1, &request, KAFKA_INVALID_REQUEST);
