@@ -129,6 +129,7 @@ void queue_read_start(struct queue *queue, struct queue_read **slot, struct read
                                                 .partition = key->partition,
                                                 .current_leader_epoch = -1,
                                                 .timestamp = wish.offset,
+                                                .needs_sure_leader = true, /* a replaced one would begin a group at an old end */
                                                 .done = on_queue_looked_up};
     errand_init(&read->errand, &QUEUE_READ, options->env);
     errand_add(&read->errand, &read->leg, env);
