@@ -12,6 +12,7 @@ static void draw_tiers(struct cluster *cluster, struct prng *prng)
     tiers->interval_ms = prng_range(prng, 100, 400);
     /* A dozen readers of transactions jump about, and each chunk that they leave stays for 2 s: a cache of one chunk would take minutes. */
     tiers->cache_bytes = INT64_C(32768) << prng_range(prng, cluster->workload.txns ? 2 : 0, 3);
+    if (cluster_has(cluster, WITH(SHARDS))) tiers->cache_bytes *= 4; /* shards divide it, and each part must hold several indexes */
     tiers->copiers = prng_range(prng, 1, 3);
     tiers->fault_mean_us = prng_chance(prng, 1, 5) ? 0 : prng_range(prng, 300, 4000) * SIM_MS;
     cluster->segment_bytes = prng_range(prng, 1200, 8000);

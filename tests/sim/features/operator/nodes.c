@@ -17,6 +17,7 @@ static void draw_nodes(struct cluster *cluster, struct prng *prng)
     changes->rack_count = prng_chance(prng, 1, 2) ? 0 : (uint32_t)prng_range(prng, 2, 3);
     changes->balancer_delay_ms = prng_range(prng, 0, 1000);
     changes->throttle = INT64_C(50000) << prng_below(prng, 6);
+    if (cluster_has(cluster, WITH(SHARDS))) changes->throttle *= 4; /* one partition moves at its shard's part of the rate */
     changes->leaver = &cluster->nodes[prng_below(prng, cluster->node_count - 1)];
     workload->absent = 1u << (cluster->node_count - 1);
     workload->do_voters_change = true;
