@@ -139,11 +139,27 @@ static bool can_do_without(uint32_t faulty, const struct image_partition *state,
            count_sound(faulty, image_isr(state)) + count_sound(faulty, image_elr(state)) > 0;
 }
 
+static uint32_t added_replicas(struct cluster *cluster, const struct image_partition *state)
+{
+    const struct image *image = cluster_newest_image(cluster);
+    uint32_t added = 0;
+    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
+        const struct workload_topic *topic = workload_topic_of(&cluster->workload, p);
+        const int32_t index = (int32_t)(p - topic->first);
+        if (!topic->is_tiered || image_partition_get(image, topic->id, index) != state) continue;
+        const struct node_ids adding = image_adding(image_reassignment_get(image, topic->id, index));
+        for (uint32_t i = 0; i < adding.count; i++) added |= 1u << adding.ids[i];
+    }
+    return added;
+}
+
 /* Nobody can tell which end of a cut link is the faulty one, so the cluster may give up either. */
-static bool can_take_writes(const struct cluster *cluster, const struct image_partition *state, int32_t min_insync)
+static bool can_take_writes(struct cluster *cluster, const struct image_partition *state, int32_t min_insync)
 {
     const struct liveness *liveness = liveness_of(cluster);
-    return can_do_without(liveness->faulty, state, min_insync) && can_do_without(liveness->far_end, state, min_insync);
+    /* A late reassignment may have added replicas, which need the store to catch up. */
+    const uint32_t waiting = sim_store_faults(cluster->sim)->unanswered ? added_replicas(cluster, state) : 0;
+    return can_do_without(liveness->faulty | waiting, state, min_insync) && can_do_without(liveness->far_end, state, min_insync);
 }
 
 static bool is_expendable(const struct workload *workload, struct uuid id)
@@ -154,7 +170,7 @@ static bool is_expendable(const struct workload *workload, struct uuid id)
 }
 
 /* The clients of coordinators need several topics each, so one partition that cannot take writes excuses them all. */
-static bool can_coordinators_work(const struct cluster *cluster, const struct image *image)
+static bool can_coordinators_work(struct cluster *cluster, const struct image *image)
 {
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(image, &at)) != NULL;)
