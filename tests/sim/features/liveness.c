@@ -189,8 +189,8 @@ static bool have_producers_progressed(struct cluster *cluster, const struct imag
         if (topic->is_deleted || topic->is_transactional) continue;
         /* Producers use each new schema at once, and a leader that cannot read it must postpone their batches. */
         const struct image_topic *schemas = topic->checks_schemas ? image_topic_by_name(image, SLICE_LITERAL(SCHEMAS_TOPIC)) : NULL;
-        const bool is_owed =
-            state && can_take_writes(cluster, state, topic->min_insync) && (!schemas || can_take_writes(cluster, schemas->partitions, 2));
+        const bool is_owed = state && can_take_writes(cluster, state, topic->min_insync) &&
+                             (!schemas || (!liveness->far_end && can_take_writes(cluster, schemas->partitions, 2)));
         ++*(is_owed ? &liveness->checked : &liveness->excused);
         for (uint32_t i = 0; is_owed && i < workload->client_count; i++) {
             if (workload->clients[i]->producers[p].acked_made_us >= liveness->since_us) continue;
