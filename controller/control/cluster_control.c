@@ -102,12 +102,16 @@ static bool are_directories_valid(const Skiff__RegisterBrokerRequest *request)
     return request->n_directories > 0 && request->n_directories <= LOG_DIRS_MAX;
 }
 
-/* A broker that is unregistered while it runs registers again. Without this check it would undo its removal. */
+/* A broker that is unregistered while it runs registers again. Without this check it would undo its removal. The note names only its
+ * first log directory, and a registration leaves out those that have failed. */
 static bool was_removed(const struct image *image, const Skiff__RegisterBrokerRequest *request)
 {
     const char *text = note_of_broker(image, request->broker_id, NOTE_REMOVED);
     struct uuid directory;
-    return text && uuid_parse(slice_str(text), &directory) && directory_of(request, directory);
+    if (!text || !uuid_parse(slice_str(text), &directory)) return false;
+    for (size_t i = 0; request->has_offline_directory && i < request->n_directories; i++)
+        if (request->directories[i]->written_epoch >= 0) return true;
+    return directory_of(request, directory) != NULL;
 }
 
 static bool advertises(const struct image_broker *broker, const char *host, uint32_t port)

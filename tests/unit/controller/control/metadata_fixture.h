@@ -94,7 +94,7 @@ struct claim {
     uint64_t incarnation;
     uint64_t directory;
     int64_t written_epoch;
-    bool is_flushing, is_clean;
+    bool is_flushing, is_clean, has_offline_directory;
     Skiff__PartitionList **damaged;
     size_t damaged_count;
 };
@@ -142,6 +142,7 @@ static inline struct registered meta_register(struct meta *meta, const struct cl
     request.n_directories = 1, request.directories = &directories;
     request.n_features = RANGES, request.features = range_pointers;
     request.flush_policy = claim->is_flushing ? SKIFF__FLUSH_POLICY__FLUSH_POLICY_FSYNC : SKIFF__FLUSH_POLICY__FLUSH_POLICY_OS;
+    request.has_offline_directory = claim->has_offline_directory;
     request.clean_shutdown = claim->is_clean;
     request.damaged = claim->damaged, request.n_damaged = claim->damaged_count;
     response.outcome = &outcome;

@@ -271,6 +271,8 @@ START_TEST(a_drained_broker_is_emptied_and_stays_removed)
     ck_assert_int_eq(unregister(2), 0);
     ck_assert(slice_is_null(cordon_drain_orders(&meta.image)));
     ck_assert_int_eq(join(2, 3), KAFKA_INVALID_REGISTRATION);
+    struct claim second_directory = {.id = 2, .incarnation = 2, .directory = 98, .written_epoch = 1, .has_offline_directory = true};
+    ck_assert_int_eq(meta_register(&meta, &second_directory, PREVIOUS_IS_GONE).error, KAFKA_INVALID_REGISTRATION);
     ck_assert_int_eq(join(2, 99), KAFKA_NONE);
     finish();
     ck_assert_int_eq(replicas_on(2), 9);
