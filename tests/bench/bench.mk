@@ -3,10 +3,13 @@ bench_program = $(call program, $1, $(2:%=tests/bench/%.c), $(WIRE) $3, $4)
 $(call bench_program, load, load* open_loop members process raw receipts sharers transactor)
 $(call bench_program, floor, floor floor_tls open_loop raw ring, , -lssl -lcrypto)
 $(call bench_program, floor-small, floor_small raw ring)
+$(call bench_program, floor-server, floor_server floor_answers raw, $(call archives,proto))
+$(call bench_program, disk-client, disk_client open_loop raw, , -lrdkafka)
 $(call bench_program, acl-check, acl_check, $(call archives,controller/metadata))
 $(call bench_program, record-checks, record_checks raw process, $(call archives,proto/records))
 $(call bench_program, value-cost, value_cost, $(call archives,broker/registry/formats))
-CHECK_NEEDS += $(B)/load
+DISK_TOOLS := $(addprefix $(B)/,admin disk-client floor-server load slow-disk)
+CHECK_NEEDS += $(DISK_TOOLS)
 
 bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
@@ -14,11 +17,12 @@ bench-link: all $(B)/load
 	$(MEASURED) tests/bench/link.sh
 bench-security: all $(B)/load $(B)/acl-check
 	$(MEASURED) tests/bench/bench.sh --security
-bench: all $(B)/acl-check $(B)/load $(B)/floor $(B)/floor-small $(B)/probe $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
+bench-tools: all $(DISK_TOOLS)
+bench: bench-tools $(B)/acl-check $(B)/floor $(B)/floor-small $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	$(MEASURED) tests/bench/bench.sh $(BENCH)
 # Benchmarks measure the program that packages have (deploy/optimized.mk), unless SKIFF_SERVER names another.
 bench bench-link bench-security check-instructions: $(if $(SKIFF_SERVER),,$(PACKAGED))
 MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
 	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.sh
-.PHONY: check-instructions bench bench-link bench-security bench-record-checks
+.PHONY: check-instructions bench bench-tools bench-link bench-security bench-record-checks

@@ -3,6 +3,7 @@
 
     report.py tables RESULTS    the rows of rows.txt, in Markdown
     report.py all RESULTS       those, and every other result under its own name
+    report.py disks RESULTS     only the tables of disks.py
     report.py chart RESULTS     Skiff beside Kafka, both with their defaults, in SVG
     report.py latency RESULTS   latency over rising load, in SVG
 
@@ -14,8 +15,9 @@ from collections import defaultdict
 from pathlib import Path
 from statistics import median
 
+from disk_report import disk_tables
 from latency_chart import draw_latency_chart
-from targets import measured_targets
+from targets import Results, measured_targets
 
 SYSTEMS = {
     "skiff-fsync": "Skiff `fsync`",
@@ -90,15 +92,22 @@ def print_targets(values):
         print(f"| {title} | {format_cell(rounds)} | {format_number(target)} | {'met' if median(rounds) <= target else 'missed'} |")
 
 
+def print_disk_tables(values: Results) -> None:
+    for line in disk_tables(values, format_cell):
+        print(line)
+
+
 def print_tables(facts, values, has_all):
     tables = read_tables()
     if has_all:
         listed = {metric for rows in tables.values() for _, metric, _ in rows}
+        listed |= {metric for _, metric in values if metric.startswith("disks/")}
         tables["Other results"] = [(metric, metric, metric) for metric in sorted({metric for _, metric in values} - listed)]
     print(f"- Machine: {facts['machine']}\n- Versions: {facts['versions']}\n- Command: `{facts['command']}`")
     print_targets(values)
     for heading, rows in tables.items():
         print_table(heading, rows, facts, values)
+    print_disk_tables(values)
 
 
 def print_panel(metric, title, unit, values):
@@ -124,11 +133,13 @@ def print_chart(values):
 
 
 def main():
-    if len(sys.argv) != 3 or sys.argv[1] not in ("tables", "all", "chart", "latency"):
+    if len(sys.argv) != 3 or sys.argv[1] not in ("tables", "all", "disks", "chart", "latency"):
         sys.exit(__doc__)
     facts, values = read_results(sys.argv[2])
     if sys.argv[1] == "chart":
         print_chart(values)
+    elif sys.argv[1] == "disks":
+        print_disk_tables(values)
     elif sys.argv[1] == "latency":
         print(*draw_latency_chart(values), sep="\n")
     else:
