@@ -25,7 +25,9 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { RECORD_BYTES = 1024, CLIENTS_MAX = 32, QUEUED_MAX = 20000, TIMEOUT_MS = 60000, POLL_MS = 10, SECOND_US = 1000000 };
+enum { RECORD_BYTES = 1024, CLIENTS_MAX = 32, TIMEOUT_MS = 60000, POLL_MS = 10, SECOND_US = 1000000 };
+/* The default queue of librdkafka, for all producers together. */
+enum { QUEUED_MAX = 100000 };
 
 struct samples {
     int64_t *us;
@@ -203,7 +205,7 @@ static void *run_at_full_speed(void *client)
     struct disk_client *c = client;
     int64_t share = (c->run->count + c->run->clients - 1) / c->run->clients;
     while (c->acked < share && raw_now_us() < c->run->until_us) {
-        while (c->sent < min_i64(share, c->acked + QUEUED_MAX)) send_record(c, &c->row, 0);
+        while (c->sent < min_i64(share, c->acked + QUEUED_MAX / c->run->clients)) send_record(c, &c->row, 0);
         (void)rd_kafka_poll(c->kafka, POLL_MS);
     }
     c->done = c->acked;

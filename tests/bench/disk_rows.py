@@ -17,6 +17,10 @@ class Row:
     number: int = 1  # records a second, or producers
     batch_bytes: int = 0  # only in the rows at full speed
 
+    def partitions_on(self, nodes: int) -> int:
+        """With fewer partitions on a node than requests in flight, the idempotent producer of librdkafka 2.0 spins."""
+        return max(self.partitions, 6 * nodes) if self.batch_bytes else self.partitions
+
 
 def at_full_speed(title: str, batch_bytes: int, partitions: int, producers: int = 1, acks: str = "enable.idempotence=true") -> Row:
     return Row(title, "full", (acks, "linger.ms=100", f"batch.size={batch_bytes}"), partitions, producers, batch_bytes)
@@ -27,12 +31,12 @@ ROWS = {
     "acks-all": Row("`acks=all`, one record at a time", "single", ("acks=all", "linger.ms=0")),
     "paced": Row("a fixed rate on 100 partitions", "paced", ("enable.idempotence=true", "linger.ms=0"), 100, 1000),
     "small": at_full_speed("16 KiB batches, 100 partitions", 16384, 100),
-    "large": at_full_speed("128 KiB batches, 6 partitions", 131072, 6),
-    "many": at_full_speed("12 producers, 16 KiB batches, 6 partitions", 16384, 6, 12),
-    "java": Row("Java's producer, 6 partitions", "java", (), 6, batch_bytes=16384),
+    "large": at_full_speed("128 KiB batches, 6 partitions a node", 131072, 6),
+    "many": at_full_speed("12 producers, 16 KiB batches, 6 partitions a node", 16384, 6, 12),
+    "java": Row("Java's producer, 6 partitions a node", "java", (), 6, batch_bytes=16384),
     "commit": Row("an offset commit", "commit", ("group.id=row", "enable.auto.commit=false")),
     "transaction": Row("a transaction on two partitions", "transaction", ("transactional.id=row", "linger.ms=0"), 2),
-    "large-acks-1": at_full_speed("`acks=1`, 128 KiB batches, 6 partitions", 131072, 6, acks="acks=1"),
+    "large-acks-1": at_full_speed("`acks=1`, 128 KiB batches, 6 partitions a node", 131072, 6, acks="acks=1"),
 }
 USUAL_ROWS = [name for name in ROWS if name != "large-acks-1"]
 

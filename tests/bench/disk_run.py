@@ -41,9 +41,14 @@ class Run:
         return [Path(self.folder, f"disk-{node}") for node in range(1 if self.server == FLOOR else self.nodes)]
 
 
+def as_child(command: tuple[object, ...]) -> list[str]:
+    """The command ends with this process, even if that is killed."""
+    return ["setpriv", "--pdeathsig", "KILL", *map(str, command)]
+
+
 def output_of(*command: object) -> str:
     """Ends the program if the command fails, which then has said why."""
-    done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(as_child(command), stdout=subprocess.PIPE, text=True)
     if done.returncode != 0:
         sys.exit(f"disks: {Path(str(command[0])).name} has failed with status {done.returncode}\n{done.stdout}".strip())
     return done.stdout.strip()
@@ -57,14 +62,14 @@ def with_kafka_env(*command: object) -> list[str]:
 def running(*command: object, log: Path | None = None) -> Iterator[subprocess.Popen[str]]:
     with ExitStack() as stack:
         file = stack.enter_context(log.open("w")) if log else None
-        process = subprocess.Popen(list(map(str, command)), stdin=subprocess.PIPE, stdout=file or subprocess.PIPE, stderr=file, text=True)
+        process = subprocess.Popen(as_child(command), stdin=subprocess.PIPE, stdout=file or subprocess.PIPE, stderr=file, text=True)
         stack.enter_context(process)
         stack.callback(process.kill)
         yield process
 
 
 def start_floor(run: Run, stack: ExitStack) -> tuple[str, list[int]]:
-    floor = stack.enter_context(running(FLOOR, run.disks()[0] / "ring", run.nodes, ROWS[run.row].partitions, *run.floor_wait))
+    floor = stack.enter_context(running(FLOOR, run.disks()[0] / "ring", run.nodes, ROWS[run.row].partitions_on(run.nodes), *run.floor_wait))
     assert floor.stdout
     return floor.stdout.readline().strip() or sys.exit("disks: the floor has not started"), [floor.pid]
 
@@ -104,7 +109,7 @@ def start_nodes(run: Run, stack: ExitStack) -> tuple[str, list[int]]:
         log = Path(run.folder, f"{node}/log")
         nodes[log] = stack.enter_context(running(run.server, "server", "--config", log.with_name("server.properties"), log=log))
     await_nodes(nodes, addresses)
-    for topic, partitions in ("first", 3), ("row", ROWS[run.row].partitions):
+    for topic, partitions in ("first", 3), ("row", ROWS[run.row].partitions_on(run.nodes)):
         output_of(TOOLS / "admin", addresses[0], "create", topic, partitions, run.nodes, *run.topic_settings)
         output_of(TOOLS / "load", "await-served", addresses[0], 0, partitions, topic)
     return addresses[0], [process.pid for process in nodes.values()]

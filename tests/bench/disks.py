@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Skiff, its floor and Kafka on the disks that users have. `make bench-tools` builds what this needs, and README.md explains the method.
 
-SKIFF_SERVER names another program for Skiff. The exit status is 77 if this machine cannot make the disks.
+SKIFF_SERVER names another program for Skiff. The exit status is 77 if this machine cannot make the disks or the baseline.
 """
 
 import argparse
@@ -18,7 +18,7 @@ from disk_rows import DISKS, ORDINARY, RELEASE, ROWS, SYSTEMS, USUAL_ROWS, metri
 from disk_run import FLOOR, KAFKA, ROOT, TOOLS, Figures, Run, measure, output_of, with_kafka_env
 
 FLOOR_WAITS = [(0, 0), (10, 10), (0, 50)]  # LEAST and MOST of floor_server.c
-FLOOR_SECONDS_MAX = 5  # it has no work in the background that a longer run would meet
+FLOOR_SECONDS_MAX = 5  # it has no work in the background that a longer run would meet; only Java's producer gets faster with time
 COUNT_MAX = 2_000_000  # what a device of 3 GiB holds
 
 
@@ -75,6 +75,9 @@ def build_release() -> str:
     """The tests' build of a release is not optimized."""
     folder = ROOT / f"build/released/{RELEASE}-measured"
     if not (folder / "build/release/skiff").exists():
+        if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", RELEASE], capture_output=True).returncode != 0:
+            print(f"disks: git does not know commit {RELEASE} here. Name a program with --baseline.", file=sys.stderr)
+            sys.exit(77)
         print(f"Building {RELEASE} in {folder}.", flush=True)
         folder.mkdir(parents=True, exist_ok=True)
         output_of("git", "-C", ROOT, "archive", "--output", folder / "source.tar", RELEASE)
@@ -112,7 +115,7 @@ def try_slow_disk(options: argparse.Namespace) -> None:
 def measure_floor(run: Run) -> Figures:
     """The figures of the best variant. With one request at a time, there is nobody to wait for."""
     row = ROWS[run.row]
-    run = replace(run, server=FLOOR, seconds=min(run.seconds, FLOOR_SECONDS_MAX))
+    run = replace(run, server=FLOOR, seconds=run.seconds if row.work == "java" else min(run.seconds, FLOOR_SECONDS_MAX))
     waits = FLOOR_WAITS[:1] if row.work in ("single", "commit") else FLOOR_WAITS
     variants = [measure(replace(run, floor_wait=wait)) | {"wait-percent": wait[1]} for wait in waits]
     return min(variants, key=lambda figures: -figures["per-s"] if row.batch_bytes else figures["p50-us"])
