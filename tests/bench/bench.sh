@@ -10,10 +10,11 @@ trap 'echo "bench: status $? in line $LINENO: $BASH_COMMAND" >&2' ERR
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 tools=$root/build/release
 work=$root/build/bench
-usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security"
+usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security disks"
 if (($(nproc) > 2)); then usual_parts+=" shards"; fi
 client_program=$tools/failover-client
 rounds= kafka_rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
+disk_options=()
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/bench/readers.sh"
@@ -32,10 +33,10 @@ while (($#)); do
     --megabytes) megabytes=${2:?}; shift 2 ;;
     --partitions) wanted_partitions=${2:?}; shift 2 ;;
     --only) only=${2:?}; shift 2 ;;
-    --quick) rounds=1 megabytes=200; shift ;;
+    --quick) rounds=1 megabytes=200 disk_options=(--seconds 2); shift ;;
     --cost) parts+=" bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security)
+    --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security | --disks)
       parts+=" ${1#--}"; shift ;;
     --all) parts="$usual_parts million shards"; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
@@ -359,6 +360,17 @@ run_system() { # NAME
   cluster stop
 }
 
+# With status 77, disks.py has said what this machine lacks.
+measure_disks() {
+  local systems more disks=("$root/tests/bench/disks.py" --work "$work" --append "${disk_options[@]}")
+  systems=$(tr , '\n' <<<"floor,$only" | grep -vxE 'kafka-fsync|' | paste -sd,)
+  read -ra more <<<"${DISKS-}"
+  "${disks[@]}" --only "$systems" "${more[@]}" || (($? == 77))
+  [[ $only == *skiff-fsync* ]] || return 0
+  touch_memory
+  "${disks[@]}" --pairs 3 || (($? == 77))
+}
+
 describe_run() {
   echo "# machine $(nproc) cores ($(lscpu | sed -n 's/^Model name: *//p' | head -n 1)), $(awk '$1 == "MemTotal:" { print int($2 / 1e6) }' /proc/meminfo) GB," \
     "Linux $(uname -r | cut -d. -f1,2), $(findmnt -no FSTYPE -T "$work"), TCP $(cat /proc/sys/net/ipv4/tcp_congestion_control)"
@@ -383,6 +395,7 @@ for ((round = 1; round <= rounds; round++)); do
   done
   if measures small && ((round == 1)); then count_instructions; fi
   if measures kills && [[ $round == 1 && $only == *skiff-fsync* ]]; then "$root/tests/bench/pauses.sh" | grep -v '^#' | tee -a "$work/results"; fi
+  if measures disks; then measure_disks; fi
   if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
 "$root/tests/bench/report.py" all "$work/results"
