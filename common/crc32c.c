@@ -2,21 +2,37 @@
 
 #include "common/attr.h"
 
-/* Reflected polynomial 0x82f63b78, four bits a step: 64 bytes of constants instead of a table built at start. */
-static const uint32_t nibble_table[16] = {
-    0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1, 0x417b1dbc, 0x5125dad3, 0x61c69362, 0x7198540d,
-    0x82f63b78, 0x92a8fc17, 0xa24bb5a6, 0xb21572c9, 0xc38d26c4, 0xd3d3e1ab, 0xe330a81a, 0xf36e6f75,
-};
+#define POLYNOMIAL UINT32_C(0x82f63b78) /* reflected: bit 31 is x^0 */
 
-uint32_t crc32c_extend_portable(uint32_t crc, struct slice bytes)
+/* Both are set before main(). crc_tables[n] has the effect of a byte that n others follow. */
+static uint32_t crc_tables[8][256];
+static enum crc32c_method best_method;
+
+static uint32_t times_x(uint32_t value) { return value & 1 ? value >> 1 ^ POLYNOMIAL : value >> 1; }
+
+static void fill_crc_tables(void)
 {
-    crc = ~crc;
-    for (size_t i = 0; i < bytes.n; i++) {
-        crc ^= bytes.p[i];
-        crc = crc >> 4 ^ nibble_table[crc & 15];
-        crc = crc >> 4 ^ nibble_table[crc & 15];
+    for (uint32_t byte = 0; byte < 256; byte++) {
+        uint32_t state = byte;
+        for (int bit = 0; bit < 8; bit++) state = times_x(state);
+        crc_tables[0][byte] = state;
     }
-    return ~crc;
+    for (size_t n = 1; n < 8; n++)
+        for (size_t byte = 0; byte < 256; byte++)
+            crc_tables[n][byte] = crc_tables[n - 1][byte] >> 8 ^ crc_tables[0][crc_tables[n - 1][byte] & 0xff];
+}
+
+static uint32_t extend_by_tables(uint32_t crc, struct slice bytes)
+{
+    uint32_t state = ~crc;
+    const uint8_t *p = bytes.p;
+    size_t left = bytes.n;
+    for (; left >= 8; p += 8, left -= 8)
+        state = crc_tables[3][p[4]] ^ crc_tables[2][p[5]] ^ crc_tables[1][p[6]] ^ crc_tables[0][p[7]] ^
+                crc_tables[7][(state ^ p[0]) & 0xff] ^ crc_tables[6][(state >> 8 ^ p[1]) & 0xff] ^
+                crc_tables[5][(state >> 16 ^ p[2]) & 0xff] ^ crc_tables[4][state >> 24 ^ p[3]];
+    for (; left > 0; p++, left--) state = state >> 8 ^ crc_tables[0][(state ^ *p) & 0xff];
+    return ~state;
 }
 
 #if defined(__x86_64__) || (defined(__aarch64__) && defined(__AARCH64EL__))
@@ -31,6 +47,16 @@ static inline uint64_t load64(const uint8_t *p)
 #if defined(__x86_64__)
 #include <cpuid.h>
 #include <immintrin.h>
+
+__attribute__((target("sse4.2,crc32"))) static uint32_t extend_sse42(uint32_t crc, struct slice bytes)
+{
+    uint64_t state = ~crc;
+    const uint8_t *p = bytes.p;
+    size_t left = bytes.n;
+    for (; left >= 8; p += 8, left -= 8) state = _mm_crc32_u64(state, load64(p));
+    for (; left > 0; p++, left--) state = _mm_crc32_u8((uint32_t)state, *p);
+    return ~(uint32_t)state;
+}
 
 /* A CRC instruction takes three cycles, and one can begin in each cycle. So three streams at a time keep the processor busy. */
 #define STREAM_BYTES ((size_t)1024)
@@ -51,15 +77,12 @@ __attribute__((target("sse4.2,crc32,pclmul"))) static uint64_t three_streams(uin
     return _mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(moved)) ^ third;
 }
 
-__attribute__((target("sse4.2,crc32,pclmul"))) static uint32_t extend_sse42(uint32_t crc, struct slice bytes)
+__attribute__((target("sse4.2,crc32,pclmul"))) static uint32_t extend_by_streams(uint32_t crc, struct slice bytes)
 {
     uint64_t state = ~crc;
-    const uint8_t *p = bytes.p;
-    size_t left = bytes.n;
-    for (; left >= 3 * STREAM_BYTES; p += 3 * STREAM_BYTES, left -= 3 * STREAM_BYTES) state = three_streams(state, p);
-    for (; left >= 8; p += 8, left -= 8) state = _mm_crc32_u64(state, load64(p));
-    for (; left > 0; p++, left--) state = _mm_crc32_u8((uint32_t)state, *p);
-    return ~(uint32_t)state;
+    size_t at = 0;
+    for (; at + 3 * STREAM_BYTES <= bytes.n; at += 3 * STREAM_BYTES) state = three_streams(state, bytes.p + at);
+    return extend_sse42(~(uint32_t)state, slice_make(bytes.p + at, bytes.n - at));
 }
 
 /* Folding: a carry-less multiplication moves each 16 bytes 256 bytes ahead, where they are added to the input without changing its CRC. In
@@ -88,21 +111,22 @@ __attribute__((target("avx512f,vpclmulqdq"))) static uint32_t extend_by_folding(
 }
 
 #define AVX512_REGISTERS 0xe6 /* the bits of XCR0 which say that the kernel saves them */
-static bool has_sse42, has_folding;
 
 /* __builtin_cpu_supports() would need libgcc, which the static program lacks. */
-__attribute__((constructor, target("xsave"))) static void detect_crc_instructions(void)
+__attribute__((target("xsave"))) static enum crc32c_method detect_crc_method(void)
 {
     unsigned a = 0, b = 0, c = 0, d = 0;
-    has_sse42 = __get_cpuid(1, &a, &b, &c, &d) && c & bit_SSE4_2 && c & bit_PCLMUL;
-    if (!has_sse42 || !(c & bit_OSXSAVE) || (_xgetbv(0) & AVX512_REGISTERS) != AVX512_REGISTERS) return;
-    has_folding = __get_cpuid_count(7, 0, &a, &b, &c, &d) && b & bit_AVX512F && c & bit_VPCLMULQDQ;
+    if (!__get_cpuid(1, &a, &b, &c, &d) || !(c & bit_SSE4_2)) return CRC32C_TABLES;
+    if (!(c & bit_PCLMUL)) return CRC32C_INSTRUCTION;
+    if (!(c & bit_OSXSAVE) || (_xgetbv(0) & AVX512_REGISTERS) != AVX512_REGISTERS) return CRC32C_STREAMS;
+    return __get_cpuid_count(7, 0, &a, &b, &c, &d) && b & bit_AVX512F && c & bit_VPCLMULQDQ ? CRC32C_FOLDING : CRC32C_STREAMS;
 }
 
-uint32_t crc32c_extend(uint32_t crc, struct slice bytes)
+uint32_t crc32c_extend_by(enum crc32c_method method, uint32_t crc, struct slice bytes)
 {
-    if (bytes.n >= 2 * FOLD_BYTES && has_folding) return extend_by_folding(crc, bytes);
-    return has_sse42 ? extend_sse42(crc, bytes) : crc32c_extend_portable(crc, bytes);
+    if (method >= CRC32C_FOLDING && bytes.n >= 2 * FOLD_BYTES) return extend_by_folding(crc, bytes);
+    if (method >= CRC32C_STREAMS && bytes.n >= 3 * STREAM_BYTES) return extend_by_streams(crc, bytes);
+    return method >= CRC32C_INSTRUCTION ? extend_sse42(crc, bytes) : extend_by_tables(crc, bytes);
 }
 #elif defined(__aarch64__) && defined(__AARCH64EL__)
 #ifdef __ARM_FEATURE_CRC32
@@ -123,23 +147,40 @@ static uint32_t extend_armv8(uint32_t crc, struct slice bytes)
     return ~state;
 }
 
-uint32_t crc32c_extend(uint32_t crc, struct slice bytes)
+static enum crc32c_method detect_crc_method(void) { return HAS_CRC32 ? CRC32C_INSTRUCTION : CRC32C_TABLES; }
+
+uint32_t crc32c_extend_by(enum crc32c_method method, uint32_t crc, struct slice bytes)
 {
-    return HAS_CRC32 ? extend_armv8(crc, bytes) : crc32c_extend_portable(crc, bytes);
+    return method == CRC32C_INSTRUCTION ? extend_armv8(crc, bytes) : extend_by_tables(crc, bytes);
 }
 #else
-uint32_t crc32c_extend(uint32_t crc, struct slice bytes) { return crc32c_extend_portable(crc, bytes); }
+static enum crc32c_method detect_crc_method(void) { return CRC32C_TABLES; }
+
+uint32_t crc32c_extend_by(enum crc32c_method method, uint32_t crc, struct slice bytes)
+{
+    (void)method;
+    return extend_by_tables(crc, bytes);
+}
 #endif
+
+__attribute__((constructor)) static void prepare_crc(void)
+{
+    fill_crc_tables();
+    best_method = detect_crc_method();
+}
+
+enum crc32c_method crc32c_best_method(void) { return best_method; }
+uint32_t crc32c_extend(uint32_t crc, struct slice bytes) { return crc32c_extend_by(best_method, crc, bytes); }
 
 /* ---- values of pieces ---------------------------------------------------------------------------------------------- */
 
-/* Multiplies two polynomials, modulo that of the CRC; bit 31 is x^0. */
+/* Multiplies two polynomials, modulo that of the CRC. */
 static uint32_t multiply(uint32_t a, uint32_t b)
 {
     uint32_t product = 0;
     for (uint32_t bit = UINT32_C(1) << 31; bit; bit >>= 1) {
         if (a & bit) product ^= b;
-        b = b & 1 ? b >> 1 ^ UINT32_C(0x82f63b78) : b >> 1;
+        b = times_x(b);
     }
     return product;
 }

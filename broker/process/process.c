@@ -43,6 +43,7 @@
 #include "common/config/config.h"
 #include "common/config/listeners.h"
 #include "common/config/review.h"
+#include "common/crc32c.h"
 #include "common/io/io.h"
 #include "common/mem.h"
 #include "common/os/os.h"
@@ -635,6 +636,14 @@ static void remark_on_data(const struct process *process)
                  process->options.place.path);
 }
 
+static void remark_on_processor(const struct process *process)
+{
+    if (crc32c_best_method() == CRC32C_TABLES)
+        log_line(&process->logger, LOG_WARN, "server",
+                 "this processor has no CRC-32C instruction (SSE4.2 on x86-64), so records cost more CPU. If it is a virtual one, choose a "
+                 "newer model, such as x86-64-v2 or host");
+}
+
 static int run_process(struct process *process)
 {
     process->main_io = io_create(&process->logger);
@@ -734,6 +743,7 @@ static int start_process(struct process *process)
     if (process->options.is_temporary && !config_is_set(&process->config, CONFIG_LOG_FLUSH_POLICY)) io_skip_flushes();
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
+    remark_on_processor(process);
     int status = run_process(process);
     return status == STATUS_ONE_SHARD ? run_again_with_one_shard(process) : status;
 }

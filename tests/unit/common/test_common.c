@@ -24,7 +24,7 @@ START_TEST(crc32c_matches_the_check_value_and_the_portable_one)
     for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)prng_next(&prng);
     for (size_t n = 0; n < sizeof bytes; n++) {
         struct slice all = slice_make(bytes, n);
-        ck_assert_uint_eq(crc32c(all), crc32c_extend_portable(0, all));
+        ck_assert_uint_eq(crc32c(all), crc32c_extend_by(CRC32C_TABLES, 0, all));
         size_t half = n / 3;
         uint32_t first = crc32c(slice_make(bytes, half));
         ck_assert_uint_eq(crc32c_extend(first, slice_make(bytes + half, n - half)), crc32c(all));
@@ -41,7 +41,7 @@ START_TEST(crc32c_of_long_input_is_that_of_its_parts)
     for (int round = 0; round < 300; round++) {
         size_t at = prng_below(&prng, 64), n = prng_below(&prng, sizeof bytes - at), half = n ? prng_below(&prng, n) : 0;
         struct slice all = slice_make(bytes + at, n);
-        ck_assert_uint_eq(crc32c(all), crc32c_extend_portable(0, all));
+        ck_assert_uint_eq(crc32c(all), crc32c_extend_by(CRC32C_TABLES, 0, all));
         uint32_t first = crc32c(slice_make(all.p, half));
         ck_assert_uint_eq(crc32c_extend(first, slice_make(all.p + half, n - half)), crc32c(all));
     }
