@@ -38,6 +38,13 @@ enum store_condition {
     STORE_IF_UNCHANGED, /* since the GET that gave `version`; as STORE_ALWAYS if that is empty */
 };
 
+/* What a call has learnt besides its result. */
+struct store_facts {
+    bool has_checksum, is_versioned; /* GET */
+    uint32_t checksum;               /* CRC-32C. A store that takes a probe may only repeat what it was told */
+    bool lacks_conditions;           /* PUT: the store is known to refuse or ignore them */
+};
+
 /* Belongs to the caller, and must live until done() or store_cancel(). */
 struct store_call {
     /* In. */
@@ -51,6 +58,9 @@ struct store_call {
     char after[STORE_KEY_MAX]; /* LIST: only keys above this one */
     enum store_condition condition;  /* PUT */
     char version[STORE_VERSION_MAX]; /* PUT: for the condition. After a GET of a whole object: its version, or empty */
+    /* PUT: the store is told a wrong checksum. ERR_CORRUPT: it has refused that. ERR_INVALID: it is a directory, which keeps none. */
+    bool is_probe;
+    bool wants_checksum; /* GET: also ask for the one that the store keeps of the whole object */
     /* Never comes from inside a call. The store has not tried again: that is up to the caller. */
     void (*done)(struct store_call *call, enum err err, int64_t now_us);
 
@@ -59,6 +69,7 @@ struct store_call {
     struct buf *bytes;
     bool has_more;                 /* LIST: ask again, after the last key */
     char reason[STORE_REASON_MAX]; /* after an error: what the store said, for an operator. Has no secret */
+    struct store_facts facts;      /* after a success */
 
     void *internal; /* the store's; NULL while the call is not under way */
 };

@@ -173,6 +173,7 @@ static void finish_store_job(struct lane_job *base, bool tells)
     if (job->stage == STORE_JOB_IS_BACK) job->queue->has_moved = true;
     if (!err) call->crc = result->crc;
     if (!err) memcpy(call->version, result->version, sizeof call->version);
+    call->facts = result->facts;
     call->has_more = !err && result->has_more;
     if (err) {
         memcpy(call->reason, result->reason, sizeof call->reason);
@@ -210,6 +211,7 @@ static void copy_store_call(struct store_call *copy, struct store_call *call)
 {
     call->has_more = false;
     call->reason[0] = 0;
+    call->facts = (struct store_facts){0};
     *copy = *call;
     call->bytes = NULL;
     if (call->verb != STORE_GET) copy->bytes = NULL;

@@ -51,7 +51,7 @@ static void begin_aws_answer(struct aws_exchange *exchange, int64_t status)
 {
     exchange->status = (long)status;
     exchange->length = exchange->range_first = exchange->range_total = exchange->date_s = -1;
-    exchange->is_chunked = exchange->has_etag = false;
+    exchange->is_chunked = exchange->has_etag = exchange->has_version_id = false;
     exchange->bucket_region[0] = exchange->crc32c[0] = exchange->etag[0] = 0;
 }
 
@@ -69,6 +69,8 @@ static void note_aws_header(struct aws_exchange *exchange, struct slice name, st
         (void)snprintf(exchange->bucket_region, sizeof exchange->bucket_region, "%.*s", SLICE_ARG(value));
     } else if (is_same_word(name, "x-amz-checksum-crc32c")) {
         (void)snprintf(exchange->crc32c, sizeof exchange->crc32c, "%.*s", SLICE_ARG(value));
+    } else if (is_same_word(name, "x-amz-version-id")) {
+        exchange->has_version_id = value.n > 0 && !is_same_word(value, "null");
     } else if (is_same_word(name, "etag")) {
         exchange->has_etag = true;
         if (value.n < sizeof exchange->etag) (void)snprintf(exchange->etag, sizeof exchange->etag, "%.*s", SLICE_ARG(value));
@@ -144,6 +146,8 @@ static void set_aws_method(CURL *curl, struct aws_exchange *exchange)
         SET_OPTION(curl, CURLOPT_SEEKFUNCTION, rewind_aws_body);
         SET_OPTION(curl, CURLOPT_SEEKDATA, exchange);
         SET_OPTION(curl, CURLOPT_UPLOAD_BUFFERSIZE, BUFFER_BYTES);
+    } else if (strcmp(exchange->method, "HEAD") == 0) {
+        SET_OPTION(curl, CURLOPT_NOBODY, 1L);
     } else {
         SET_OPTION(curl, CURLOPT_CUSTOMREQUEST, exchange->method);
     }

@@ -83,7 +83,7 @@ struct aws_exchange {
     /* Out. What the server has not said is -1, or empty. */
     long status;
     int64_t length, range_first, range_total, date_s;
-    bool is_chunked, has_etag;
+    bool is_chunked, has_etag, has_version_id;
     char bucket_region[32];
     char etag[STORE_VERSION_MAX]; /* with its quotes; also empty if it is too long */
     char crc32c[16];      /* x-amz-checksum-crc32c */

@@ -1,6 +1,7 @@
 /* PutObject. Many stores take a checksum without checking it, so an upload counts only with one of these proofs:
  *
- *  1. The answer repeats the CRC-32C. A store that does not do that gets Content-MD5 from then on, which costs a second pass over the body.
+ *  1. The answer repeats the CRC-32C. A store that does not do that, refuses the header or takes a probe gets Content-MD5 from then
+ *     on, which costs a second pass over the body.
  *
  *  2. The answer's ETag is the MD5 of the body.
  *
@@ -9,19 +10,23 @@
 #include "common/crc32c.h"
 #include "common/crypto/crypto.h"
 #include "common/store/s3_store_internal.h"
+#include "common/str.h"
 
 #include <stdio.h>
 #include <strings.h>
 
 #define MD5_PIECE_BYTES ((size_t)256 << 10)
+#define FALSE_ETAG      "\"00000000000000000000000000000000\""
 #define UPLOADS_MAX     2 /* a damaged object is replaced at once, since others may read it */
 
 struct s3_upload {
     struct s3_store *store;
     struct store_task *task;
     void **session;
+    bool uses_md5;
+    enum s3_conditions conditions;
     /* From the last answer to a PUT. */
-    bool is_proven, is_condition_unmet, is_condition_unknown;
+    bool is_proven, is_condition_unmet, is_condition_unknown, has_unknown_header;
     char etag[STORE_VERSION_MAX];
 };
 
@@ -97,46 +102,64 @@ static enum err add_md5_header(struct s3_request *request, const char **etag)
 static const char *crc_header_value(struct s3_request *request)
 {
     uint8_t bytes[sizeof(uint32_t)];
-    big_endian_store(bytes, request->exchange.task->call.crc, sizeof bytes);
+    const struct store_call *call = &request->exchange.task->call;
+    big_endian_store(bytes, call->is_probe ? ~call->crc : call->crc, sizeof bytes);
     return (const char *)base64_encode(&request->arena, BASE64_PADDED, slice_make(bytes, sizeof bytes)).p;
 }
 
 /* ---- one PUT ---- */
 
-static enum err exchange_put(struct s3_upload *upload, struct s3_request *request)
+static bool has_s3_code(const struct s3_request *request, const char *codes)
+{
+    return str_list_has(slice_str(codes), slice_str(request->code));
+}
+
+/* Returns whether there is one. */
+static bool add_condition_header(const struct s3_upload *upload, struct s3_request *request, const char *etag)
+{
+    enum store_condition condition = upload->conditions == S3_NO_CONDITIONS ? STORE_ALWAYS : upload->task->call.condition;
+    if (upload->conditions == S3_BARE_ETAG && *etag == '"')
+        etag = AWS_FORMAT(&request->arena, "%.*s", (int)strcspn(etag + 1, "\""), etag + 1);
+    if (condition == STORE_IF_ABSENT) aws_add_header(&request->exchange, "if-none-match", "*");
+    if (condition == STORE_IF_UNCHANGED) aws_add_header(&request->exchange, "if-match", etag);
+    return condition != STORE_ALWAYS;
+}
+
+static enum err exchange_put(struct s3_upload *upload, struct s3_request *request, const char *etag)
 {
     struct aws_exchange *exchange = &request->exchange;
     const struct store_call *call = &upload->task->call;
     const char *crc = crc_header_value(request), *md5_etag = NULL;
-    bool uses_md5 = upload->store->ignores_crc, is_conditional = call->condition != STORE_ALWAYS;
+    bool uses_md5 = upload->uses_md5, is_conditional = add_condition_header(upload, request, etag);
     exchange->method = "PUT";
     aws_add_header(exchange, "content-type", "application/octet-stream");
     add_upload_options(exchange, upload->store);
-    if (call->condition == STORE_IF_ABSENT) aws_add_header(exchange, "if-none-match", "*");
-    if (call->condition == STORE_IF_UNCHANGED) aws_add_header(exchange, "if-match", call->version);
     if (!uses_md5) aws_add_header(exchange, "x-amz-checksum-crc32c", crc);
     enum err err = uses_md5 ? add_md5_header(request, &md5_etag) : ERR_OK;
     if (!err) err = s3_send(request);
-    upload->is_condition_unknown = is_conditional && (exchange->status == 501 || strcmp(request->code, "NotImplemented") == 0);
+    bool is_not_implemented = exchange->status == 501 || has_s3_code(request, "NotImplemented");
+    upload->has_unknown_header = is_not_implemented || has_s3_code(request, "InvalidArgument,InvalidRequest");
+    upload->is_condition_unknown = is_conditional && (upload->conditions == S3_BARE_ETAG ? upload->has_unknown_header : is_not_implemented);
     upload->is_condition_unmet = is_conditional && exchange->status == 412;
-    bool is_overtaken = strcmp(request->code, "ConditionalRequestConflict") == 0 || strcmp(request->code, "NoSuchKey") == 0;
+    bool is_overtaken = has_s3_code(request, "ConditionalRequestConflict,NoSuchKey");
     if (upload->is_condition_unmet || (is_conditional && is_overtaken)) return store_fail_condition(upload->task);
+    if (call->is_probe && has_s3_code(request, "BadDigest,XAmzContentChecksumMismatch")) return ERR_CORRUPT;
     if (err) return err;
     if (upload->task->body_read < call->body.length) return fail_odd_answer(request, "it confirms an object that it has not got yet");
     if (!exchange->has_etag) return fail_odd_answer(request, "it does not confirm the object");
     upload->is_proven = uses_md5 ? md5_etag && strcasecmp(exchange->etag, md5_etag) == 0 : strcmp(exchange->crc32c, crc) == 0;
-    if (!upload->is_proven) upload->store->ignores_crc = true;
+    if (uses_md5 || !upload->is_proven || call->is_probe) upload->store->ignores_crc = true;
     memcpy(upload->etag, exchange->etag, sizeof upload->etag);
     return ERR_OK;
 }
 
-static enum err send_put(struct s3_upload *upload)
+/* `etag` is for STORE_IF_UNCHANGED. */
+static enum err send_put(struct s3_upload *upload, const char *etag)
 {
     struct s3_request request;
     rewind_body(upload->task);
-    if (upload->store->lacks_conditions) upload->task->call.condition = STORE_ALWAYS;
     begin_s3_request(&request, upload->store, upload->task, upload->session);
-    enum err err = exchange_put(upload, &request);
+    enum err err = exchange_put(upload, &request, etag);
     end_s3_request(&request);
     return err;
 }
@@ -177,7 +200,33 @@ static enum err check_stored_bytes(const struct s3_upload *upload)
                       upload->store->place.host, call->key, (long long)read.size, read.crc, call->crc);
 }
 
-/* Some stores refuse If-Match even with the ETag that they have given. */
+/* ---- dialects ---- */
+
+/* A refusal does not say which header is unknown. So the store is known to need MD5 only when it has taken that. */
+static enum err send_put_with_known_checksum(struct s3_upload *upload, const char *etag)
+{
+    upload->uses_md5 = upload->store->ignores_crc;
+    enum err err = send_put(upload, etag);
+    if (upload->uses_md5 || !upload->has_unknown_header) return err;
+    upload->uses_md5 = true;
+    return send_put(upload, etag);
+}
+
+/* The first time, the condition is a false one. A store that takes it would have stored the object with the true one, too. */
+static enum err send_put_with_probed_condition(struct s3_upload *upload)
+{
+    struct s3_store *store = upload->store;
+    const struct store_call *call = &upload->task->call;
+    if (call->condition == STORE_IF_UNCHANGED && upload->conditions != S3_NO_CONDITIONS && store->probed != upload->conditions) {
+        enum err err = send_put_with_known_checksum(upload, FALSE_ETAG);
+        if (err && !upload->is_condition_unmet) return err;
+        store->probed = upload->conditions;
+        store->ignores_conditions = !err;
+        if (!err) return ERR_OK;
+    }
+    return send_put_with_known_checksum(upload, call->version);
+}
+
 static bool has_refused_true_condition(const struct s3_upload *upload)
 {
     struct store_call *call = &upload->task->call;
@@ -188,15 +237,20 @@ static bool has_refused_true_condition(const struct s3_upload *upload)
 
 static enum err send_put_as_supported(struct s3_upload *upload)
 {
-    enum err err = send_put(upload);
-    if (!upload->is_condition_unknown && !has_refused_true_condition(upload)) return err;
-    upload->store->lacks_conditions = true;
-    return send_put(upload);
+    struct s3_store *store = upload->store;
+    for (;;) {
+        upload->conditions = store->conditions;
+        enum err err = send_put_with_probed_condition(upload);
+        upload->task->call.facts.lacks_conditions = upload->conditions == S3_NO_CONDITIONS || store->ignores_conditions;
+        if (!upload->is_condition_unknown && !has_refused_true_condition(upload)) return err;
+        store->conditions = upload->is_condition_unmet && upload->conditions == S3_QUOTED_ETAG ? S3_BARE_ETAG : S3_NO_CONDITIONS;
+    }
 }
 
 enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session)
 {
     struct s3_upload upload = {.store = store, .task = task, .session = session};
+    if (task->call.is_probe) return store->ignores_crc ? ERR_OK : send_put(&upload, "");
     for (int count = 1;; count++) {
         enum err err = send_put_as_supported(&upload);
         if (err || upload.is_proven) return err;

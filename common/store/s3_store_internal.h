@@ -4,14 +4,19 @@
 
 #include "common/store/aws_internal.h"
 
+/* How conditions are sent. Ceph and DigitalOcean want an ETag without the quotes with which they have given it. */
+enum s3_conditions { S3_NO_CONDITIONS, S3_BARE_ETAG, S3_QUOTED_ETAG };
+
 struct s3_store {
     struct store_backend backend;
     struct arena arena; /* of the texts */
     struct s3_place place;
     const char *encryption, *kms_key_id, *storage_class; /* or NULL */
     struct aws_keyring *keyring;
-    _Atomic bool ignores_crc;      /* it has confirmed an object without its checksum */
-    _Atomic bool lacks_conditions; /* it has refused a conditional PUT that it should have taken */
+    _Atomic bool ignores_crc; /* it has refused that checksum, confirmed an object without it, or taken a wrong one */
+    _Atomic enum s3_conditions conditions;
+    _Atomic enum s3_conditions probed; /* the form in which it was sent a false condition; at first none */
+    _Atomic bool ignores_conditions;   /* it has taken that */
 };
 
 /* ---- store_s3.c ---- */

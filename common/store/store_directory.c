@@ -246,6 +246,7 @@ static enum err put_file(const struct visit *visit)
     const char *key = visit->task->call.key;
     char name[32];
     uint64_t token = 0;
+    if (visit->task->call.is_probe) return store_fail(visit->task->call.reason, ERR_INVALID, "a directory keeps no checksums");
     if (getentropy(&token, sizeof token) < 0) return fail_with_errno(visit, "name");
     (void)snprintf(name, sizeof name, DRAFT_PREFIX "%016" PRIx64, token);
     int draft = openat(visit->root, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0660);

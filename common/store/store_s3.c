@@ -1,9 +1,11 @@
-/* A store in a bucket of S3: GetObject, DeleteObject and ListObjectsV2. s3_put.c has PutObject.
+/* A store in a bucket of S3: GetObject, HeadObject, DeleteObject and ListObjectsV2. s3_put.c has PutObject.
  *
  * Callers delete and restore by what they hear here. So "no such object", "too short" and "no more keys" are said only if S3 has said
  * exactly that. Any other answer, such as a proxy's 404 or a body that was cut, is an error of another kind. */
+#include "common/base64.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/reader.h"
 #include "common/store/s3_store_internal.h"
 
 #include <inttypes.h>
@@ -89,6 +91,7 @@ static enum err get_s3_object(struct s3_request *request)
         return store_fail(call->reason, ERR_NOT_FOUND, "there is no object s3://%s/%s", request->place->bucket, request->key);
     if (exchange->status == 416 && !call->is_whole) return store_fail_short(exchange->task);
     if (!err) err = check_object_headers(request);
+    call->facts.is_versioned = exchange->has_version_id; /* not from a PUT, where R2 gives an id though it keeps no versions */
     if (!err && call->is_whole) memcpy(call->version, exchange->etag, sizeof call->version);
     if (err || call->is_whole || call->bytes->size == (size_t)call->size) return err;
     return store_fail(call->reason, ERR_RESET, "%s has sent %zu of %" PRId64 " bytes of %s", request->place->host, call->bytes->size,
@@ -105,6 +108,23 @@ static enum err get_empty_range(struct s3_request *request)
     enum err err = get_s3_object(request);
     store_make_room(request->exchange.task, 0);
     return err == ERR_CORRUPT && is_at_start ? ERR_OK : err;
+}
+
+/* S3 gives the checksum only with the whole object, or with none of it. Whatever goes wrong, the caller just gets no checksum. */
+static void ask_for_checksum(struct s3_store *store, struct store_task *task, void **session)
+{
+    struct s3_request request;
+    char reason[STORE_REASON_MAX];
+    begin_s3_request(&request, store, task, session);
+    request.exchange.method = "HEAD";
+    request.exchange.reason = reason;
+    aws_add_header(&request.exchange, "x-amz-checksum-mode", "ENABLED");
+    if (s3_send(&request) == ERR_OK) {
+        struct reader r = reader_make(base64_decode(&request.arena, BASE64_PADDED, slice_str(request.exchange.crc32c)));
+        task->call.facts.checksum = reader_u32(&r);
+        task->call.facts.has_checksum = reader_done(&r);
+    }
+    end_s3_request(&request);
 }
 
 /* ---- LIST ---------------------------------------------------------------------------------------------------------- */
@@ -203,6 +223,7 @@ static enum err run_in_s3(struct store_backend *backend, struct store_task *task
     else
         err = call->is_whole || call->size > 0 ? get_s3_object(&request) : get_empty_range(&request);
     end_s3_request(&request);
+    if (!err && call->wants_checksum) ask_for_checksum(store, task, session);
     return err;
 }
 
@@ -224,6 +245,7 @@ struct store_backend *store_s3_create(const struct store_options *options, char 
     }
     struct s3_store *store = mem_alloc(sizeof *store);
     store->backend = (struct store_backend){.run = run_in_s3, .end_session = aws_end_session, .destroy = destroy_s3_store};
+    store->conditions = S3_QUOTED_ETAG;
     arena_init(&store->arena, AWS_ARENA_BYTES);
     if (s3_place_find(&store->arena, options, &store->place, reason) != ERR_OK || take_upload_options(store, options, reason) != ERR_OK) {
         destroy_s3_store(&store->backend);

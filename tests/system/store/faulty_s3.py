@@ -2,6 +2,7 @@
 """A small S3 server on loopback that fails as S3 does, when it is told to.
 
     faulty_s3.py FOLDER [--bucket NAME] [--key ID:SECRET] [--tls PEM] [--host IP] [--port PORT] [--no-crc] [--no-md5]
+                 [--versions] [--conditions KIND]
 
 Prints its endpoint (http://127.0.0.1:PORT) and serves until it is ended. It has one bucket, `skiff` unless named, whose objects are the
 files FOLDER/KEY: file://FOLDER is the same store. With --key it checks signatures; without, any key will do. A node needs
@@ -13,10 +14,11 @@ Control requests, with any method:
 
     curl 'ENDPOINT/-/fail?mode=slow_down&verbs=PUT,GET&match=.log&count=3'    adds a fault; the first one that fits a request is used
     curl ENDPOINT/-/heal                                                      ends all faults, and lets go of the requests that hang
-    curl ENDPOINT/-/counts                                                    lines `NAME N`: each verb, each mode, connections, hanging
+    curl ENDPOINT/-/counts                                                    lines `NAME N`: each verb, each mode, connections, hanging,
+                                                                              and the bytes `sent` of objects
 
-    verbs    of PUT, GET, DELETE, LIST (default: all)      count    so many requests (default: until healed)
-    match    a part of the key (default: any)              rate     this share of the requests (default: 1)
+    verbs    of PUT, GET, HEAD, DELETE, LIST (default: all)    count    so many requests (default: until healed)
+    match    a part of the key (default: any)                  rate     this share of the requests (default: 1)
 
     mode=slow_down     503 SlowDown
     mode=error         500 InternalError, or that of status=403&code=AccessDenied
@@ -134,7 +136,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 collections.deque(self.pieces(), 0)
             self.answer(refusal.status, refusal.body, refusal.headers)
 
-    do_GET = do_PUT = do_DELETE = do_POST = serve
+    do_GET = do_HEAD = do_PUT = do_DELETE = do_POST = serve
 
     def serve_object(self, bucket, key):
         verb = "LIST" if self.command == "GET" and not key else self.command
@@ -210,7 +212,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
         self.close_connection |= self.mode == "cut"
-        return size // 2 if self.mode == "cut" else size
+        return 0 if self.command == "HEAD" else size // 2 if self.mode == "cut" else size
 
     def answer(self, status, body=b"", headers=()):
         self.wfile.write(body[:self.begin_answer(status, len(body), dict(headers))])
@@ -226,11 +228,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 raise Refusal(404, "NoSuchKey", "There is no such key.")
             return
         with open(path, "rb") as file:
-            if version != self.server.etag(hashlib.md5(file.read())) or self.server.conditions == "never match":
-                raise Refusal(412, "PreconditionFailed")
+            etag = self.server.etag(hashlib.md5(file.read()))
+        if version != (etag.strip('"') if self.server.conditions == "bare" else etag) or self.server.conditions == "never match":
+            raise Refusal(412, "PreconditionFailed")
 
     def serve_put(self, path, fault):
-        expected, crc = self.server.checks_crc and self.headers.get("x-amz-checksum-crc32c"), Crc32c()
+        told = self.headers.get("x-amz-checksum-crc32c")
+        if told and self.server.crc_refusal:
+            raise Refusal(*self.server.crc_refusal)
+        expected, crc = self.server.checks_crc and told, Crc32c()
+        echo = {"x-amz-checksum-crc32c": told} if expected or told and self.server.repeats_crc else {}
         expected_md5, md5 = self.server.checks_md5 and self.headers.get("content-md5"), hashlib.md5()
         with tempfile.NamedTemporaryFile(prefix=DRAFT, dir=self.server.folder, delete=False) as draft:
             try:
@@ -251,10 +258,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                     self.check_condition(path)
                     os.makedirs(os.path.dirname(path), exist_ok=True)
                     os.rename(draft.name, path)
+                    self.server.checksums[path] = echo
             finally:
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(draft.name)
-        echo = {"x-amz-checksum-crc32c": expected} if expected else {}
         self.answer(200, headers={"ETag": self.server.etag(md5), **echo})
 
     def serve_get(self, path, _):
@@ -271,11 +278,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, headers = (206, {"Content-Range": f"bytes {first}-{end - 1}/{total}"}) if wanted else (200, {})
             if total <= PIECE:
                 headers["ETag"] = self.server.etag(hashlib.md5(file.read()))
+            if self.server.version_id:
+                headers["x-amz-version-id"] = self.server.version_id
+            if self.headers.get("x-amz-checksum-mode") == "ENABLED" and not wanted:
+                headers.update(self.server.checksums.get(path, {}))
             size = self.begin_answer(status, end - first, headers)
+            self.server.count("sent", size)
             for at in range(0, size, PIECE):
                 data = os.pread(file.fileno(), min(PIECE, size - at), first + at)
                 half = len(data) // 2
                 self.wfile.write(data[:half] + flipped(data[half:]) if self.mode == "wrong_bytes" and at == 0 else data)
+
+    serve_head = serve_get
 
     def serve_delete(self, path, _):
         with self.server.lock, contextlib.suppress(OSError):
@@ -302,7 +316,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Server(http.server.ThreadingHTTPServer):
     """A test that imports this may change `keys` (id: (secret, token)), `region`, `clock_ahead_s`, `page_keys`, `checks_crc`,
-    `checks_md5`, `encrypts` (no ETag is an MD5) and `conditions` (of PUTs: "obeyed", "ignored", "refused" or "never match")."""
+    `repeats_crc` (also unchecked), `crc_refusal` (status, code), `checks_md5`, `encrypts` (no ETag is an MD5), `version_id` (of GETs) and
+    `conditions` (of PUTs: "obeyed", "ignored", "refused", "bare" for ETags without quotes, or "never match")."""
     request_queue_size = 256
 
     def __init__(self, folder, bucket="skiff", tls=None, port=0, host="127.0.0.1"):
@@ -310,8 +325,9 @@ class Server(http.server.ThreadingHTTPServer):
         self.folder, self.bucket = os.path.abspath(folder), bucket
         self.keys, self.region, self.clock_ahead_s, self.page_keys, self.checks_crc = {}, "us-east-1", 0, 1000, True
         self.checks_md5, self.encrypts, self.conditions = True, False, "obeyed"
+        self.repeats_crc, self.crc_refusal, self.version_id, self.checksums = False, None, None, {}
         self.lock, self.faults, self.healed = threading.RLock(), [], threading.Event()
-        self.counts = dict.fromkeys(("PUT", "GET", "DELETE", "LIST", "connections", "hanging") + MODES, 0)
+        self.counts = dict.fromkeys(("PUT", "GET", "HEAD", "DELETE", "LIST", "connections", "hanging", "sent") + MODES, 0)
         self.endpoint = f"{'https' if tls else 'http'}://{host}:{self.server_port}"
         os.makedirs(self.folder, exist_ok=True)
         if tls:
@@ -372,9 +388,12 @@ def main():
     parser.add_argument("--port", type=int, default=0)
     parser.add_argument("--no-crc", action="store_true", help="ignore the CRC of PUTs, as many stores do; it is faster, too")
     parser.add_argument("--no-md5", action="store_true", help="ignore Content-MD5")
+    parser.add_argument("--versions", action="store_true", help="answer as a bucket that keeps versions")
+    parser.add_argument("--conditions", default="obeyed")
     options = parser.parse_args()
     server = Server(options.folder, options.bucket, options.tls, options.port, options.host)
     server.checks_crc, server.checks_md5 = not options.no_crc, not options.no_md5
+    server.version_id, server.conditions = "1" if options.versions else None, options.conditions
     if options.key:
         key_id, _, secret = options.key.partition(":")
         server.keys[key_id] = (secret, None)

@@ -100,6 +100,22 @@ def check_damaged_uploads(kit, relay):
     relay.left = 0
 
 
+def check_facts(kit, port, verifies):
+    store = kit.store("s3://facts", AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}", **KEYS)
+    assert ask_server(kit, port, "facts", "-X", "PUT").returncode == 0
+    store.expect("probe p x", "CORRUPT" if verifies else "OK")
+    crc = store.expect("put k old")
+    store.expect("checksum k", crc + "$" if verifies else "OK none$")
+    for call in ("get k", "facts", "replace k new", "facts"):
+        store.expect(call, "OK$" if call == "facts" else "OK")
+    for status, expected in (("Enabled", "OK versions$"), ("Suspended", "OK$")):
+        setting = f"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>"
+        assert ask_server(kit, port, "facts?versioning=", "-T", kit.write("setting", setting)).returncode == 0
+        store.expect(f"put k {status}")
+        store.expect("get k")
+        store.expect("facts", expected)
+
+
 def check_cluster(kit, relay):
     """The records of any_s3.sh are mostly zeros, so the damage hits segments."""
     relay.text, relay.left = b"0" * 150, 2
@@ -110,9 +126,10 @@ def check_cluster(kit, relay):
     assert relay.left == 0
 
 
-def check_store(kit, port, differences=()):
+def check_store(kit, port, differences=(), verifies=True):
     wait_until(lambda: has_made_bucket(kit, port), 120)
     kit.check_contract("s3://skiff/contract", differences, AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}", CK_DEFAULT_TIMEOUT="120", **KEYS)
+    check_facts(kit, port, verifies)
     relay = kit.serve(Relay(port))
     check_damaged_uploads(kit, relay)
     check_cluster(kit, relay)
@@ -124,7 +141,7 @@ def test_seaweedfs(kit):
     s3 = ["-s3", f"-s3.port={port}", f"-s3.port.grpc={free_port()}"]
     start_server(kit, "weed", ["server", f"-dir={kit.folder}", "-ip=127.0.0.1", "-master.telemetry=false", *volumes, *s3], **KEYS)
     # It answers the GET of a folder, and lists "a/b" before "a-b". No key of Skiff's is a folder, or continues a folder's name so.
-    check_store(kit, port, ("an_object_is_stored_replaced_and_deleted", "keys_are_listed_in_byte_order"))
+    check_store(kit, port, ("an_object_is_stored_replaced_and_deleted", "keys_are_listed_in_byte_order"), verifies=False)
 
 
 def start_minio(kit, **variables):

@@ -6,6 +6,8 @@
  *   put KEY TEXT     get KEY [POSITION SIZE]     delete KEY     list PREFIX [AFTER]     (`more` ends a list that goes on)
  *   create KEY TEXT     replace KEY TEXT     a put if there is no such object, or if it is as the last get has found it
  *   upload KEY FILE [CRC]    download KEY SIZE PIECE-SIZE       the CRC in place of the bytes
+ *   probe KEY TEXT   a put with a wrong checksum      checksum KEY     the one that the store keeps, or `none`
+ *   facts            what the last call has learnt: `versions`, `no-conditions`
  *   &put ...         begins any call in the background queue, and does not wait for it
  *   cancel           all of those
  *   place            where the objects of S3 are, and STS; asks nobody */
@@ -25,6 +27,7 @@ struct driver {
     struct rig_call background[BACKGROUND_MAX];
     size_t background_count;
     char version[STORE_VERSION_MAX]; /* from the last get */
+    struct store_facts facts;
 };
 
 static const char *const ERR_NAMES[] = {
@@ -56,10 +59,10 @@ static uint32_t crc_of_file(struct env *env, struct env_piece whole)
 
 static struct store_call parse_call(struct env *env, const char *verb, const char *first, const char *second)
 {
-    struct store_call call = {.verb = STORE_PUT};
+    struct store_call call = {.verb = STORE_PUT, .is_probe = strcmp(verb, "probe") == 0};
     if (strcmp(verb, "create") == 0) call.condition = STORE_IF_ABSENT;
     if (strcmp(verb, "replace") == 0) call.condition = STORE_IF_UNCHANGED;
-    if (strcmp(verb, "put") == 0 || call.condition != STORE_ALWAYS) {
+    if (strcmp(verb, "put") == 0 || call.is_probe || call.condition != STORE_ALWAYS) {
         call.body = env_piece_buf(buf_copy(slice_str(first)));
         call.crc = crc32c(slice_str(first));
     } else if (strcmp(verb, "upload") == 0) {
@@ -70,6 +73,8 @@ static struct store_call parse_call(struct env *env, const char *verb, const cha
     } else if (strcmp(verb, "get") == 0) {
         call = (struct store_call){.verb = STORE_GET, .is_whole = true, .size = 1 << 20};
         if (*first) call = (struct store_call){.verb = STORE_GET, .position = number_in(first), .size = number_in(second)};
+    } else if (strcmp(verb, "checksum") == 0) {
+        call = (struct store_call){.verb = STORE_GET, .wants_checksum = true};
     } else {
         ASSERT(strcmp(verb, "list") == 0 || strcmp(verb, "delete") == 0);
         call.verb = verb[0] == 'l' ? STORE_LIST : STORE_DELETE;
@@ -84,6 +89,7 @@ static void print_answer(struct rig_call *made)
     printf("%s %s", ERR_NAMES[made->err], call->reason);
     for (size_t i = 0; call->bytes && i < call->bytes->size; i++) putchar(call->bytes->data[i] == '\n' ? ' ' : call->bytes->data[i]);
     if (call->verb == STORE_PUT && !made->err) printf("%u", call->crc);
+    if (call->wants_checksum && !made->err) printf(call->facts.has_checksum ? "%u" : "none", call->facts.checksum);
     puts(call->has_more ? "more" : "");
     buf_unref(call->bytes);
 }
@@ -100,6 +106,7 @@ static void run_call(struct driver *driver, const char *const *words)
     buf_unref(call.body.buf);
     env_file_unref(call.body.file);
     if (is_awaited) (void)rig_await(made);
+    if (is_awaited) driver->facts = made->call.facts;
     if (is_awaited && call.verb == STORE_GET) memcpy(driver->version, made->call.version, sizeof driver->version);
     if (is_awaited)
         print_answer(made);
@@ -153,6 +160,8 @@ static void run_line(struct driver *driver, char *line)
     } else if (strcmp(words[0], "cancel") == 0) {
         cancel_background(driver);
         puts("OK");
+    } else if (strcmp(words[0], "facts") == 0) {
+        printf("OK%s%s\n", driver->facts.is_versioned ? " versions" : "", driver->facts.lacks_conditions ? " no-conditions" : "");
     } else if (strcmp(words[0], "place") == 0) {
         print_place(&driver->options);
     } else {

@@ -43,6 +43,7 @@ def test_nothing_stays_of_deleted_and_failed_objects(kit):
     assert os.listdir(f"{kit.folder}/a") == ["d"]
     store.expect("put a/d/e x", "IO")
     store.expect(f"upload f/g {__file__} 1", "CORRUPT")
+    store.expect("probe p x", "INVALID")
     store.expect("delete a/d")
     assert os.listdir(kit.folder) == []
 
@@ -186,7 +187,68 @@ def test_a_store_without_conditional_writes_gets_plain_ones(kit):
         store = kit.store_at(s3.endpoint)
         for call in (f"create k{number} old", f"get k{number}", f"replace k{number} new"):
             store.expect(call)
+        store.expect("facts", "OK no-conditions$")
         store.expect(f"get k{number}", "OK new$")
+
+
+def test_conditions_are_probed_once_and_sent_as_the_store_wants_them(kit):
+    s3 = kit.s3()
+    for s3.conditions in ("obeyed", "bare"):
+        store = kit.store_at(s3.endpoint)
+        for call in ("put k old", "get k", "replace k new"):
+            store.expect(call)
+        store.expect("facts", "OK$")
+        store.expect("replace k stale", "STALE")
+        store.expect("get k", "OK new$")
+        before = s3.counts["PUT"]
+        store.expect("replace k newer")
+        assert s3.counts["PUT"] == before + 1
+
+
+def test_a_store_that_refuses_the_crc_header_gets_md5_and_keeps_its_conditions(kit):
+    s3 = kit.s3()
+    for number, s3.crc_refusal in enumerate(((400, "InvalidArgument"), (501, "NotImplemented"))):
+        store = kit.store_at(s3.endpoint)
+        store.expect("probe p x", "IO")
+        store.expect(f"create k{number} old")
+        store.expect(f"create k{number} other", "STALE")
+        s3.fail(mode="wrong_bytes", verbs="PUT", count=1)
+        store.expect(f"put k{number} other", "IO .*BadDigest")
+        store.expect(f"get k{number}", "OK old$")
+
+
+def test_a_store_that_verifies_refuses_a_probe_and_gives_checksums(kit):
+    s3 = kit.s3()
+    store = kit.store_at(s3.endpoint)
+    s3.fail(mode="error", status=400, code="InvalidArgument", count=2)
+    store.expect("put k 0123456789", "IO")  # MD5 has not helped, so it is not kept
+    store.expect("probe p x", "CORRUPT")
+    store.expect("checksum k", "NOT_FOUND")
+    crc = store.expect("put k 0123456789")
+    store.expect("checksum k", crc + "$")
+    store.expect("list", "OK k$")
+    s3.fail(mode="error", verbs="HEAD")
+    store.expect("checksum k", "OK none$")
+
+
+def test_a_store_that_only_repeats_the_crc_takes_a_probe_and_then_gets_md5(kit):
+    s3 = kit.s3()
+    s3.checks_crc, s3.repeats_crc = False, True
+    store = kit.store_at(s3.endpoint)
+    for _ in range(2):
+        store.expect("probe p x")
+    assert s3.counts["PUT"] == 1
+    s3.fail(mode="wrong_bytes", verbs="PUT", count=1)
+    store.expect("put k 0123456789", "IO .*BadDigest")
+
+
+def test_a_read_tells_whether_the_bucket_keeps_versions(kit):
+    s3 = kit.s3()
+    store = kit.store_at(s3.endpoint)
+    store.expect("put k x")
+    for s3.version_id, expected in ((None, "OK$"), ("3HL4kqtJ", "OK versions$"), ("null", "OK$")):
+        store.expect("get k")
+        store.expect("facts", expected)
 
 
 def test_a_refusal_says_what_to_do(kit):
