@@ -93,6 +93,7 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_is_short_of_space = activity.is_filling;
     response->skiff_store_failing_seconds = activity.store_failing_s;
     response->skiff_store_access = (int32_t)activity.store_access;
+    response->skiff_store_traits = activity.store_traits;
     response->skiff_store_generation = call->dispatch->image->store_owner.generation;
     response->skiff_stuck_transactions = (int32_t)hanging_watch_count(call->dispatch->hanging);
 

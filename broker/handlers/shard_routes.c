@@ -304,6 +304,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
     into->skiff_bytes_out += from->skiff_bytes_out;
     into->skiff_store_failing_seconds = max_i32(into->skiff_store_failing_seconds, from->skiff_store_failing_seconds);
     into->skiff_store_access = max_i32(into->skiff_store_access, from->skiff_store_access);
+    into->skiff_store_traits |= from->skiff_store_traits;
     into->skiff_stalled_log_dirs = max_i32(into->skiff_stalled_log_dirs, from->skiff_stalled_log_dirs);
     into->skiff_is_short_of_space |= from->skiff_is_short_of_space;
     into->skiff_damaged_replicas += from->skiff_damaged_replicas;

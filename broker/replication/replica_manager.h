@@ -432,6 +432,7 @@ struct replica_activity {
     bool is_filling;         /* log_dir_is_filling() of any directory */
     int32_t store_failing_s; /* for how long calls to the object store have kept failing */
     enum store_access store_access;
+    int32_t store_traits; /* bits of enum store_trait */
 };
 struct replica_activity replica_manager_activity(const struct replica_manager *manager);
 /* idle: replicas that do not yet have the role that metadata gives them. offline: replicas in failed log directories. */

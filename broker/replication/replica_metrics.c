@@ -211,6 +211,7 @@ struct replica_activity replica_manager_activity(const struct replica_manager *m
                                      .is_filling = disks_is_any_filling(m->disks),
                                      .store_failing_s = tiers_failing_s(m->tiers),
                                      .store_access = tiers_store_access(m->tiers),
+                                     .store_traits = tiers_store_traits(m->tiers),
                                      .median_flush_us = (int64_t)histogram_quantile_us(disks_flushes(m->disks), 0.5, env_now_us(m->env))};
 }
 

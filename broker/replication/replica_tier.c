@@ -42,6 +42,16 @@ void tiers_report(struct tiers *tiers, const char *subject, const char *reason)
                      reason);
 }
 
+void tiers_note_trait(struct tiers *tiers, enum store_trait trait, bool has_it)
+{
+    struct store_trait_words words = store_trait_words(trait);
+    int32_t bit = (int32_t)trait;
+    if (has_it && !(tiers->traits & bit)) log_line(env_logger(tiers->manager->env), LOG_WARN, "tier", "%s; %s", words.text, words.cure);
+    tiers->traits = has_it ? tiers->traits | bit : tiers->traits & ~bit;
+}
+
+int32_t tiers_store_traits(const struct tiers *tiers) { return tiers->traits; }
+
 int64_t tier_backoff_us(uint32_t failures) { return backoff_after(BACKOFF_US, failures); }
 
 static void wake_readers(const struct replica *replica)

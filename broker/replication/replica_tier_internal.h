@@ -29,6 +29,7 @@ void tiers_configure(struct tiers *tiers);
 void tiers_on_metadata(struct tiers *tiers);
 /* Only the first shard tells. */
 enum store_access tiers_store_access(const struct tiers *tiers);
+int32_t tiers_store_traits(const struct tiers *tiers);
 void tiers_measure(const struct tiers *tiers, struct metrics *metrics);
 /* For how many seconds errors have followed each other without a long pause; 0: there was none lately. */
 int32_t tiers_failing_s(const struct tiers *tiers);

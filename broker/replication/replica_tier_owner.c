@@ -137,6 +137,7 @@ static void on_owner_written(struct store_call *call, enum err err, int64_t now_
 {
     struct tier_owner *owner = CONTAINER_OF(call, struct tier_owner, call);
     (void)now_us;
+    if (!err) tiers_note_trait(owner->tiers, STORE_LACKS_CONDITIONS, call->facts.lacks_conditions);
     if (!err)
         read_owner_soon(owner);
     else if (err == ERR_STALE)
@@ -289,6 +290,7 @@ static void on_owner_read(struct store_call *call, enum err err, int64_t now_us)
         on_owner_call_failed(owner);
         return;
     }
+    if (!err && is_on_first_shard(owner)) tiers_note_trait(owner->tiers, STORE_KEEPS_VERSIONS, call->facts.is_versioned);
     facts->read = is_absent ? OWNER_ABSENT : err ? OWNER_DAMAGED : take_owner_object(owner, buf_slice(call->bytes), now_us);
     memcpy(owner->version, call->version, sizeof owner->version);
     buf_unref(call->bytes);

@@ -28,6 +28,7 @@ struct tiers {
     uint64_t copied_bytes, errors;
     int64_t failing_since_us, failed_us; /* the first and the last one of the latest run of errors */
     struct log_limit error_limit;
+    int32_t traits; /* bits of enum store_trait */
 };
 
 /* A manifest in memory. */
@@ -78,6 +79,8 @@ NODISCARD bool held_manifest_decode(struct held_manifest *held, struct tier_name
 void held_manifest_clear(struct held_manifest *held);
 /* Counts and logs an error. `subject` is a key or a partition. */
 void tiers_report(struct tiers *tiers, const char *subject, const char *reason);
+/* Logs a trait when it appears. */
+void tiers_note_trait(struct tiers *tiers, enum store_trait trait, bool has_it);
 int64_t tier_backoff_us(uint32_t failures);
 
 /* ---- replica_tier_seed.c ---- */

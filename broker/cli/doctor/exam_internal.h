@@ -40,6 +40,7 @@ struct exam {
     struct slice version; /* of the first node that has told one */
     int32_t version_node;
     struct store_report *store_reports;
+    int32_t store_traits; /* that any broker has found */
 };
 
 /* `cure` is NULL with FINDING_OK. */
@@ -54,7 +55,7 @@ void exam_machine(struct exam *exam, const struct client_node *node);
 /* Only the last two. `facts` may be NULL. */
 void exam_config(struct exam *exam, int32_t node, const struct api_versions_response *facts);
 /* Keeps a broker's report for exam_store(), which checks that all see one object store, and that it is this cluster's. */
-void exam_note_store(struct exam *exam, int32_t node, int32_t access);
+void exam_note_store(struct exam *exam, int32_t node, const struct api_versions_response *facts);
 void exam_store(struct exam *exam);
 /* Nodes that are down, the quorum, the partitions and the groups. */
 void exam_cluster(struct exam *exam);

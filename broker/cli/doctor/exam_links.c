@@ -19,6 +19,7 @@ static const struct {
     {"port", "docs/operate/security.md#set-up-a-secure-node"},
     {"faults", "docs/use/faults.md#access"},
     {"store-owner", "docs/operate/tiered-storage.md#who-owns-the-store"},
+    {"store-versions,store-conditions,store-checksums", "docs/operate/tiered-storage.md#what-a-bucket-may-lack"},
     {"offline", "docs/operate/runbook.md#skiffpartitionsoffline"},
     {"under-min-isr", "docs/operate/runbook.md#skiffunderminisr"},
     {"under-replicated", "docs/operate/runbook.md#skiffunderreplicated"},

@@ -187,5 +187,5 @@ void exam_machine(struct exam *exam, const struct client_node *node)
     examine_disks(exam, node->id, facts, dirs);
     examine_records(exam, node->id, facts);
     exam_config(exam, node->id, facts);
-    exam_note_store(exam, node->id, facts->skiff_store_access);
+    exam_note_store(exam, node->id, facts);
 }

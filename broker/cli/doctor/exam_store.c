@@ -1,14 +1,16 @@
-/* Whether all brokers see one object store, and whether that is this cluster's. */
+/* Whether all brokers see one object store, whether that is this cluster's, and what is amiss with it. */
 #include "broker/cli/doctor/exam_internal.h"
+#include "proto/codec.h"
 
 #define SAME_PLACE "give it the remote.log.storage settings of the other nodes, mount the directory if it is one, and restart it"
 
-void exam_note_store(struct exam *exam, int32_t node, int32_t access)
+void exam_note_store(struct exam *exam, int32_t node, const struct api_versions_response *facts)
 {
     struct store_report **end = &exam->store_reports;
     while (*end) end = &(*end)->next;
     *end = arena_alloc(client_arena(exam->client), sizeof **end);
-    **end = (struct store_report){.node = node, .access = store_access_of(access)};
+    **end = (struct store_report){.node = node, .access = store_access_of(facts->skiff_store_access)};
+    exam->store_traits |= facts->skiff_store_traits;
 }
 
 /* For a cluster of which no broker sees its own store. */
@@ -47,4 +49,8 @@ void exam_store(struct exam *exam)
         examine_store_report(exam, report, owner_count > 0);
     if (count > 0 && owner_count == count)
         exam_add(exam, FINDING_OK, "store-owner", EXAM_NO_NODE, "all brokers see the same object store, and it is this cluster's", NULL);
+    for (int32_t bit = 1; bit < STORE_TRAITS_END; bit <<= 1) {
+        struct store_trait_words words = store_trait_words((enum store_trait)bit);
+        if (exam->store_traits & bit) exam_add(exam, FINDING_WARNING, words.check, EXAM_NO_NODE, words.text, words.cure);
+    }
 }
