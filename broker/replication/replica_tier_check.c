@@ -1,8 +1,13 @@
-/* O-SEEN. A replica drops local records only after it has itself read them from its store, with the right checksums. The metadata only
- * says that one leader was once told so by its own store, which may be another place, or may have lost or damaged them since. */
+/* O-SEEN. A replica drops local records only after it has itself seen them in its store. The metadata only says that one leader was once
+ * told so by its own store, which may be another place, or may have lost or damaged them since.
+ *
+ * If the store has verified a segment's checksum and still has the right one, a chunk counts when the local batches have the chunk's
+ * checksum. Every other chunk is downloaded. */
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/tier_internal.h"
+#include "broker/storage/tier/tier_sum.h"
 #include "common/checked.h"
+#include "common/crc32c.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -20,6 +25,11 @@ struct tier_check {
     const Skiff__TierIndex *index; /* of that segment, in `arena`, while its chunks are read */
     struct arena arena;
     size_t chunk;
+    bool has_right_checksum; /* the store, of that segment */
+    struct tier_sum sum;     /* of the local batches of that chunk */
+    /* The last chunk that the local batches have matched. Its first ones may be deleted when the others are due. */
+    uint64_t matched_token;
+    int64_t matched_end;
     struct store_call call;
     uint32_t failures, misses; /* in a row */
     struct env_timer again;
@@ -38,6 +48,7 @@ void tier_check_destroy(struct replica_tier *tier)
     struct tier_check *check = tier->check;
     if (!check) return;
     store_cancel(tier->tiers->store, &check->call);
+    tier_sum_cancel(&check->sum);
     env_timer_clear(check_env(check), &check->again);
     forget_checked_index(check);
     mem_free(check);
@@ -91,24 +102,16 @@ static void note_found_end(struct tier_check *check, int64_t end, int64_t now_us
     check->found_us = now_us;
 }
 
-static void read_next_chunk(struct tier_check *check);
+static void check_next_chunk(struct tier_check *check);
 
-static void on_checked_chunk(struct store_call *call, enum err err, int64_t now_us)
+static void on_chunk_found(struct tier_check *check, int64_t now_us)
 {
-    struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
     const Skiff__TierChunk *chunk = check->index->chunks[check->chunk];
-    buf_unref(call->bytes);
-    call->bytes = NULL;
-    if (!err && call->crc != chunk->crc && !MUTANT("tier_drops_for_damaged_copy")) err = fail_as_damaged(call);
-    if (err) {
-        on_check_failed(check, err, now_us);
-        return;
-    }
     bool is_last = ++check->chunk == check->index->n_chunks || chunk->end >= check->segment.end;
     int64_t end = is_last ? check->segment.end : max_i64(chunk->end, check->found_end);
     note_found_end(check, end, now_us);
     if (!is_last && check->found_end == end && end < check->wanted_end) {
-        read_next_chunk(check);
+        check_next_chunk(check);
         return;
     }
     forget_checked_index(check);
@@ -116,10 +119,85 @@ static void on_checked_chunk(struct store_call *call, enum err err, int64_t now_
     tell_check_result(check);
 }
 
-static void read_next_chunk(struct tier_check *check)
+static void on_checked_chunk(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
+    buf_unref(call->bytes);
+    call->bytes = NULL;
+    if (!err && call->crc != check->index->chunks[check->chunk]->crc && !MUTANT("tier_drops_for_damaged_copy")) err = fail_as_damaged(call);
+    if (err)
+        on_check_failed(check, err, now_us);
+    else
+        on_chunk_found(check, now_us);
+}
+
+static void download_chunk(struct tier_check *check)
 {
     const Skiff__TierChunk *chunk = check->index->chunks[check->chunk];
     read_for_check(check, TIER_LOG, (struct store_call){.position = chunk->position, .size = chunk->bytes, .done = on_checked_chunk});
+}
+
+/* If the disk fails, the check may be gone afterwards. */
+static void sum_local_batches(struct tier_check *check)
+{
+    const struct replica *replica = check->tier->replica;
+    struct plog *log = replica->partition.role == PARTITION_OFFLINE ? NULL : replica_used_log(replica);
+    if (log && tier_sum_step(&check->sum, check_env(check), log, replica->partition.high_watermark)) return;
+    download_chunk(check);
+    if (log && plog_is_failed(log)) disk_log_on_error(replica->disk, "reading a segment", ERR_IO);
+}
+
+static void on_local_sum(struct tier_sum *sum, enum err err, int64_t now_us)
+{
+    struct tier_check *check = CONTAINER_OF(sum, struct tier_check, sum);
+    const Skiff__TierChunk *chunk = check->index->chunks[check->chunk];
+    if (!err && sum->offset < sum->end) {
+        sum_local_batches(check);
+    } else if (err || sum->bytes != chunk->bytes || sum->crc != chunk->crc) {
+        download_chunk(check);
+    } else {
+        env_mark(check_env(check), "a chunk was found without a download");
+        check->matched_token = check->segment.token;
+        check->matched_end = chunk->end;
+        on_chunk_found(check, now_us);
+    }
+}
+
+static void check_next_chunk(struct tier_check *check)
+{
+    Skiff__TierChunk *const *chunk = &check->index->chunks[check->chunk];
+    if (!check->has_right_checksum) {
+        download_chunk(check);
+    } else if (check->matched_token == check->segment.token && check->matched_end == chunk[0]->end) {
+        on_chunk_found(check, env_now_us(check_env(check)));
+    } else {
+        int64_t from = check->chunk > 0 ? chunk[-1]->end : check->segment.base_offset;
+        check->sum = (struct tier_sum){.offset = from, .end = chunk[0]->end, .done = on_local_sum};
+        sum_local_batches(check);
+    }
+}
+
+static void on_stored_checksum(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_check *check = CONTAINER_OF(call, struct tier_check, call);
+    uint32_t crc = 0;
+    buf_unref(call->bytes);
+    call->bytes = NULL;
+    if (err) {
+        on_check_failed(check, err, now_us);
+        return;
+    }
+    for (size_t i = 0; i < check->index->n_chunks; i++)
+        crc = crc32c_combine(crc, check->index->chunks[i]->crc, (size_t)check->index->chunks[i]->bytes);
+    check->has_right_checksum = call->facts.has_checksum && (call->facts.checksum == crc || MUTANT("tier_ignores_stored_checksum"));
+    check_next_chunk(check);
+}
+
+/* The last byte shows that the object can be read, which an archived one cannot. */
+static void read_stored_checksum(struct tier_check *check)
+{
+    struct store_call call = {.position = check->segment.bytes - 1, .size = 1, .wants_checksum = true, .done = on_stored_checksum};
+    read_for_check(check, TIER_LOG, call);
 }
 
 static void on_checked_index(struct store_call *call, enum err err, int64_t now_us)
@@ -138,7 +216,11 @@ static void on_checked_index(struct store_call *call, enum err err, int64_t now_
     }
     check->chunk = 0;
     while (check->chunk + 1 < check->index->n_chunks && check->index->chunks[check->chunk]->end <= check->found_end) check->chunk++;
-    read_next_chunk(check);
+    check->has_right_checksum = false;
+    if (check->index->is_verified)
+        read_stored_checksum(check);
+    else
+        download_chunk(check);
 }
 
 /* Whether the manifest skips local records that compaction cannot have removed: a leader had lost them before it copied them. `next` is the
@@ -205,7 +287,7 @@ enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t e
     }
     struct tier_check *check = tier->check;
     check->wanted_end = end;
-    if (!check->call.internal && !heap_is_linked(&check->again.node)) {
+    if (!check->call.internal && !check->sum.step && !heap_is_linked(&check->again.node)) {
         if (check->failures == 0) check->found_end = found_end; /* otherwise only the chunk that failed is tried again */
         go_on_checking(check);
     }

@@ -6,6 +6,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
+#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -182,7 +183,29 @@ void tier_job_store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegme
 
 /* ---- TIER_JOB_COPY ---- */
 
-static struct buf *encode_tier_index(const struct plog_export *export)
+/* A probe that fails is not repeated: that costs only a download, and the upload meets and reports what is wrong with the store. */
+static void on_store_probed(struct store_call *call, enum err err, int64_t now_us)
+{
+    struct tier_job *job = CONTAINER_OF(call, struct tier_job, call);
+    (void)now_us;
+    job->is_verified = err == ERR_CORRUPT || MUTANT("tier_believes_any_store");
+    if (!err || err == ERR_CORRUPT) tiers_note_trait(tier_of_job(job)->tiers, STORE_LACKS_CHECKSUMS, !err);
+    job->then(job);
+}
+
+/* O-SEEN. A store can be upgraded or replaced, so what counts is how it behaved when it took the segment. */
+static void probe_store(struct tier_job *job, tier_step_fn *then)
+{
+    struct buf *body = buf_copy(SLICE_LITERAL("Skiff sends this with a wrong checksum.\n"));
+    job->call = (struct store_call){
+        .verb = STORE_PUT, .is_probe = true, .body = env_piece_buf(body), .crc = crc32c(buf_slice(body)), .done = on_store_probed};
+    job->then = then;
+    tier_probe_key(tier_place_of(tier_of_job(job)).cluster_id, job->call.key);
+    store_begin(tier_of_job(job)->tiers->store, &job->call);
+    buf_unref(body);
+}
+
+static struct buf *encode_tier_index(const struct plog_export *export, bool is_verified)
 {
     Skiff__TierIndex index = SKIFF__TIER_INDEX__INIT;
     struct arena arena;
@@ -204,6 +227,7 @@ static struct buf *encode_tier_index(const struct plog_export *export)
         skiff__tier_aborted__init(to);
         to->producer_id = from->producer_id, to->first_offset = from->first_offset, to->marker_offset = from->marker_offset;
     }
+    index.is_verified = is_verified;
     struct buf *encoded = tier_encode(&index.base);
     arena_deinit(&arena);
     return encoded;
@@ -225,11 +249,25 @@ static void on_index_stored(struct tier_job *job)
     put_tier_bytes(job, tier_object_of(&job->segment, TIER_SNAPSHOT), snapshot, on_segment_stored);
 }
 
-static void on_batches_stored(struct tier_job *job)
+static void put_tier_index(struct tier_job *job)
 {
-    struct buf *index = encode_tier_index(job->export);
+    struct buf *index = encode_tier_index(job->export, job->is_verified);
     job->segment.index_bytes = (int64_t)index->size;
     put_tier_bytes(job, tier_object_of(&job->segment, TIER_INDEX), index, on_index_stored);
+}
+
+static void on_batches_stored(struct tier_job *job)
+{
+    if (job->is_verified ? !MUTANT("tier_probes_only_before") : MUTANT("tier_probes_only_after"))
+        probe_store(job, put_tier_index);
+    else
+        put_tier_index(job);
+}
+
+static void put_tier_batches(struct tier_job *job)
+{
+    tier_job_call(job, (struct store_call){.verb = STORE_PUT, .body = job->export->batches, .crc = job->export->crc},
+                  tier_object_of(&job->segment, TIER_LOG), on_batches_stored);
 }
 
 /* Local copies will be deleted, so damage must be repaired first. */
@@ -264,8 +302,10 @@ static void on_exported(void *user, enum err err, int64_t now_us)
     segment->bytes = export->batches.length;
     for (size_t i = 0; i < export->chunk_count; i++)
         segment->max_timestamp_ms = max_i64(segment->max_timestamp_ms, export->chunks[i].max_timestamp_ms);
-    tier_job_call(job, (struct store_call){.verb = STORE_PUT, .body = export->batches, .crc = export->crc},
-                  tier_object_of(segment, TIER_LOG), on_batches_stored);
+    if (image_feature_level(tier_of_job(job)->tiers->manager->image, FEATURE_SKIFF) >= SKIFF_LEVEL_STORE_PROBES)
+        probe_store(job, put_tier_batches);
+    else
+        put_tier_batches(job);
 }
 
 static void begin_segment_copy(struct tier_job *job, int64_t from)

@@ -27,6 +27,7 @@ struct tier_job {
     struct removal_permit permit; /* for the garbage */
     struct plog_export *export;
     Skiff__TierSegment segment;
+    bool is_verified;        /* the store has refused each probe so far */
     bool is_list_denied;     /* `listed` says nothing about what the store lacks */
     bool is_store_ahead;     /* it has a newer manifest that is not from before `skiff recover` */
     struct tier_found found; /* for a new manifest, from the objects before listed_at */

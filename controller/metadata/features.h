@@ -18,6 +18,7 @@
 #define SKIFF_LEVEL_SCHEMA_CHECK  8 /* leaders check records against their schemas */
 #define SKIFF_LEVEL_LEADER_ACKS   9 /* the metadata says which leaders acknowledge acks=1 alone */
 #define SKIFF_LEVEL_LONGEST_LOG   9 /* elections from the ELR wait for the logs of crashed replicas */
+#define SKIFF_LEVEL_STORE_PROBES  9 /* the index of a tiered segment says whether the store has verified its checksum */
 #define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

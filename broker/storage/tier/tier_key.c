@@ -35,6 +35,11 @@ void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX])
     (void)snprintf(key, STORE_KEY_MAX, "%s/owner", tier_cluster_folder(cluster_id).name);
 }
 
+void tier_probe_key(const char *cluster_id, char key[static STORE_KEY_MAX])
+{
+    (void)snprintf(key, STORE_KEY_MAX, "%s/probe", tier_cluster_folder(cluster_id).name);
+}
+
 void tier_topics_prefix(const char *cluster_id, char key[static STORE_KEY_MAX])
 {
     (void)snprintf(key, STORE_KEY_MAX, "%s/topics/", tier_cluster_folder(cluster_id).name);

@@ -36,6 +36,8 @@ struct tier_folder tier_cluster_folder(const char *cluster_id);
 
 /* CLUSTER/owner. Unlike the others, this object is replaced. */
 void tier_owner_key(const char *cluster_id, char key[static STORE_KEY_MAX]);
+/* CLUSTER/probe, which is written with a wrong checksum and never read. */
+void tier_probe_key(const char *cluster_id, char key[static STORE_KEY_MAX]);
 /* CLUSTER/topics/ */
 void tier_topics_prefix(const char *cluster_id, char key[static STORE_KEY_MAX]);
 /* Both end with '/'. */

@@ -5,6 +5,11 @@
 
 #define LATE_MAX_MS 1000 /* less than the 20 task intervals after which brokers expect no more of a failed call */
 
+static enum sim_checksums draw_checksums(struct prng *prng)
+{
+    return prng_chance(prng, 1, 2) ? SIM_CHECKSUMS_VERIFIED : (enum sim_checksums)prng_below(prng, SIM_CHECKSUMS_KINDS);
+}
+
 static void draw_tiers(struct cluster *cluster, struct prng *prng)
 {
     struct cluster_tiers *tiers = &cluster->tiers;
@@ -24,6 +29,7 @@ static void draw_tiers(struct cluster *cluster, struct prng *prng)
         topic->local_retention_bytes = topic->local_retention_ms < 0 ? (int32_t)prng_below(prng, 3) * 4000 + 1 : -2;
     }
     sim_store_faults(cluster->sim)->ignores_conditions = prng_chance(prng, 1, 3);
+    sim_store_faults(cluster->sim)->checksums = draw_checksums(&tiers->prng);
     tiers_watch_store(cluster);
 }
 
@@ -46,7 +52,8 @@ static void mend_store(struct cluster *cluster)
                                         .mean_us = SIM_MS,
                                         .timeout_us = faults->timeout_us,
                                         .late_us = faults->late_us,
-                                        .ignores_conditions = faults->ignores_conditions};
+                                        .ignores_conditions = faults->ignores_conditions,
+                                        .checksums = faults->checksums};
     cluster->tiers.undo_at = 0;
 }
 
@@ -55,8 +62,9 @@ static void spoil_store(struct cluster *cluster)
     struct prng *prng = &cluster->faults;
     struct sim_store_faults *faults = sim_store_faults(cluster->sim);
     uint64_t nodes = prng_chance(prng, 1, 2) ? SIM_STORE_EVERYBODY : UINT64_C(1) << prng_below(prng, cluster->node_count);
-    static const char *const names[] = {"store refuses", "store hangs",           "store fails",           "store flips bits",
-                                        "store forbids", "store loses an object", "store loses an object", "store is slow"};
+    static const char *const names[] = {"store refuses",         "store hangs",       "store fails",
+                                        "store flips bits",      "store forbids",     "store loses an object",
+                                        "store loses an object", "store is replaced", "store is slow"};
     const uint64_t kind = prng_below(prng, sizeof names / sizeof *names);
     faults_tell(cluster, names[kind], NULL);
     switch (kind) {
@@ -67,6 +75,7 @@ static void spoil_store(struct cluster *cluster)
     case 4: faults->forbidden |= 1u << (prng_chance(prng, 1, 2) ? STORE_DELETE : STORE_LIST); break;
     case 5:
     case 6: tiers_lose_object(cluster); break;
+    case 7: faults->checksums = draw_checksums(prng); break;
     default: faults->mean_us = prng_range(prng, 5, 100) * SIM_MS;
     }
     cluster->tiers.fault_count++;
@@ -90,6 +99,7 @@ static void report_tiers(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "reads from the store", sim_mark_count(cluster->sim, "records were read from the object store"), 4);
     seed_count(run, "replicas that began at the store's end", sim_mark_count(cluster->sim, "a replica began where the object store ends"),
                20);
+    seed_count(run, "chunks found without a download", sim_mark_count(cluster->sim, "a chunk was found without a download"), 30);
     seed_count(run, "sweeps that found orphans", sim_mark_count(cluster->sim, "a sweep found orphans"), 20);
     seed_count(run, "faults of the store", cluster->tiers.fault_count, 8);
     seed_count(run, "objects lost", cluster->tiers.loss_count, 20);

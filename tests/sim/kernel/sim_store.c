@@ -116,6 +116,8 @@ struct store_change {
     bool is_deletion;
     uint32_t node_index;
     enum store_condition condition;
+    enum sim_checksums checksums;
+    uint32_t told_checksum;
     char version[STORE_VERSION_MAX];
     enum err *outcome; /* the call's; valid while known_at is set */
     struct bytes body;
@@ -156,10 +158,14 @@ static void apply_store_change(struct sim *sim, struct sim_event *event)
     }
     sim->store->change_counts[change->node_index]++;
     if (!change->known_at) sim_mark_add(sim, "store: a call took effect after its end");
-    if (change->is_deletion)
+    if (change->is_deletion) {
         sim_store_delete(sim, change->key);
-    else
+    } else {
         sim_store_put(sim, change->key, slice_make(change->body.p, change->body.size));
+        struct sim_object *object = sim_store_find(sim, change->key);
+        object->checksums = change->checksums;
+        object->told_checksum = change->told_checksum;
+    }
     free_store_change(sim, change);
 }
 
@@ -210,7 +216,7 @@ struct store_transfer {
 static enum err get_sim_object(struct store_transfer *transfer)
 {
     struct store_call *call = transfer->call;
-    const struct sim_object *object = sim_store_find(transfer->sim, transfer->key);
+    struct sim_object *object = sim_store_find(transfer->sim, transfer->key);
     if (!object) return ERR_NOT_FOUND;
     if (call->is_whole && (int64_t)object->size > call->size) return ERR_LIMIT;
     if (!call->is_whole && call->position + call->size > (int64_t)object->size) return ERR_CORRUPT;
@@ -221,6 +227,10 @@ static enum err get_sim_object(struct store_transfer *transfer)
     }
     memcpy(transfer->bytes->data, bytes.p, bytes.n);
     transfer->bytes->size = bytes.n;
+    object->sent_bytes += bytes.n;
+    call->facts.has_checksum = call->wants_checksum && object->checksums != SIM_CHECKSUMS_IGNORED;
+    if (call->facts.has_checksum)
+        call->facts.checksum = object->checksums == SIM_CHECKSUMS_VERIFIED ? crc32c(sim_object_bytes(object)) : object->told_checksum;
     if (call->is_whole && bytes.n <= STORE_VERSIONED_BYTES_MAX) write_sim_version(bytes, call->version);
     if (transfer->is_wrong && bytes.n > 0) transfer->bytes->data[prng_below(&transfer->sim->store->prng, bytes.n)] ^= 0x10;
     return ERR_OK;
@@ -293,6 +303,8 @@ static void begin_store_change(struct store_transfer *transfer, int64_t duration
         .event.run = apply_store_change, .is_deletion = transfer->call->verb == STORE_DELETE, .known_at = &transfer->change};
     change->node_index = transfer->handle->env->node->index;
     change->condition = transfer->call->condition;
+    change->checksums = sim->store->faults.checksums;
+    change->told_checksum = transfer->call->crc;
     change->outcome = &transfer->operation.err;
     memcpy(change->version, transfer->call->version, sizeof change->version);
     memcpy(change->key, transfer->key, sizeof change->key);
@@ -312,7 +324,7 @@ static void begin_sim_call(struct store *base, struct store_call *call)
     struct store_handle *handle = CONTAINER_OF(base, struct store_handle, store);
     struct sim_node *node = handle->env->node;
     struct sim_store *store = store_of_sim(node->sim);
-    const struct sim_store_faults *faults = &store->faults;
+    struct sim_store_faults *faults = &store->faults;
     ASSERT(!call->internal && call->done && (!call->bytes || call->verb == STORE_GET));
     if (sim_node_is_dead(node)) return;
     struct store_transfer *transfer = call->internal = sim_alloc(sizeof *transfer);
@@ -332,8 +344,12 @@ static void begin_sim_call(struct store *base, struct store_call *call)
     if (is_refused || is_unanswered || prng_chance(&store->prng, faults->failing_percent, 100))
         transfer->reason = is_refused ? "the connection was refused" : is_unanswered ? "no answer came in time" : "an internal error";
     int64_t duration_us = is_unanswered ? faults->timeout_us : 1 + sim_delay(&store->prng, faults->least_us, faults->mean_us);
-    if (!is_refused && (call->verb == STORE_PUT || call->verb == STORE_DELETE)) begin_store_change(transfer, duration_us);
+    bool is_change = call->is_probe ? faults->checksums == SIM_CHECKSUMS_REPEATED : call->verb == STORE_PUT || call->verb == STORE_DELETE;
+    if (!is_refused && is_change) begin_store_change(transfer, duration_us);
     transfer->operation.err = is_forbidden ? ERR_DENIED : transfer->reason ? ERR_IO : ERR_OK;
+    if (!transfer->operation.err && call->is_probe && faults->checksums == SIM_CHECKSUMS_VERIFIED) transfer->operation.err = ERR_CORRUPT;
+    if ((call->is_probe || call->body.file) && faults->uploads_until_next > 0 && --faults->uploads_until_next == 0)
+        faults->checksums = faults->next_checksums;
     sim_operation_begin(handle->env, &transfer->operation, &transfer->op, duration_us);
 }
 

@@ -11,6 +11,9 @@
 
 #define SIM_STORE_EVERYBODY UINT64_MAX
 
+/* What the store does with the checksum of a PUT. One that repeats it does not show later damage; one that verifies it does. */
+enum sim_checksums { SIM_CHECKSUMS_IGNORED, SIM_CHECKSUMS_REPEATED, SIM_CHECKSUMS_VERIFIED, SIM_CHECKSUMS_KINDS };
+
 /* The test changes these at any time. They count for calls that begin later. Sets of nodes are bits, in the order of their creation. */
 struct sim_store_faults {
     int64_t least_us, mean_us; /* of a call: 500 us and an exponential part of 1 ms at first */
@@ -22,6 +25,8 @@ struct sim_store_faults {
     uint32_t wrong_percent; /* of GETs have a flipped bit */
     int64_t late_us;        /* half of the calls that fail, or whose process dies, take effect all the same, at most so much later */
     bool ignores_conditions; /* of PUTs */
+    enum sim_checksums checksums, next_checksums;
+    uint32_t uploads_until_next; /* probes and PUTs of files; 0: no change is due */
 };
 struct sim_store_faults *sim_store_faults(struct sim *sim);
 
@@ -29,7 +34,9 @@ struct sim_store_faults *sim_store_faults(struct sim *sim);
 struct sim_object {
     char key[STORE_KEY_MAX];
     uint8_t *bytes;
-    size_t size;
+    size_t size, sent_bytes;
+    enum sim_checksums checksums; /* as the store was when it took the object */
+    uint32_t told_checksum;
 };
 static inline struct slice sim_object_bytes(const struct sim_object *object) { return slice_make(object->bytes, object->size); }
 /* NULL: there is none. */

@@ -42,6 +42,7 @@ static void begin_scenario(struct scenario *s)
 {
     int32_t brokers[] = {0, 1, 2}, count = prng_chance(&s->prng, 1, 4) ? 1 : 3;
     sim_store_faults(s->sim)->ignores_conditions = prng_chance(&s->prng, 1, 3);
+    sim_store_faults(s->sim)->checksums = (enum sim_checksums)prng_below(&s->prng, SIM_CHECKSUMS_KINDS);
     sim_store_faults(s->sim)->late_us = prng_range(&s->prng, 0, 1000) * SIM_MS;
     add_scenario_nodes(s, count);
     fixture_connect(s->cluster);

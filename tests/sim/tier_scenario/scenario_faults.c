@@ -128,6 +128,15 @@ static const char *key_of_manifest(const struct scenario *s, char key[static STO
     return key_in_store(s, (struct tier_object){{tier.sequence, tier.manifest_epoch, tier.manifest_token}, TIER_MANIFEST}, key);
 }
 
+/* The store begins or ceases to verify checksums before, during or after the next upload. */
+static void change_checksums_soon(struct scenario *s)
+{
+    struct sim_store_faults *faults = sim_store_faults(s->sim);
+    faults->next_checksums = faults->checksums == SIM_CHECKSUMS_VERIFIED ? SIM_CHECKSUMS_REPEATED : SIM_CHECKSUMS_VERIFIED;
+    faults->uploads_until_next = (uint32_t)prng_below(&s->prng, 4);
+    if (faults->uploads_until_next == 0) faults->checksums = faults->next_checksums;
+}
+
 /* A new segment, so that all replicas still have its records. */
 static bool spoil_segment(struct scenario *s, bool damages)
 {
@@ -135,12 +144,14 @@ static bool spoil_segment(struct scenario *s, bool damages)
     struct arena arena;
     scenario_offload(s);
     scenario_set_topic(s, s->cluster, "local.retention.bytes", "-2");
+    int64_t from = s->acked_end;
+    if (prng_chance(&s->prng, 1, 2)) change_checksums_soon(s);
     write_and_copy(s);
     const struct sim_object *object = sim_store_find(s->sim, key_of_manifest(s, key));
     const Skiff__TierManifest *manifest = tier_decode_manifest(object ? sim_object_bytes(object) : SLICE_NULL, &arena);
     if (!manifest) scenario_fail(s, "O-WHOLE", "the store lacks %s", key);
     enum tier_kind kind = prng_chance(&s->prng, 2, 3) ? TIER_LOG : TIER_INDEX;
-    lose_or_damage(s, key_in_store(s, tier_object_of(manifest->segments[manifest->n_segments - 1], kind), key), damages);
+    lose_or_damage(s, key_in_store(s, tier_object_of(manifest->segments[tier_segment_at(manifest, from)], kind), key), damages);
     arena_deinit(&arena);
     return true;
 }
