@@ -1,10 +1,10 @@
 #include "broker/replication/replica_group_commit_internal.h"
 
-#include "broker/replication/core/group_commit.h"
+#include "broker/storage/disks/group_commit.h"
 #include "common/mem.h"
 
 struct append_delay {
-    struct group_commit commit;
+    struct commit_group commit;
     struct env_timer deadline;
     const struct replica *replica;
     void (*resume)(const struct replica *replica);

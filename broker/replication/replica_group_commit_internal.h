@@ -1,4 +1,4 @@
-/* core/group_commit.h for a leader whose log has direct writes. Smaller appends share the flushes of the journal. */
+/* broker/storage/disks/group_commit.h for a leader whose log has direct writes. Smaller appends share the flushes of the journal. */
 #ifndef SKIFF_BROKER_REPLICATION_REPLICA_GROUP_COMMIT_INTERNAL_H
 #define SKIFF_BROKER_REPLICATION_REPLICA_GROUP_COMMIT_INTERNAL_H
 

@@ -1,5 +1,5 @@
 /* A model of one partition, whose flushes take 1 ms, with several kinds of producers. */
-#include "broker/replication/core/group_commit.h"
+#include "broker/storage/disks/group_commit.h"
 #include "tests/support/suite.h"
 
 enum { TICK_US = 50, FLUSH_TICKS = 20, TICKS = 400000 };
@@ -11,7 +11,7 @@ struct outcome {
 /* With `return_ticks`, five batches are in flight, and the next comes so long after an acknowledgement. Otherwise the rate is fixed. */
 static struct outcome run_model(int return_ticks, bool may_wait)
 {
-    struct group_commit commit = {0};
+    struct commit_group commit = {0};
     struct outcome outcome = {0};
     uint32_t arrivals[256] = {1, 4}, queued = 0, flushing = 0;
     for (int64_t tick = 0, flushed_at = -1; tick < TICKS; tick++) {
