@@ -280,7 +280,6 @@ enum request_progress handle_produce(struct call *call, const void *message)
     p->places = arena_calloc(&call->arena, partition_count, sizeof *p->places);
     p->produce = (struct replica_produce){.buf = call->request->frame,
                                           .acks = request->acks,
-                                          .sender = (uintptr_t)call->request->connection,
                                           .api_version = call->api_version,
                                           .is_restore = request->is_restore,
                                           .condition = {request->is_conditional, request->expected_offset},

@@ -3,9 +3,12 @@
  *   delete_records --> log start moves --> checkpoint written --> followers learn it by fetch, write theirs, report it --> done(). */
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/replication/replica_unflushed_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+
+#define AWAIT_FLUSH_US 1000
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */
 
@@ -35,6 +38,7 @@ static void check_one(struct replica_delete_records *request)
         finish_deletion(request, error);
         return;
     }
+    if (!request->has_begun) return;
     request->low_watermark = min_i64(partition_low_watermark(&replica->partition, replica->durable_start), replica_first_offset(replica));
     if (request->low_watermark >= request->offset)
         finish_deletion(request, KAFKA_NONE);
@@ -54,10 +58,17 @@ void replica_drop_deletions(const struct replica *replica)
         env_timer_clear(replica->manager->env, &CONTAINER_OF(node, struct replica_delete_records, node)->timer);
 }
 
+static void begin_deletion(struct replica_delete_records *request);
+
 static void on_deletion_timeout(struct env_timer *timer, int64_t now_us)
 {
     struct replica_delete_records *request = CONTAINER_OF(timer, struct replica_delete_records, timer);
     const struct replica_manager *m = request->manager;
+    if (!request->has_begun) {
+        list_remove(&request->node);
+        begin_deletion(request);
+        return;
+    }
     if (request->is_late || request->replica->durable_start >= request->offset) {
         finish_deletion(request, KAFKA_REQUEST_TIMED_OUT);
         return;
@@ -76,19 +87,16 @@ static enum kafka_error check_deletion(const struct replica_delete_records *requ
     return request->offset == DELETE_RECORDS_TO_WATERMARK ? KAFKA_NONE : replica_check_new_start(replica, request->offset);
 }
 
-void replica_manager_delete_records(struct replica_manager *m, struct replica_delete_records *request)
+static void begin_deletion(struct replica_delete_records *request)
 {
-    const struct replica *replica = replica_find(m, request->topic_id, request->partition);
-    request->manager = m;
-    request->replica = replica;
-    request->low_watermark = -1;
-    request->is_late = false;
-    list_node_init(&request->node);
-    env_timer_init(&request->timer, on_deletion_timeout);
-    if (!replica) {
-        finish_deletion(request, replica_absent_error(m, request->topic_id, request->partition));
+    struct replica_manager *m = request->manager;
+    const struct replica *replica = request->replica;
+    if (replica_unflushed_hides(replica, request->arrived_us)) {
+        list_push_back(&admin_part(replica)->deletions, &request->node);
+        env_timer_set(m->env, &request->timer, env_now_us(m->env) + AWAIT_FLUSH_US);
         return;
     }
+    request->has_begun = true;
     enum kafka_error error = check_deletion(request, replica);
     if (error != KAFKA_NONE) {
         finish_deletion(request, error);
@@ -101,6 +109,21 @@ void replica_manager_delete_records(struct replica_manager *m, struct replica_de
     list_push_back(&admin_part(replica)->deletions, &request->node);
     env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000));
     check_one(request);
+}
+
+void replica_manager_delete_records(struct replica_manager *m, struct replica_delete_records *request)
+{
+    request->manager = m;
+    request->replica = replica_find(m, request->topic_id, request->partition);
+    request->low_watermark = -1;
+    request->arrived_us = env_now_us(m->env);
+    request->has_begun = request->is_late = false;
+    list_node_init(&request->node);
+    env_timer_init(&request->timer, on_deletion_timeout);
+    if (request->replica)
+        begin_deletion(request);
+    else
+        finish_deletion(request, replica_absent_error(m, request->topic_id, request->partition));
 }
 
 void replica_deletions_answer(struct replica_manager *m, int64_t now_us)

@@ -8,6 +8,7 @@
  * high watermark are sent as file ranges, which never change. */
 #include "broker/replication/replica_damage_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/replication/replica_unflushed_internal.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
@@ -247,11 +248,29 @@ static int64_t held_back_us(const struct replica_fetch *request, const struct re
     return throttle ? rate_limit_wait_us(throttle, env_now_us(request->manager->env)) : 0;
 }
 
+/* Whether the answer would end at a high watermark that is below what was acknowledged before the request came. */
+static bool awaits_flush(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
+{
+    if (is_follower(request) || !replica_unflushed_hides(replica, request->arrived_us) || is_in_store(replica, position)) return false;
+    struct plog_read read = read_of(request, replica, position);
+    if (read.limit <= read.offset) return true;
+    read.is_first_whole = true;
+    bool reaches_end = plog_read(replica_use_log(replica), &read) != ERR_OK || read.next_offset >= read.limit;
+    plog_read_release(&read);
+    return reaches_end;
+}
+
+/* Such an entry stays dirty, so that the session's next request looks at it. */
+static bool has_unflushed_acks(const struct replica *replica)
+{
+    return replica_unflushed_hides(replica, env_now_us(replica->manager->env));
+}
+
 struct prospect {
     int64_t bytes;
     int64_t held_back_us; /* the longest time that a partition must wait for its throttle; 0: none must wait */
     bool is_urgent, is_news;
-    bool awaits_store;
+    bool awaits_store, awaits_flush;
 };
 
 static void look_at_entry(struct replica_fetch *request, struct fetch_entry *entry, struct prospect *prospect)
@@ -263,13 +282,14 @@ static void look_at_entry(struct replica_fetch *request, struct fetch_entry *ent
     int64_t bytes = replica && !held_us ? measure_fetch(request, replica, &entry->position) : 0;
     prospect->bytes += bytes;
     prospect->held_back_us = max_i64(prospect->held_back_us, held_us);
+    prospect->awaits_flush = prospect->awaits_flush || (replica && awaits_flush(request, replica, &entry->position));
     if (!replica)
         prospect->is_urgent = true;
     else if (bytes == 0 && is_in_store(replica, &entry->position))
         prospect->awaits_store = true;
     else if (is_news(entry, &result))
         prospect->is_news = true;
-    else if (bytes == 0 && !held_us)
+    else if (bytes == 0 && !held_us && !has_unflushed_acks(replica))
         fetch_session_clear(entry);
 }
 
@@ -396,7 +416,8 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
 {
     struct plog_read read = read_of(request, replica, &draft->entry->position);
     enum finding nothing = is_news(draft->entry, &draft->result) ? FINDING_NEWS : FINDING_NOTHING;
-    if (read.limit <= read.offset || is_without_space(request, &draft->entry->position)) return nothing;
+    if (read.limit <= read.offset || is_without_space(request, &draft->entry->position))
+        return has_unflushed_acks(replica) ? FINDING_LATER : nothing;
     const struct rate_limit *throttle = fetch_throttle_of(request, replica);
     if (held_back_us(request, replica) > 0) return FINDING_LATER;
     if (throttle) read.bytes_max = rate_limit_cut(throttle, read.bytes_max);
@@ -585,6 +606,8 @@ static void run_request(struct replica_fetch *request, int64_t now_us)
     bool is_due = prospect.is_urgent || prospect.bytes >= max_i64(request->min_bytes, 1) || now_us >= request->deadline_us;
     if (!is_due)
         park(request, prospect.held_back_us ? min_i64(request->deadline_us, now_us + prospect.held_back_us) : request->deadline_us);
+    else if (prospect.awaits_flush)
+        park(request, saturating_add_i64(request->arrived_us, request->manager->options.flush_stall_ms * 1000));
     else if (!try_answer(request, now_us))
         park(request, request->disk_deadline_us);
 }
@@ -671,6 +694,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     request->session = NULL;
     list_node_init(&request->node);
     env_timer_init(&request->timer, on_fetch_timeout);
+    request->arrived_us = now_us;
     request->deadline_us = saturating_add_i64(now_us, max_i64(request->max_wait_ms, 0) * 1000);
     request->disk_deadline_us = saturating_add_i64(request->deadline_us, m->options.flush_stall_ms * 1000);
     request->store_deadline_us = now_us + m->options.tier.fetch_wait_ms * 1000;

@@ -6,6 +6,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_peers_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/replication/replica_unflushed_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -190,6 +191,7 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
         replica_produce_complete(CONTAINER_OF(node, struct produce_waiter, node));
     }
     log_changes(replica, actions.changed);
+    if (actions.changed & (PARTITION_WATERMARK_MOVED | PARTITION_ROLE_CHANGED)) replica_unflushed_on_change(replica);
     if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, isr_count(old_isr));
     if (actions.changed & PARTITION_WATERMARK_MOVED && event->type == PARTITION_FETCHED_BY) replica->manager->counters.replicated_commits++;
     if (actions.propose) send_proposal(replica, &actions.proposal);
@@ -341,6 +343,7 @@ static void free_replica(struct replica *replica)
 {
     replica_fetch_unwatch(replica);
     replica_flush_cancel(replica);
+    replica_unflushed_forget(replica);
     replica_retain_cancel(replica);
     replica_table_remove(replica->manager->table, replica);
     list_remove(&manager_part(replica)->in_manager);

@@ -79,6 +79,7 @@ struct replica_manager_options {
     int64_t full_warning_ms;                 /* log.dir.full.warning.ms */
     int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;              /* log.journal.append.max.bytes */
+    bool adapts_journal;                     /* that is not set, and grows on a disk with slow flushes */
     int64_t direct_bytes_min;                /* log.flush.direct.min.bytes */
     int64_t scrub_bytes_per_second;          /* log.scrub.bytes.per.second; 0: no scrubber */
     int64_t scrub_interval_ms;               /* log.scrub.interval.ms */
@@ -182,7 +183,6 @@ struct replica_produce {
     int16_t api_version;
     bool is_restore; /* see struct record_batch_rules */
     struct plog_condition condition;
-    uintptr_t sender; /* see struct produce_waiter */
     bool has_transactional_id;
     bool may_use_reserve;       /* of a full log directory */
     bool is_from_coordinator;   /* the batches may be markers, and their sequence numbers (always 0) are not checked */
@@ -257,7 +257,7 @@ struct replica_fetch {
     struct fetch_session *session;
     struct env_timer timer;
     struct list_node node;
-    int64_t deadline_us, disk_deadline_us, store_deadline_us;
+    int64_t arrived_us, deadline_us, disk_deadline_us, store_deadline_us;
     int64_t told_bytes; /* its part of *found_bytes */
     struct fetch_cold_read *cold;
 };
@@ -302,7 +302,7 @@ struct replica_list_offset {
     struct replica_manager *manager;
     struct list_node node;
     struct offset_cold_read *cold;
-    int64_t store_deadline_us;
+    int64_t arrived_us;
 };
 void replica_manager_list_offset(struct replica_manager *manager, struct replica_list_offset *request);
 /* To be called when the connection broke. done() does not come. */
@@ -338,6 +338,8 @@ struct replica_delete_records {
     const struct replica *replica;
     struct list_node node;
     struct env_timer timer;
+    int64_t arrived_us;
+    bool has_begun; /* false: it waits until acknowledged records are committed */
     bool is_late; /* the time is up: the request still waits for our own disk, but not for other replicas */
 };
 void replica_manager_delete_records(struct replica_manager *manager, struct replica_delete_records *request);

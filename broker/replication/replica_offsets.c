@@ -1,5 +1,6 @@
 /* ListOffsets and OffsetForLeaderEpoch. See replica_manager.h. */
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/replication/replica_unflushed_internal.h"
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/mutant.h"
@@ -9,7 +10,7 @@
 struct offset_queue {
     struct replica_manager *manager;
     struct list waiting; /* requests that wait for the disk */
-    struct list stored;  /* requests that wait for the object store */
+    struct list stored;  /* requests that wait for the object store, or for the flush of acknowledged records */
     struct env_timer again;
     struct list answered; /* done() is due */
 };
@@ -89,15 +90,20 @@ static bool is_end_hidden(const struct replica_list_offset *request, const struc
     return !request->is_replica && (lacks_stable_end || !partition_is_end_known(&replica->partition));
 }
 
+static void search_again_later(struct replica_list_offset *request)
+{
+    struct replica_manager *m = request->manager;
+    if (list_is_empty(&m->offsets->stored)) env_timer_set(m->env, &m->offsets->again, env_now_us(m->env) + ASK_STORE_AGAIN_US);
+    list_push_back(&m->offsets->stored, &request->node);
+}
+
 static void wait_for_store(struct replica_list_offset *request)
 {
     struct replica_manager *m = request->manager;
-    if (env_now_us(m->env) >= request->store_deadline_us) {
+    if ((env_now_us(m->env) - request->arrived_us) / 1000 >= m->options.tier.look_up_timeout_ms)
         finish_list_offset(request, KAFKA_REQUEST_TIMED_OUT);
-        return;
-    }
-    if (list_is_empty(&m->offsets->stored)) env_timer_set(m->env, &m->offsets->again, env_now_us(m->env) + ASK_STORE_AGAIN_US);
-    list_push_back(&m->offsets->stored, &request->node);
+    else
+        search_again_later(request);
 }
 
 static void on_ask_store_again(struct env_timer *timer, int64_t now_us)
@@ -193,6 +199,11 @@ static void search(struct replica_list_offset *request)
         return;
     }
     ASSERT(replica != NULL);
+    bool shows_end = request->timestamp >= LIST_OFFSETS_LATEST || request->timestamp == LIST_OFFSETS_MAX_TIMESTAMP;
+    if (shows_end && !request->is_replica && replica_unflushed_hides(replica, request->arrived_us)) {
+        search_again_later(request);
+        return;
+    }
     switch (request->timestamp) {
     case LIST_OFFSETS_LATEST: answer_found_offset(request, replica, search_limit(request, replica)); return;
     case LIST_OFFSETS_EARLIEST: answer_found_offset(request, replica, replica_first_offset(replica)); return;
@@ -209,7 +220,7 @@ void replica_manager_list_offset(struct replica_manager *m, struct replica_list_
     request->offset = request->found_timestamp = -1;
     request->leader_epoch = -1;
     request->cold = NULL;
-    request->store_deadline_us = env_now_us(m->env) + m->options.tier.look_up_timeout_ms * 1000;
+    request->arrived_us = env_now_us(m->env);
     list_node_init(&request->node);
     search(request);
 }

@@ -81,6 +81,10 @@ struct flush_part {
     struct planned_flush *planned;
 };
 
+struct unflushed_part {
+    struct unflushed_acks *acks; /* NULL: all that this leader has acknowledged alone can be read */
+};
+
 struct report_part {
     struct log_refusal {
         bool has_refused, is_about_start;
@@ -114,6 +118,7 @@ struct replica_parts {
     struct tier_part tier;
     struct aside_part aside;
     struct flush_part flush;
+    struct unflushed_part unflushed;
     struct report_part report;
     struct missing_part missing;
     struct compare_part compare;

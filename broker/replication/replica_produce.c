@@ -9,6 +9,7 @@
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_tier_internal.h"
+#include "broker/replication/replica_unflushed_internal.h"
 #include "common/arena.h"
 #include "common/checked.h"
 #include "common/log_limit.h"
@@ -499,7 +500,9 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
     part->waiter.required_offset = batch->base_offset + part->last_offset_delta + 1;
     part->waiter.is_local = part->request->acks == 1;
     int64_t ack_end = part->waiter.is_local ? partition_local_ack_end(&replica->partition) : replica->partition.high_watermark;
-    bool is_done = part->waiter.required_offset <= ack_end;
+    part->waiter.precedes_flush =
+        part->waiter.is_local && replica_unflushed_admit(replica, part->waiter.required_offset, (int64_t)batch->size);
+    bool is_done = part->waiter.required_offset <= ack_end || part->waiter.precedes_flush;
     bool needs_leader_acks =
         part->waiter.is_local && replica->partition.replica_count > 1; /* the partition must see that they are in use */
     if (part->request->acks == 0 || (is_done && !needs_leader_acks)) {
@@ -507,7 +510,6 @@ static void acknowledge(const struct replica *replica, struct produce_partition 
         return;
     }
     if (!is_done && (!part->waiter.is_local || needs_leader_acks)) start_produce_timeout(part->request, now_us);
-    part->waiter.sender = part->request->sender;
     part->waiter.leader_epoch = replica->partition.leader_epoch;
     struct partition_event event = {.type = PARTITION_WAITING, .now_us = now_us, .waiting = &part->waiter};
     replica_feed(replica, &event);

@@ -109,11 +109,20 @@ static int64_t replicated_end(const struct partition *p)
     return can_commit(p) && isr_count(p->isr) > 1 ? max_i64(p->high_watermark, followers_end(p)) : p->high_watermark;
 }
 
+static bool commits_alone(const struct partition *p)
+{
+    return isr_count(p->isr) == 1 && isr_effective_minimum(p->min_insync, p->replica_count) == 1;
+}
+
+bool partition_may_ack_unflushed(const struct partition *p, int64_t end)
+{
+    return commits_alone(p) && acks_alone(p) && !p->is_disk_late && end > partition_held_end(p) && end <= p->allowed_end;
+}
+
 int64_t partition_local_ack_end(const struct partition *p)
 {
     if (!acks_alone(p)) return min_i64(replicated_end(p), p->allowed_end);
-    bool commits_alone = isr_count(p->isr) == 1 && isr_effective_minimum(p->min_insync, p->replica_count) == 1;
-    return commits_alone ? partition_held_end(p) : p->allowed_end;
+    return commits_alone(p) ? partition_held_end(p) : p->allowed_end;
 }
 
 bool partition_has_unreplicated_acks(const struct partition *p)
@@ -214,7 +223,7 @@ static void complete_local_waiters(struct partition *p, struct partition_actions
     if (!acks_alone(p))
         p->acked_end = max_i64(p->acked_end, end);
     else if (p->leader_acks != LEADER_ACKS_OFF)
-        p->acked_end = p->allowed_end; /* not `end`, which purgatory_complete_previous() passes */
+        p->acked_end = p->allowed_end; /* not `end`, which a batch that precedes its flush passes */
     purgatory_complete(&p->flushes, end, &actions->completed);
 }
 
@@ -630,11 +639,11 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
     ASSERT(p->role == PARTITION_LEADER);
     ASSERT(waiter->leader_epoch == p->leader_epoch);
     ASSERT(waiter->required_offset <= p->log_end);
+    ASSERT_IMPLIES(waiter->precedes_flush, waiter->is_local && partition_may_ack_unflushed(p, waiter->required_offset));
     purgatory_add(waiter->is_local ? &p->flushes : &p->produce, waiter);
     if (waiter->is_local) p->acks_wanted_us = event->now_us;
-    /* Only a sender's last batch waits until it can be read. Otherwise five requests in flight would mean five batches a flush. */
-    if (waiter->is_local && acks_alone(p)) purgatory_complete_previous(&p->flushes, waiter, p->allowed_end, &actions->completed);
     complete_local_waiters(p, actions);
+    if (waiter->precedes_flush) purgatory_complete(&p->flushes, waiter->required_offset, &actions->completed);
     purgatory_complete(&p->produce, p->high_watermark, &actions->completed);
     fail_waiters_below_minimum(p, actions);
     if (waiter->is_local) propose_leader_acks(p, event->now_us, actions);

@@ -251,8 +251,10 @@ int64_t partition_cut_offset(const struct partition *p, int64_t leader_epoch_end
 bool partition_needs_flush(const struct partition *p);
 /* One past the last offset that this node holds. */
 int64_t partition_held_end(const struct partition *p);
-/* Records below it are acknowledged with acks=1. A leader that commits alone answers when they can be read, as Kafka does. */
+/* Records below it are acknowledged with acks=1. A leader that commits alone waits until they can be read, or asks the next function. */
 int64_t partition_local_ack_end(const struct partition *p);
+/* Whether only this leader's own flush keeps the records below `end` from being committed, and acks=1 need not wait for it. */
+bool partition_may_ack_unflushed(const struct partition *p, int64_t end);
 /* Whether this replica leads, and has acknowledged records that its successor could lack, or may do so at any time. */
 bool partition_has_unreplicated_acks(const struct partition *p);
 isr_set partition_maximal_isr(const struct partition *p);

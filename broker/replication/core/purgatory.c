@@ -1,8 +1,6 @@
 /* See purgatory.h. */
 #include "broker/replication/core/purgatory.h"
 
-#define LOOK_BACK_MAX 64
-
 static struct produce_waiter *waiter_of(struct list_node *node) { return CONTAINER_OF(node, struct produce_waiter, node); }
 
 void purgatory_init(struct purgatory *purgatory) { list_init(&purgatory->waiters); }
@@ -34,19 +32,6 @@ void purgatory_complete(struct purgatory *purgatory, int64_t high_watermark, str
 {
     while (!purgatory_is_empty(purgatory) && waiter_of(list_first(&purgatory->waiters))->required_offset <= high_watermark)
         complete_first(purgatory, KAFKA_NONE, completed);
-}
-
-void purgatory_complete_previous(struct purgatory *purgatory, const struct produce_waiter *later, int64_t end, struct list *completed)
-{
-    struct list_node *node = later->node.prev;
-    for (int i = 0; later->sender && i < LOOK_BACK_MAX && node != &purgatory->waiters.head; i++, node = node->prev) {
-        struct produce_waiter *waiter = waiter_of(node);
-        if (waiter->sender != later->sender || waiter->required_offset > end) continue;
-        waiter->error = KAFKA_NONE;
-        list_remove(node);
-        list_push_back(completed, node);
-        return;
-    }
 }
 
 void purgatory_fail(struct purgatory *purgatory, enum kafka_error error, struct list *completed)

@@ -17,7 +17,7 @@ struct produce_waiter {
     int32_t leader_epoch;    /* of the append, or a later one if the same node went on leading. No acknowledgement in others (Q-ACK). */
     enum kafka_error error;  /* set on completion */
     bool is_local;           /* acks=1: it waits for the leader's own flush in place of the high watermark */
-    uintptr_t sender;        /* the same for all requests of a connection; 0: not known */
+    bool precedes_flush;     /* acks=1: partition_may_ack_unflushed() holds, and it is to be answered at once */
 };
 
 struct purgatory {
@@ -31,8 +31,6 @@ static inline bool purgatory_is_empty(const struct purgatory *purgatory) { retur
 void purgatory_add(struct purgatory *purgatory, struct produce_waiter *waiter);
 /* Moves the waiters that the high watermark has reached to the end of `completed`, in the order of their offsets, without an error. */
 void purgatory_complete(struct purgatory *purgatory, int64_t high_watermark, struct list *completed);
-/* Completes the previous waiter of the same sender as `later`, if it is near and requires no more than `end`. */
-void purgatory_complete_previous(struct purgatory *purgatory, const struct produce_waiter *later, int64_t end, struct list *completed);
 /* Moves all waiters to the end of `completed`, in the order of their offsets, with `error`. */
 void purgatory_fail(struct purgatory *purgatory, enum kafka_error error, struct list *completed);
 /* The same node goes on leading in a new leader epoch: the waiters go on waiting in that. */

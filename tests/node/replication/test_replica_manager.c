@@ -28,7 +28,7 @@ START_TEST(acks_1_waits_for_no_flush_while_a_follower_is_in_sync)
 }
 END_TEST
 
-START_TEST(q_ack_a_lone_leader_appends_at_once_and_answers_after_its_flush)
+START_TEST(q_ack_a_lone_leader_appends_at_once_and_answers_acks_all_after_its_flush)
 {
     struct world w;
     world_begin(&w, 1, 1);
@@ -38,35 +38,14 @@ START_TEST(q_ack_a_lone_leader_appends_at_once_and_answers_after_its_flush)
     world_produce(&w, &one, "t", 0, 1, 3);
     world_produce(&w, &all, "t", 0, -1, 2);
     sim_run_for(w.sim, SIM_SECOND / 4);
-    ck_assert(!one.is_done && !all.is_done);
+    ck_assert(one.is_done && !all.is_done);
     ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 0);
     ck_assert_int_eq(world_info(&w, "t", 0).log_end, 5);
     ck_assert_int_eq(world_produced(&w, &one), KAFKA_NONE);
     ck_assert_int_eq(one.part.base_offset, 0);
-    ck_assert_int_ge(world_info(&w, "t", 0).high_watermark, 3);
     ck_assert_int_eq(world_produced(&w, &all), KAFKA_NONE);
     ck_assert_int_eq(all.part.base_offset, 3);
     ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 5);
-    world_end(&w);
-}
-END_TEST
-
-START_TEST(with_acks_1_only_the_last_batch_of_each_sender_waits)
-{
-    struct world w;
-    struct producing p[3];
-    world_begin(&w, 1, 1);
-    world_create_topic(&w, "t", 1, 1, 1);
-    sim_disk_stall_commits(w.host.node, sim_now_us(w.sim) + SIM_SECOND / 2);
-    for (size_t i = 0; i < COUNT_OF(p); i++) {
-        world_produce(&w, &p[i], "t", 0, 1, 1);
-        p[i].request.sender = 1 + i % 2;
-    }
-    sim_run_for(w.sim, SIM_SECOND / 4);
-    ck_assert(p[0].is_done && !p[1].is_done && !p[2].is_done);
-    ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 0);
-    for (size_t i = 0; i < COUNT_OF(p); i++) ck_assert_int_eq(world_produced(&w, &p[i]), KAFKA_NONE);
-    ck_assert_int_eq(world_info(&w, "t", 0).high_watermark, 3);
     world_end(&w);
 }
 END_TEST
@@ -929,8 +908,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(acks_1_waits_for_no_flush_while_a_follower_is_in_sync),
-        TEST(q_ack_a_lone_leader_appends_at_once_and_answers_after_its_flush),
-        TEST(with_acks_1_only_the_last_batch_of_each_sender_waits),
+        TEST(q_ack_a_lone_leader_appends_at_once_and_answers_acks_all_after_its_flush),
         TEST(with_policy_os_the_page_cache_is_enough),
         TEST(batches_of_a_turn_share_one_commit_round),
         TEST(bad_requests_get_kafkas_errors_and_leave_no_trace),

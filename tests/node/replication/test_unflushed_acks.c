@@ -1,0 +1,95 @@
+/* A leader that commits alone answers acks=1 before its flush, and lets readers wait for that flush instead (Q-READ1). */
+#include "tests/node/fixture/one_partition.h"
+
+#include "common/mem.h"
+
+#define STALL_US (500L * SIM_MS)
+
+static int64_t stall_end_us;
+
+static void begin_stalled(const char *settings)
+{
+    f = fixture_create(settings);
+    fixture_create_topic_on(f, TOPIC, (int32_t[]){0}, 1);
+    topic_id = fixture_topic(f, 0, TOPIC)->id;
+    fixture_fill(f, TOPIC, -1, 1, fixture_batch("flushed"));
+    stall_end_us = sim_now_us(f->sim) + STALL_US;
+    sim_disk_stall_commits(host_of(0), stall_end_us);
+}
+
+static bool is_stalled(void) { return sim_now_us(f->sim) < stall_end_us; }
+
+static int64_t list_offset(int64_t timestamp)
+{
+    struct list_offsets_request_partitions partition = {.current_leader_epoch = -1, .timestamp = timestamp};
+    struct list_offsets_request_topics topic = {.name = SLICE_LITERAL(TOPIC), .partitions = &partition, .partitions_count = 1};
+    struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1};
+    return ((const struct list_offsets_response *)fixture_ask(f, API_LIST_OFFSETS, 5, &request))->topics->partitions->offset;
+}
+
+START_TEST(q_read1_each_reader_finds_what_was_acknowledged)
+{
+    begin_stalled("");
+    fixture_fill(f, TOPIC, 1, 3, fixture_batch("unflushed"));
+    ck_assert(is_stalled() && replica_on(0).high_watermark == 1);
+    ck_assert(list_offset(LIST_OFFSETS_EARLIEST) == 0 && is_stalled());
+    if (_i < 2) ck_assert_int_eq(fixture_fetch(f, 11, TOPIC, _i, 0, "")->responses->partitions->high_watermark, 4);
+    if (_i == 2) ck_assert_int_eq(list_offset(LIST_OFFSETS_LATEST), 4);
+    if (_i > 2) {
+        fixture_delete_records(f, TOPIC, _i == 3 ? 4 : -1);
+        ck_assert_int_eq(replica_on(0).log_start, 4);
+    }
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_reader_waits_for_a_hung_disk_only_until_it_counts_as_stalled)
+{
+    begin_stalled("log.flush.stall.ms=200");
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("unflushed"));
+    ck_assert_int_eq(_i ? list_offset(LIST_OFFSETS_LATEST) : fixture_fetch(f, 11, TOPIC, 0, 0, "")->responses->partitions->high_watermark,
+                     1);
+    ck_assert(is_stalled());
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("waits"));
+    ck_assert(!is_stalled());
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(flush_messages_makes_acks_one_wait)
+{
+    begin_stalled("log.flush.interval.messages=2");
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("first"));
+    ck_assert(is_stalled());
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("second"));
+    ck_assert(!is_stalled());
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(acks_one_waits_beyond_32_mib_that_are_not_flushed)
+{
+    enum { VALUE_BYTES = 1000000 };
+    char *value = memset(mem_alloc(VALUE_BYTES + 1), 'v', VALUE_BYTES);
+    begin_stalled("");
+    stall_end_us += 4L * SIM_SECOND;
+    sim_disk_stall_commits(host_of(0), stall_end_us);
+    fixture_fill(f, TOPIC, 1, 33, fixture_batch(value));
+    ck_assert(is_stalled());
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch(value));
+    ck_assert(!is_stalled());
+    mem_free(value);
+    fixture_end(f);
+}
+END_TEST
+
+int main(void)
+{
+    const struct test tests[] = {
+        TEST_LOOP(q_read1_each_reader_finds_what_was_acknowledged, 0, 5),
+        TEST_LOOP(a_reader_waits_for_a_hung_disk_only_until_it_counts_as_stalled, 0, 2),
+        TEST(flush_messages_makes_acks_one_wait),
+        TEST(acks_one_waits_beyond_32_mib_that_are_not_flushed),
+    };
+    return check_main("unflushed_acks", tests, COUNT_OF(tests), NULL, NULL);
+}
