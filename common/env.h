@@ -380,6 +380,7 @@ struct env {
     struct heap timers;
     struct list turn_ends;
     struct budget_watch budgets;
+    bool has_slow_disk; /* set by the owner: the env then spends system calls to save flushes */
 };
 /* First members of every implementation's file and stream structs. */
 struct env_file {

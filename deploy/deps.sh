@@ -13,8 +13,8 @@ static=(cmake perl python3-venv xz-utils)
 long=("${static[@]}" clang libclang-rt-dev clang-tidy cppcheck universal-ctags)
 # An optional package or linter that cannot be had is only reported: the tests that need it say so.
 optional=()
-optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv jq util-linux-extra)
-optional_long=(spin valgrind nftables lintian debootstrap ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 e2fsprogs xfsprogs btrfs-progs ntfs-3g)
+optional_tests=(chromium strace clang-format-19 clang-tidy-19 shellcheck python3-venv jq util-linux-extra e2fsprogs)
+optional_long=(spin valgrind nftables lintian debootstrap ansible-core cpio qemu-system-x86 qemu-user crossbuild-essential-arm64 gcc-11 xfsprogs btrfs-progs ntfs-3g)
 nightly=(systemd-container openssh-server podman crun iptables containernetworking-plugins mariadb-server python3-pip e2fsprogs
   protobuf-compiler libprotobuf-dev)
 command -v npm >/dev/null || optional_tests+=(npm)

@@ -249,6 +249,7 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .journal_bytes = options->counts_unflushed ? 0 : options->journal_bytes,
         .direct_bytes_min = options->counts_unflushed ? 0 : options->direct_bytes_min,
         .journal_append_max = options->journal_append_max,
+        .adapts_journal = options->adapts_journal,
         .open_files_max = options->open_files_max,
         .recovery_threads = options->recovery_threads,
         .recovery_progress = options->recovery_progress,

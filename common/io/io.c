@@ -28,7 +28,8 @@
 
 #define LOAD_INTERVAL_US 10000000
 
-#define COMMIT_THREADS    4
+#define COMMIT_THREADS    LANE_THREADS_MAX /* flushes that wait together share those of the device */
+#define JOURNAL_THREADS   4
 #define HANDSHAKE_THREADS 2
 #define CHORE_THREADS     4
 #define RESOLVE_THREADS   4 /* a name whose look-up hangs must not hold up the others */
@@ -348,7 +349,7 @@ struct io *io_create(const struct logger *logger)
                             &io->dead,     &io->locks,         &io->durable_writes, &io->stores,    &io->undelivered};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
-    lane_init(&io->durable_lane, io, "journal", COMMIT_THREADS);
+    lane_init(&io->durable_lane, io, "journal", JOURNAL_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
     lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);

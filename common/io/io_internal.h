@@ -14,6 +14,8 @@
 
 /* ---- lanes (lane.c) ------------------------------------------------------------------------------------------------ */
 
+#define LANE_THREADS_MAX 32
+
 /* Threads that take jobs from one queue. */
 struct lane {
     struct io *io;
@@ -24,7 +26,7 @@ struct lane {
     unsigned waiting; /* the number of jobs */
     unsigned thread_count, thread_max, idle;
     bool is_stopping;
-    uv_thread_t threads[4];
+    uv_thread_t threads[LANE_THREADS_MAX];
 };
 /* A job runs on a lane. Then the loop's thread calls `finish`, which frees the job and, if `tells` is true, completes the operation.
  * `tells` is false while the loop is being destroyed. */

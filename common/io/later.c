@@ -4,6 +4,8 @@
 #include "common/io/io_internal.h"
 #include "common/os/os.h"
 
+#include <errno.h>
+
 /* ---- cold reads ---------------------------------------------------------------------------------------------------- */
 
 #define CACHING_PIECE_BYTES ((size_t)64 << 10)
@@ -68,6 +70,8 @@ struct commit {
     struct io *io;
     struct env_op *op;
     size_t unfinished; /* jobs; touched on the loop's thread only */
+    bool is_writing;     /* the files' bytes go first, so that one commit of the file system then has all their sizes and blocks */
+    struct list written; /* jobs that wait for the end of that */
     enum err err;
 };
 struct commit_job {
@@ -75,14 +79,30 @@ struct commit_job {
     struct commit *commit;
     struct env_file *file; /* counted, or NULL: the directory */
     struct direct_write *write; /* to run first, or NULL */
+    bool is_written;
     enum err err;
     char directory[];
 };
 
+/* The second call waits for what the first has begun. Either may take the file's error away from the flush that follows. */
+static enum err write_back_wait(int fd)
+{
+    for (int call = 0; call < 2; call++)
+        if (os_write_back(fd) != 0 && errno != ENOSYS && errno != EOPNOTSUPP) return ERR_IO;
+    return ERR_OK;
+}
+
+static void run_commit_write(struct lane_job *job)
+{
+    struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
+    if (part->file) part->err = part->write ? direct_write_run(part->write) : write_back_wait(io_fd(part->file));
+    part->is_written = true;
+}
+
 static void run_commit(struct lane_job *job)
 {
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
-    if (part->write) part->err = direct_write_run(part->write);
+    if (part->write && !part->is_written) part->err = direct_write_run(part->write);
     if (!part->err) part->err = part->file ? io_sync_file(io_fd(part->file)) : io_sync_directory(part->directory);
 }
 
@@ -105,11 +125,31 @@ static void finish_commit(struct lane_job *job, bool tells)
         env_op_drop(op);
 }
 
+static void finish_commit_write(struct lane_job *job, bool tells)
+{
+    struct commit *commit = CONTAINER_OF(job, struct commit_job, job)->commit;
+    struct lane *lane = &commit->io->commit_lane;
+    struct list written;
+    list_push_back(&commit->written, &job->node);
+    if (--commit->unfinished > 0) return;
+    list_init(&written);
+    for (struct list_node *node; (node = list_pop_front(&commit->written)); commit->unfinished++) list_push_back(&written, node);
+    for (struct list_node *node; (node = list_pop_front(&written));) {
+        struct lane_job *next = CONTAINER_OF(node, struct lane_job, node);
+        *next = (struct lane_job){.run = run_commit, .finish = finish_commit};
+        if (tells)
+            lane_submit(lane, next);
+        else
+            finish_commit(next, false);
+    }
+}
+
 static void add_commit_job(struct commit *commit, struct env_file *file, const char *directory)
 {
     size_t size = directory ? strlen(directory) + 1 : 0;
     struct commit_job *part = mem_alloc(sizeof *part + size);
-    part->job = (struct lane_job){.run = run_commit, .finish = finish_commit};
+    part->job = commit->is_writing ? (struct lane_job){.run = run_commit_write, .finish = finish_commit_write}
+                                   : (struct lane_job){.run = run_commit, .finish = finish_commit};
     part->commit = commit;
     if (file) part->file = env_file_ref(file);
     if (file) part->write = direct_write_take(file);
@@ -129,6 +169,8 @@ void io_later_commit(struct env *env, struct env_op *op, struct env_file *const 
     }
     struct commit *commit = mem_alloc(sizeof *commit);
     *commit = (struct commit){.io = io_of(env), .op = op, .err = ERR_OK};
+    commit->is_writing = file_count > 1 && env->has_slow_disk && !io_skips_flushes();
+    list_init(&commit->written);
     for (size_t i = 0; i < file_count; i++) add_commit_job(commit, files[i], NULL);
     for (size_t i = 0; i < directory_count; i++) add_commit_job(commit, NULL, directories[i]);
 }

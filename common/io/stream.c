@@ -187,6 +187,9 @@ static void read_socket(struct io_stream *stream)
 {
     for (int i = 0; i < READS_PER_TURN && is_stream_reading(stream); i++)
         if (!(stream->tls && !stream->is_finishing ? read_once_with_tls(stream) : read_once(stream))) break;
+    /* TCP would acknowledge only with the response. Under Nagle's algorithm a client's next request would wait for that, and miss the
+     * flush. */
+    if (stream->io->env.has_slow_disk && !stream->is_closed) os_acknowledge_now(stream->fd);
     if (!stream->tls || stream->is_finishing) return;
     if (!stream->is_closed) tls_expect(stream, stream->stream.room_size);
     if ((tls_has_unread(stream) && !stream->is_paused) || tls_sealed_bytes(stream) > 0) mark_unsent(stream);

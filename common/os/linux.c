@@ -93,6 +93,7 @@ ssize_t os_sendfile(int socket_fd, int file_fd, int64_t position, size_t size)
 }
 
 void os_prefer_cubic(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", sizeof "cubic" - 1); }
+void os_acknowledge_now(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int)); }
 void os_defer_port(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){1}, sizeof(int)); }
 int os_share_port(int socket_fd) { return setsockopt(socket_fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)); }
 

@@ -115,6 +115,7 @@ ssize_t os_sendfile(int socket_fd, int file_fd, int64_t position, size_t size)
 }
 
 void os_prefer_cubic(int socket_fd) { (void)socket_fd; /* it is the default */ }
+void os_acknowledge_now(int socket_fd) { (void)socket_fd; }
 void os_defer_port(int socket_fd) { (void)socket_fd; }
 
 /* SO_REUSEADDR does not let two sockets have one address, so an unbound socket replaces this one. */

@@ -82,6 +82,8 @@ int os_socket_pair(int ends[static 2]);
 int os_pipe(int ends[static 2]);
 ssize_t os_sendfile(int socket_fd, int file_fd, int64_t position, size_t size);
 void os_prefer_cubic(int socket_fd);
+/* Lets TCP acknowledge now what was read, where the system can. */
+void os_acknowledge_now(int socket_fd);
 /* A hint that bind() to port 0 need not choose a port yet. */
 void os_defer_port(int socket_fd);
 /* Lets a listener bind the port of this socket, which was bound only to reserve it. */

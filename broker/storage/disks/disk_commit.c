@@ -68,15 +68,17 @@ static void on_commit(struct env_op *op, enum err err, int64_t now_us)
 
 static void join_round(struct disk_log *log, struct file_set *set)
 {
+    uint32_t batches = plog_unflushed_batches(log->log);
     list_remove(&log->to_sync);
     if (!plog_flush_begin(log->log, set, &log->flush)) return;
+    flush_group_add(&log->dir->round_group, log->dir, batches);
     disk_log_begin_write_back(log, set);
     disk_log_enter_flush(log, &log->dir->flushing);
 }
 
 void log_dir_start_commit(struct log_dir *dir)
 {
-    if (dir->is_committing || !dir->is_online) return;
+    if (dir->is_committing || !dir->is_online || flush_group_waits(&dir->round_group, dir, &dir->to_flush)) return;
     if (list_is_empty(&dir->to_flush) && list_is_empty(&dir->journal.due)) return;
     struct file_set set;
     file_set_init(&set);

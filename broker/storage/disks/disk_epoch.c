@@ -52,6 +52,8 @@ static void on_meta_written(struct file_replace *replace, enum err err, int64_t 
     }
     dir->is_meta_due = false;
     dir->journal.is_in_use = err == ERR_OK && dir->journal.ring;
+    disks_adapt_journals(disks);
+    disks_schedule(disks);
     if (err != ERR_OK) log_dir_fail(dir, "writing " CHECKPOINT_META, err);
     end_epoch_write(disks, err, now_us);
 }

@@ -10,9 +10,68 @@
  *
  * A sweep begins when half of the journal is used, and with each checkpoint. While the journal is full, logs are flushed in rounds. */
 #include "broker/storage/disks/disks_internal.h"
+#include "common/checked.h"
 #include "common/mutant.h"
 
 #define WRITE_BACKS_A_ROUND 16
+
+/* ---- the disk's speed ---- */
+
+void disks_adapt_journals(struct disks *disks)
+{
+    const struct disks_options *options = &disks->options;
+    int64_t bytes = INT64_MAX;
+    disks->env->has_slow_disk = false;
+    for (size_t i = 0; i < disks->dir_count; i++) {
+        const struct log_dir_journal *journal = &disks->dirs[i]->journal;
+        if (!journal->is_in_use) continue;
+        disks->env->has_slow_disk |= disk_speed_is_slow(&journal->speed);
+        bytes = min_i64(bytes, min_i64(disk_speed_journal_bytes(&journal->speed), (int64_t)journal_entry_max(journal->ring)));
+    }
+    if (bytes == INT64_MAX || !options->adapts_journal) return;
+    bool has_grown = bytes > options->journal_append_max;
+    disks->logs.journal_append_max = (size_t)(has_grown ? bytes : options->journal_append_max);
+    if (options->direct_bytes_min > 0) disks->logs.direct.flush_bytes_min = max_i64(options->direct_bytes_min, has_grown ? bytes : 0);
+}
+
+static void begin_journal_write(struct log_dir *dir, void (*done)(struct env_op *op, enum err err, int64_t now_us))
+{
+    struct log_dir_journal *journal = &dir->journal;
+    journal->is_writing = true;
+    journal->writing_since_us = env_now_us(dir->env);
+    journal->write = (struct env_op){.done = done};
+    flush_watch_begin(&journal->watch, dir);
+}
+
+static void end_journal_write(struct log_dir *dir, enum err err)
+{
+    dir->journal.is_writing = false;
+    flush_watch_end(&dir->journal.watch, err == ERR_OK || err == ERR_NO_SPACE);
+}
+
+static void on_blocks_prepared(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct log_dir *dir = CONTAINER_OF(op, struct log_dir, journal.write);
+    (void)now_us;
+    end_journal_write(dir, err);
+    journal_prepared(dir->journal.ring, err);
+    if (err != ERR_OK && err != ERR_NO_SPACE) log_dir_fail(dir, "a write to the journal", err);
+    log_dir_continue_repair(dir);
+    disks_schedule(dir->disks);
+}
+
+/* While appends wait, frames and zeros take turns. */
+static bool start_preparing(struct log_dir *dir)
+{
+    struct log_dir_journal *journal = &dir->journal;
+    bool is_frame_due = journal->has_just_prepared && (!list_is_empty(&journal->to_write) || journal_has_news(journal->ring));
+    if (is_frame_due || !journal_is_unprepared(journal->ring) || !disk_speed_is_slow(&journal->speed)) return false;
+    env_mark(dir->env, "blocks of a journal were prepared");
+    begin_journal_write(dir, on_blocks_prepared);
+    journal->has_just_prepared = true;
+    (void)journal_prepare(journal->ring, &journal->write);
+    return true;
+}
 
 /* ---- frames ---- */
 
@@ -49,8 +108,7 @@ static void on_frame_written(struct env_op *op, enum err err, int64_t now_us)
 {
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, journal.write);
     struct log_dir_journal *journal = &dir->journal;
-    journal->is_writing = false;
-    flush_watch_end(&journal->watch, err == ERR_OK || err == ERR_NO_SPACE);
+    end_journal_write(dir, err);
     if (!list_is_empty(&journal->writing)) histogram_add(&dir->disks->flushes, now_us - journal->writing_since_us, now_us);
     if (err == ERR_NO_SPACE && dir->is_online && !MUTANT("journal_without_space_fails")) {
         flush_without_journal(dir);
@@ -59,6 +117,8 @@ static void on_frame_written(struct env_op *op, enum err err, int64_t now_us)
         journal->lacks_space = false;
         end_frame_flushes(dir, err, now_us);
         if (err != ERR_OK) log_dir_fail(dir, "a write to the journal", err);
+        disk_speed_note(&journal->speed, journal->writing_bytes, now_us - journal->writing_since_us);
+        disks_adapt_journals(dir->disks);
     }
     log_dir_continue_repair(dir);
     disks_schedule(dir->disks);
@@ -75,6 +135,7 @@ static enum journal_room room_for_log(const struct disk_log *log, size_t bytes)
 static void join_frame(struct disk_log *log)
 {
     struct log_dir_journal *journal = &log->dir->journal;
+    flush_group_add(&journal->group, log->dir, plog_unflushed_batches(log->log));
     plog_journal_begin(log->log, journal->ring, &log->flush);
     disk_log_enter_flush(log, &journal->writing);
     journal->has_unswept = true;
@@ -110,16 +171,16 @@ static bool may_write_frame(const struct log_dir *dir)
 static void write_frame(struct log_dir *dir)
 {
     struct log_dir_journal *journal = &dir->journal;
-    journal->is_writing = true;
-    journal->writing_since_us = env_now_us(dir->env);
-    journal->write = (struct env_op){.done = on_frame_written};
-    flush_watch_begin(&journal->watch, dir);
-    journal->written_bytes += journal_write(journal->ring, &journal->write);
+    begin_journal_write(dir, on_frame_written);
+    journal->has_just_prepared = false;
+    journal->writing_bytes = journal_write(journal->ring, &journal->write);
+    journal->written_bytes += journal->writing_bytes;
 }
 
 void log_dir_start_frame(struct log_dir *dir)
 {
-    if (!may_write_frame(dir) || dir->journal.lacks_space) return;
+    if (!may_write_frame(dir) || dir->journal.lacks_space || start_preparing(dir)) return;
+    if (flush_group_waits(&dir->journal.group, dir, &dir->journal.to_write)) return;
     fill_frame(dir);
     if (!journal_has_news(dir->journal.ring)) return;
     write_frame(dir);

@@ -18,6 +18,7 @@
 
 #define JOURNAL_DEFAULT_BYTES ((int64_t)32 << 20)
 #define JOURNAL_DEFAULT_SHARE 64 /* on a small file system the default is this part of it */
+#define NEW_JOURNAL_FLUSHES   3  /* the first frame of a new file takes about as long as so many later ones */
 
 struct journal_identity log_dir_journal_identity(const struct log_dir *dir)
 {
@@ -109,8 +110,11 @@ static int64_t wanted_journal_bytes(const struct log_dir *dir)
 static enum err create_dir_journal(struct log_dir *dir, int64_t bytes)
 {
     struct journal_identity identity = {.directory_id = dir->meta.directory_id, .journal_id = env_random_uuid(dir->env)};
+    int64_t began_ns = env_clock_ns(dir->env);
     enum err err = journal_create(dir->env, dir->path, identity, bytes, &dir->journal.ring);
     if (err == ERR_OK) {
+        int64_t took_us = (env_clock_ns(dir->env) - began_ns) / 1000;
+        dir->journal.speed = disk_speed_guess(journal_is_unprepared(dir->journal.ring) ? took_us / NEW_JOURNAL_FLUSHES : took_us);
         dir->journal.id = identity.journal_id;
         return ERR_OK;
     }

@@ -290,6 +290,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     disks->blank = plog_create(&disks->logs, "", "blank", 0, UUID_ZERO, &plog_config_default);
     env_timer_init(&disks->checkpoint, disks_on_checkpoint_timer);
     env_timer_init(&disks->inventory, disks_on_inventory_timer);
+    env_timer_init(&disks->group_timer, disks_on_group_timer);
     env_timer_init(&disks->space, disks_on_space_timer);
     env_timer_set(env, &disks->checkpoint, saturating_add_i64(env_now_us(env), options->checkpoint_interval_ms * 1000));
     return disks;
@@ -313,6 +314,7 @@ void disks_stop(struct disks *disks)
     env_timer_clear(disks->env, &disks->inventory);
     env_timer_clear(disks->env, &disks->space);
     env_timer_clear(disks->env, &disks->kept.timer);
+    env_timer_clear(disks->env, &disks->group_timer);
 }
 
 /* Whether an operation on the directory is under way. */

@@ -2,8 +2,10 @@
 #ifndef SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
 #define SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
 
+#include "broker/storage/disks/disk_speed.h"
 #include "broker/storage/disks/disks.h"
 #include "broker/storage/disks/fill_forecast_internal.h"
+#include "broker/storage/disks/group_commit.h"
 #include "broker/storage/log/checkpoint.h"
 #include "common/histogram.h"
 #include "common/map.h"
@@ -95,6 +97,10 @@ struct log_dir_journal {
     int64_t writing_since_us;
     struct env_op write;
     struct flush_watch watch;
+    size_t writing_bytes;
+    bool has_just_prepared; /* the last write was no frame */
+    struct disk_speed speed;
+    struct commit_group group;
 
     struct list journaled;    /* logs whose write-back can wait for the next sweep */
     struct list due;          /* logs that the next rounds write back */
@@ -162,6 +168,7 @@ struct log_dir {
 
     struct list to_flush; /* logs that wait for the next round */
     struct list flushing; /* logs in the round that is under way */
+    struct commit_group round_group;
     bool is_committing;
     int64_t committing_since_us;
     struct env_op commit;
@@ -202,6 +209,7 @@ struct disks {
     struct env_timer checkpoint, inventory, space;
     int64_t earlier_broker_epoch; /* the highest that a directory had at the start */
     struct histogram flushes;
+    struct env_timer group_timer; /* the earliest end of a wait for more batches */
     struct {
         void (*done)(void *user, enum err err, int64_t now_us);
         void *user;
@@ -282,6 +290,14 @@ void disk_log_end_flush(struct disk_log *log, enum err err, int64_t now_us);
 /* Frees a deleted log when none of its operations is under way. */
 void disk_log_free_when_over(struct disk_log *log);
 
+/* ---- disk_group.c ---- */
+
+/* A flush begins that covers these batches. */
+void flush_group_add(struct commit_group *commit, const struct log_dir *dir, uint32_t batches);
+/* Whether the flush of these logs should wait. Call it at the end of each turn in which it could begin. */
+bool flush_group_waits(struct commit_group *commit, struct log_dir *dir, const struct list *logs);
+void disks_on_group_timer(struct env_timer *timer, int64_t now_us);
+
 /* ---- disk_stall.c ---- */
 
 void flush_watch_begin(struct flush_watch *watch, struct log_dir *dir);
@@ -293,6 +309,8 @@ static inline bool log_dir_is_held_up(const struct log_dir *dir) { return log_di
 /* ---- disk_journal.c ---- */
 
 void log_dir_start_frame(struct log_dir *dir);
+/* Lets the speeds of the disks decide up to which size appends go through the journals. */
+void disks_adapt_journals(struct disks *disks);
 /* Does nothing unless the last frame has found no space. */
 void log_dir_retry_frame(struct log_dir *dir);
 /* Begins or ends a sweep, if it is time. */

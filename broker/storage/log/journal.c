@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#define PREPARE_BYTES ((int64_t)4 << 20) /* frames wait for such a write */
 #define FRAME_SHARE 8 /* a frame takes at most this part of the file */
 
 struct journal {
@@ -20,6 +21,8 @@ struct journal {
     size_t sealed_size; /* of the frame that is being written */
     int64_t released;
     int64_t reusable; /* `released` as the last durable frame has it */
+    int64_t prepared_end, file_bytes; /* the blocks below the first have been written, or are being written */
+    bool is_preparing;
 };
 
 /* ---- the file ---- */
@@ -78,7 +81,7 @@ enum journal_room journal_room(const struct journal *journal, size_t batch_bytes
 
 void journal_add(struct journal *journal, const struct journal_entry *entry)
 {
-    ASSERT(!journal->is_writing && journal_room(journal, entry->batches.n) == JOURNAL_ROOM_NOW);
+    ASSERT(!journal->is_writing && !journal->is_preparing && journal_room(journal, entry->batches.n) == JOURNAL_ROOM_NOW);
     journal->frame.size += journal_entry_put(env_first_block(journal->buf) + journal->frame.size, entry);
 }
 
@@ -127,15 +130,55 @@ void journal_release(struct journal *journal, int64_t position)
 int64_t journal_used_bytes(const struct journal *journal) { return journal_end(journal) - journal->released; }
 int64_t journal_ring_bytes(const struct journal *journal) { return journal->frame.ring_bytes; }
 
+size_t journal_entry_max(const struct journal *journal) { return journal->frame_max - JOURNAL_FRAME_HEAD - JOURNAL_ENTRY_HEAD; }
+
+/* ---- preparing blocks ---- */
+
+bool journal_is_unprepared(const struct journal *journal)
+{
+    return journal->prepared_end < journal->file_bytes && journal_end(journal) < journal->frame.ring_bytes;
+}
+
+/* Memory that nobody has written to takes no pages. */
+static struct buf *create_zeros(size_t size)
+{
+    struct buf *zeros = mem_alloc(sizeof *zeros + size + ENV_BLOCK);
+    atomic_init(&zeros->references, 1);
+    zeros->capacity = size + ENV_BLOCK;
+    return zeros;
+}
+
+/* In the first lap no frame lies above the position. */
+size_t journal_prepare(struct journal *journal, struct env_op *op)
+{
+    ASSERT(journal_is_unprepared(journal) && !journal->is_writing && journal->frame.size == JOURNAL_FRAME_HEAD);
+    int64_t from = MUTANT("journal_prepares_over_frames") ? journal->prepared_end : max_i64(journal->prepared_end, journal->frame.position);
+    size_t size = (size_t)min_i64(min_i64(PREPARE_BYTES, (int64_t)journal->frame_max * 4), journal->file_bytes - from);
+    struct buf *zeros = create_zeros(size);
+    journal->is_preparing = true;
+    journal->prepared_end = from + (int64_t)size;
+    env_write_durable(journal->env, op, journal->file, zeros, size, from);
+    buf_unref(zeros);
+    return size;
+}
+
+void journal_prepared(struct journal *journal, enum err err)
+{
+    journal->is_preparing = false;
+    if (err) journal->prepared_end = journal->file_bytes;
+}
+
 /* ---- life ---- */
 
 /* Keeps the blocks of an old file: a write to a block that was written before changes no metadata, and takes half the time. A new file is
- * not filled ahead, because that would take longer than all the rest of a start. */
+ * not filled here, because that would take longer than all the rest of a start. Where each write needs new blocks, it is never filled. */
 static enum err reserve_journal_file(struct journal *journal, const char *directory, int64_t bytes)
 {
     int64_t size = 0;
     enum err err = open_journal_file(journal->env, directory, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &journal->file, &size);
     if (!err) err = env_allocate(journal->env, journal->file, 0, bytes);
+    journal->file_bytes = bytes / (int64_t)ENV_BLOCK * (int64_t)ENV_BLOCK;
+    journal->prepared_end = !err && size < bytes && env_can_write_direct(journal->file) ? 0 : journal->file_bytes;
     /* No frame may make the file longer: before Linux 6.7 ext4 could end a durable direct write before the new size was durable. */
     return err || size == bytes ? err : env_truncate(journal->env, journal->file, bytes);
 }

@@ -39,6 +39,15 @@ bool journal_has_news(const struct journal *journal);
 size_t journal_write(struct journal *journal, struct env_op *op);
 void journal_written(struct journal *journal);
 
+/* Whether the file is new, and has blocks that were never written. A frame there costs the file system a second flush. */
+bool journal_is_unprepared(const struct journal *journal);
+/* Writes zeros to the next such blocks, and returns their size. Until journal_prepared() no entry may be added. */
+size_t journal_prepare(struct journal *journal, struct env_op *op);
+/* After an error nothing more is prepared. */
+void journal_prepared(struct journal *journal, enum err err);
+/* The most bytes of batches that an entry can have. */
+size_t journal_entry_max(const struct journal *journal);
+
 /* The position after all frames that are written or being written. */
 int64_t journal_end(const struct journal *journal);
 /* The entries below `position`, an earlier journal_end(), are durable in their segment files. */

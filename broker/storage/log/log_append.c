@@ -117,6 +117,7 @@ static enum err group_write(struct plog *log, struct group *group)
     struct env_file *file = NULL;
     enum err err = plog_open_active(log, &file);
     struct segment *active = plog_active(log);
+    log->unflushed_batches += group->count;
     if (!err && !plog_append_direct(log, group->slices, group->bufs, group->count, group->bytes)) err = write_buffered(log, file, group);
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);

@@ -65,10 +65,13 @@ bool plog_may_flush(const struct plog *log)
     return !log->is_failed && !log->is_deleted && !log->is_flushing && log->truncation == TRUNCATION_NONE;
 }
 
+uint32_t plog_unflushed_batches(const struct plog *log) { return log->unflushed_batches; }
+
 void plog_enter_flush(struct plog *log, struct plog_flush *flush)
 {
     *flush = (struct plog_flush){.generation = log->generation, .end = plog_end(log)};
     log->is_flushing = true;
+    log->unflushed_batches = 0;
     plog_drop_fresh(log);
     plog_count_flush_size(log);
     plog_ref(log);

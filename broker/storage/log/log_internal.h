@@ -102,6 +102,7 @@ struct plog {
 
     /* -- durability -- */
     struct file_set unsynced, flushing;
+    uint32_t unflushed_batches;
     bool is_flushing;
     bool has_directory;                /* with partition.metadata in it */
     char *spare_directory;             /* in a rename by links (relink.h): first the links, then the former directory */

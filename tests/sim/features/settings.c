@@ -18,6 +18,15 @@ static void override_direct(const struct cluster_node *node, struct config *conf
 }
 const struct sim_feature with_direct = {"direct", 33, .override = override_direct};
 
+/* New journals are prepared, frames wait for more batches, and the journal's limit follows the disk. A slow-down ends with a fast disk. */
+static void slow_down_disk(const struct cluster_node *node, struct config *config)
+{
+    (void)config;
+    sim_disk_keep_reservations(node->node);
+    sim_disk_set_commit_latency(node->node, 1000, 1500);
+}
+const struct sim_feature with_slow_disks = {"slow-disks", 15, .override = slow_down_disk};
+
 /* Some seeds move a replica there and back before its broker knows of it. */
 static void draw_moves(struct cluster *cluster, struct prng *prng)
 {

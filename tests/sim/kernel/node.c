@@ -238,7 +238,8 @@ static int64_t node_clock_ns(struct env *env)
 {
     struct sim *sim = sim_env_of(env)->node->sim;
     sim->work_ns += sim->work_step_ns;
-    return (sim->now_us + sim_env_of(env)->blocked.duration_us) * 1000 + sim->work_ns;
+    const struct sim_node *node = sim_env_of(env)->node;
+    return (sim->now_us + (node->is_starting ? node->start_blocked_us : sim_env_of(env)->blocked.duration_us)) * 1000 + sim->work_ns;
 }
 static uint64_t node_random64(struct env *env) { return prng_next(&sim_env_of(env)->node->random); }
 static void node_mark(struct env *env, const char *name) { sim_mark_add(sim_env_of(env)->node->sim, name); }

@@ -6,12 +6,12 @@
 
 # ROW, its operations, and the most writes and flushes that they may take.
 bounds='
-acks-1          50    200   135
-acks-all        50    200   135
-commit          50    200   135
-transaction     15    300   200
-small         1500    700   500
-large        10000    330   190
+acks-1          50     60    35
+acks-all        50     95    80
+commit          50     95    80
+transaction     15    140   115
+small         1500    500   250
+large        10000    200   120
 '
 
 reason=$("$tools/slow-disk" desktop "$work/trial" -- true 2>&1)

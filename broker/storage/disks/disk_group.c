@@ -1,0 +1,33 @@
+/* On a slow disk, a frame or a commit round waits for the batches that the last one has released (group_commit.h). See disks.h. */
+#include "broker/storage/disks/disks_internal.h"
+
+static uint32_t count_unflushed_batches(const struct list *logs)
+{
+    uint32_t count = 0;
+    LIST_FOR_EACH (logs, node) count += plog_unflushed_batches(disk_log_to_sync(node)->log);
+    return count;
+}
+
+void flush_group_add(struct commit_group *commit, const struct log_dir *dir, uint32_t batches)
+{
+    if (disk_speed_is_slow(&dir->journal.speed)) group_commit_on_append(commit, batches, env_now_us(dir->env));
+}
+
+void disks_on_group_timer(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    disks_schedule(CONTAINER_OF(timer, struct disks, group_timer));
+}
+
+/* The first call after a flush comes at the end of its turn. Batches that were held back meanwhile have been appended by then, and no
+ * producer has had its answer. */
+bool flush_group_waits(struct commit_group *commit, struct log_dir *dir, const struct list *logs)
+{
+    struct env_timer *timer = &dir->disks->group_timer;
+    int64_t now_us = env_now_us(dir->env);
+    if (commit->appended > 0) group_commit_on_flush(commit, count_unflushed_batches(logs), now_us);
+    if (commit->expected == 0 || list_is_empty(logs) || !group_commit_waits(commit, count_unflushed_batches(logs), now_us)) return false;
+    env_mark(dir->env, "a flush waited for more batches");
+    if (!heap_is_linked(&timer->node) || commit->deadline_us < timer->node.key) env_timer_set(dir->env, timer, commit->deadline_us);
+    return true;
+}
