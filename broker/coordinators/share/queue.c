@@ -21,6 +21,7 @@
 #define RELOAD_PAUSE_US  100000
 #define STATE_TRUST_US   5000000 /* after the coordinator's last answer; then a fetch asks whether the offsets were reset */
 #define FETCH_PAUSE_US   250000  /* so does the first fetch after such a pause, in which the group may have been empty */
+#define CLOCK_STEP_MS    1000    /* a wall clock that has moved this far against the monotonic clock has been set */
 
 enum kafka_error queues_check_leader(const struct queues *queues, struct share_target target)
 {
@@ -38,6 +39,26 @@ void queue_wake(struct queue *queue)
 }
 
 /* ---- settings ---- */
+
+/* The records are read again, to find out anew when each is due. */
+static void forget_due_times(struct queue *queue)
+{
+    queue_drop_chunk(queue);
+    if (queue->phase != QUEUE_SERVING) return;
+    queue_read_cancel(&queue->read);
+    share_window_forget_delays(&queue->window);
+}
+
+/* Due times are kept on the monotonic clock. If they were worked out while the wall clock was wrong, they are wrong by as much. */
+static void follow_wall_clock(struct queue *queue)
+{
+    struct env *env = queue->queues->env;
+    if (!queue->heeds_headers && queue->delay_ms == 0) return;
+    int64_t offset_ms = env_wall_ms(env) - env_now_us(env) / 1000;
+    if (offset_ms > queue->wall_offset_ms - CLOCK_STEP_MS && offset_ms < queue->wall_offset_ms + CLOCK_STEP_MS) return;
+    queue->wall_offset_ms = offset_ms;
+    forget_due_times(queue);
+}
 
 /* A chunk was read under the old settings. */
 void queue_look_at_settings(struct queue *queue)
@@ -61,11 +82,8 @@ void queue_look_at_settings(struct queue *queue)
     bool heeds_headers = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_HEADERS_ENABLE);
     int64_t delay_ms = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_MS);
     if (queue->rules.has_dead_letters != had_dead_letters) queue_drop_chunk(queue);
-    if (is_committed != queue->is_committed || heeds_headers != queue->heeds_headers || delay_ms != queue->delay_ms) {
-        queue_drop_chunk(queue);
-        if (queue->phase == QUEUE_SERVING) queue_read_cancel(&queue->read);
-        if (queue->phase == QUEUE_SERVING) share_window_forget_delays(&queue->window);
-    }
+    if (is_committed != queue->is_committed || heeds_headers != queue->heeds_headers || delay_ms != queue->delay_ms)
+        forget_due_times(queue);
     queue->is_committed = is_committed;
     queue->heeds_headers = heeds_headers;
     queue->delay_ms = delay_ms;
@@ -274,6 +292,7 @@ void work_on_queue(struct queue *queue, int64_t now_us)
 {
     int64_t wake_us = INT64_MAX;
     queue_look_at_settings(queue);
+    follow_wall_clock(queue);
     if (queue->phase == QUEUE_UNLOADED && !list_is_empty(&queue->fetchers) && now_us >= queue->pause_until_us) load_queue(queue);
     if (queue->phase == QUEUE_SERVING) {
         share_window_tick(&queue->window, &queue->rules, now_us / 1000);

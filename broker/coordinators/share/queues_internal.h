@@ -104,6 +104,7 @@ struct queue {
     struct share_rules rules;
     bool is_committed, heeds_headers;
     int64_t delay_ms;
+    int64_t wall_offset_ms; /* The wall clock was this far ahead of the monotonic clock when the due times were worked out. */
 
     struct list fetchers, savers; /* struct share_part */
     struct queue_read *read;
