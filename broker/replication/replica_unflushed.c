@@ -38,21 +38,21 @@ void replica_unflushed_forget(const struct replica *replica)
     unflushed_part(replica)->acks = NULL;
 }
 
-void replica_unflushed_on_change(const struct replica *replica)
+bool replica_unflushed_on_change(const struct replica *replica)
 {
     struct unflushed_acks *acks = unflushed_part(replica)->acks;
-    if (!acks) return;
-    replica_offsets_wake(replica->manager);
+    if (!acks) return false;
     if (!partition_is_leader(&replica->partition) || replica->partition.high_watermark >= acks->end) {
         replica_unflushed_forget(replica);
-        return;
+        return true;
     }
-    if (replica->partition.high_watermark == acks->high_watermark) return;
+    if (replica->partition.high_watermark == acks->high_watermark) return true;
     acks->high_watermark = replica->partition.high_watermark;
     acks->since_us = acks->last_move_us;
     acks->bytes = acks->newest_bytes;
     acks->last_move_us = env_now_us(replica->manager->env);
     acks->newest_bytes = 0;
+    return true;
 }
 
 bool replica_unflushed_hides(const struct replica *replica, int64_t arrived_us)
