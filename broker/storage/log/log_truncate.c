@@ -494,6 +494,51 @@ static enum err forget_above(struct plog *log)
     return !err && MUTANT("truncation_reads_on_loop") ? plog_rebuild_producers_wait(log, NULL) : err;
 }
 
+/* Without this an empty log would take the last epoch in the file for its own. */
+static enum err unlink_epochs(struct plog *log)
+{
+    size_t size = strlen(log->directory) + sizeof LEADER_EPOCH_FILE + 1;
+    char *path = mem_alloc(size);
+    (void)snprintf(path, size, "%s/%s", log->directory, LEADER_EPOCH_FILE);
+    enum err err = removal_unlink_other(log->shared->env, path);
+    mem_free(path);
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* The log begins again at `offset`. The cause must cover its records from `first` on. */
+static void empty_log(struct plog *log, int64_t offset, int64_t first, struct plog_op *op)
+{
+    ASSERT(op->done != NULL && !plog_is_busy(log) && !log->is_deleted);
+    ASSERT(offset >= 0);
+    segment_end_direct(plog_active(log));
+    enum err err = log->is_failed ? ERR_IO : ERR_OK;
+    /* An empty file that has the right name stays. Without it, a crash would leave nothing that says where the log ends. */
+    bool keeps_file = log->segment_count == 1 && plog_active(log)->size == 0 && plog_active(log)->base_offset == offset;
+    op->permit = plog_permit(log, op->cause, (struct removal_range){first, plog_end(log), plog_size(log)});
+    drop_segments_above(log, keeps_file ? 1 : 0);
+    if (!keeps_file) (void)plog_push_segment(log, offset);
+    plog_count_segments(log);
+    tail_truncate(&log->tail, INT64_MIN);
+    if (epoch_cache_cut_end(&log->epochs, 0)) plog_epochs_changed(log, 0);
+    producer_state_clear(&log->producers);
+    log->start_on_disk = plog_checkpoint_start(log);
+    /* A checkpoint may still name that start. Without a limit, recovery would then miss the segment that is about to go. */
+    log->recovery_claimed = max_i64(log->recovery_claimed, log->start_on_disk);
+    log->start = log->flushed_end = offset;
+    plog_accept_start(log);
+    if (!err) err = drop_snapshots_above(log, -1);
+    if (!err) err = unlink_epochs(log);
+    begin_truncation(log, 0, err, op);
+}
+
+void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
+{
+    /* If the cause is that of the log's last records, it need not cover those below the new log start. */
+    int64_t first = min_i64(offset, op->cause.offset);
+    if (first < log->start || first >= plog_end(log)) first = log->start;
+    empty_log(log, offset, first, op);
+}
+
 void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
 {
     ASSERT(op->done != NULL && !plog_is_busy(log) && !log->is_deleted);
@@ -509,8 +554,8 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
         err = segment_find_cut_wait(log->segments[at], offset, &position, &end);
         bool is_damaged = err == ERR_CORRUPT;
         if (is_damaged) err = plog_find_cut_in_damage(log, log->segments[at], offset, &position, &end);
-        if (!err && end < log->start) { /* DeleteRecords had moved the log start into that batch */
-            plog_truncate_fully(log, log->start, op);
+        if (!err && end < log->start) { /* The log start lies inside that batch, or in a gap that compaction has left before it. */
+            empty_log(log, log->start, max_i64(offset, log->start), op);
             return;
         }
         if (!err) err = segment_load_aborts(log->segments[at], end, NULL);
@@ -527,43 +572,4 @@ void plog_truncate_to(struct plog *log, int64_t offset, struct plog_op *op)
         if (!err) err = forget_above(log);
     }
     begin_truncation(log, plog_end(log), err, op);
-}
-
-/* Without this an empty log would take the last epoch in the file for its own. */
-static enum err unlink_epochs(struct plog *log)
-{
-    size_t size = strlen(log->directory) + sizeof LEADER_EPOCH_FILE + 1;
-    char *path = mem_alloc(size);
-    (void)snprintf(path, size, "%s/%s", log->directory, LEADER_EPOCH_FILE);
-    enum err err = removal_unlink_other(log->shared->env, path);
-    mem_free(path);
-    return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
-void plog_truncate_fully(struct plog *log, int64_t offset, struct plog_op *op)
-{
-    ASSERT(op->done != NULL && !plog_is_busy(log) && !log->is_deleted);
-    ASSERT(offset >= 0);
-    segment_end_direct(plog_active(log));
-    enum err err = log->is_failed ? ERR_IO : ERR_OK;
-    /* An empty file that has the right name stays. Without it, a crash would leave nothing that says where the log ends. */
-    bool keeps_file = log->segment_count == 1 && plog_active(log)->size == 0 && plog_active(log)->base_offset == offset;
-    /* If the cause is that of the log's last records, it need not cover those below the new log start. */
-    int64_t first = min_i64(offset, op->cause.offset);
-    if (first < log->start || first >= plog_end(log)) first = log->start;
-    op->permit = plog_permit(log, op->cause, (struct removal_range){first, plog_end(log), plog_size(log)});
-    drop_segments_above(log, keeps_file ? 1 : 0);
-    if (!keeps_file) (void)plog_push_segment(log, offset);
-    plog_count_segments(log);
-    tail_truncate(&log->tail, INT64_MIN);
-    if (epoch_cache_cut_end(&log->epochs, 0)) plog_epochs_changed(log, 0);
-    producer_state_clear(&log->producers);
-    log->start_on_disk = plog_checkpoint_start(log);
-    /* A checkpoint may still name that start. Without a limit, recovery would then miss the segment that is about to go. */
-    log->recovery_claimed = max_i64(log->recovery_claimed, log->start_on_disk);
-    log->start = log->flushed_end = offset;
-    plog_accept_start(log);
-    if (!err) err = drop_snapshots_above(log, -1);
-    if (!err) err = unlink_epochs(log);
-    begin_truncation(log, 0, err, op);
 }

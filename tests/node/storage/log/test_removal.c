@@ -64,6 +64,21 @@ START_TEST(d_removal_the_evidence_must_cover_every_offset)
 }
 END_TEST
 
+/* The cut takes the whole batch, and so empties the log. Its cause need not cover the offsets between the log start and the cut. */
+START_TEST(d_removal_a_cut_that_empties_the_log_needs_evidence_only_from_the_cut_on)
+{
+    struct bench_op cut = bench_op_make();
+    (void)begin_bench();
+    CHECK(plog_advance_start(bench.log, 15));
+    cut.op.cause = (struct removal_cause){.reason = REMOVE_SET_ASIDE, .offset = 17};
+    plog_truncate_to(bench.log, 17, &cut.op);
+    CHECK(bench_wait(&bench, &cut) && cut.err == ERR_OK);
+    CHECK_EQ(plog_start(bench.log), 15);
+    CHECK_EQ(plog_end(bench.log), 15);
+    bench_end(&bench);
+}
+END_TEST
+
 START_TEST(d_removal_a_segment_needs_a_permit)
 {
     (void)begin_bench();
@@ -157,6 +172,7 @@ int main(void)
     const struct test tests[] = {
         TEST(d_removal_a_batch_of_segments_has_one_line_for_each_reason),
         TEST(d_removal_the_evidence_must_cover_every_offset),
+        TEST(d_removal_a_cut_that_empties_the_log_needs_evidence_only_from_the_cut_on),
         TEST(d_removal_a_segment_needs_a_permit),
         TEST_LOOP(d_removal_counts_delete_records, 0, 2),
         TEST(d_removal_counts_a_reassignment),
