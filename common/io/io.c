@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -28,7 +29,6 @@
 
 #define LOAD_INTERVAL_US 10000000
 
-#define COMMIT_THREADS    LANE_THREADS_MAX /* flushes that wait together share those of the device */
 #define JOURNAL_THREADS   4
 #define HANDSHAKE_THREADS 2
 #define CHORE_THREADS     4
@@ -337,6 +337,16 @@ static void init_loop(struct io *io)
     uv_timer_init(&io->loop, &io->timer);
 }
 
+/* Flushes that wait together share those of the device, so many threads pay. But each needs a descriptor while it flushes a directory, and
+ * under a low limit those are not to spare. The hard limit counts, because a node raises its own limit to that. */
+static unsigned count_commit_threads(void)
+{
+    enum { THREADS_MIN = 4, DESCRIPTORS_A_THREAD = 256 };
+    struct rlimit limit;
+    rlim_t count = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max / DESCRIPTORS_A_THREAD : 0;
+    return count < THREADS_MIN ? THREADS_MIN : count > LANE_THREADS_MAX ? LANE_THREADS_MAX : (unsigned)count;
+}
+
 struct io *io_create(const struct logger *logger)
 {
     struct io *io = mem_alloc(sizeof *io);
@@ -348,7 +358,7 @@ struct io *io_create(const struct logger *logger)
     struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams,        &io->listeners, &io->unsent,
                             &io->dead,     &io->locks,         &io->durable_writes, &io->stores,    &io->undelivered};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
-    lane_init(&io->commit_lane, io, "commit", COMMIT_THREADS);
+    lane_init(&io->commit_lane, io, "commit", count_commit_threads());
     lane_init(&io->durable_lane, io, "journal", JOURNAL_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
     lane_init(&io->work_lane, io, "work", WORK_THREADS);
