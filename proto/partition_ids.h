@@ -23,6 +23,36 @@ enum leader_acks {
     LEADER_ACKS_ENDING = 2, /* the controller wants another leader, and waits until this one has proposed OFF */
 };
 
+/* What the replicas of a partition flush before they count a record. The leader proposes each change, to follow flush.policy of the topic
+ * (broker/replication/DESIGN.md). The numbers are stored. */
+enum flush_rule {
+    FLUSH_BY_NODE = 0, /* each follows its own log.flush.policy */
+    FLUSH_OS = 1,      /* only transactions, and for a replica outside the ISR also the records of earlier leader epochs */
+    FLUSH_PENDING = 2, /* everything, but records from before may still be only in the page cache */
+    FLUSH_FSYNC = 3,   /* everything */
+};
+
+/* Whether a replica that crashes may lose committed records under this rule, whatever its node's policy is. */
+static inline bool flush_rule_risks_records(enum flush_rule rule) { return rule == FLUSH_OS || rule == FLUSH_PENDING; }
+
+/* The next rule on the way to `wanted`. */
+static inline enum flush_rule flush_rule_next(enum flush_rule rule, enum flush_rule wanted)
+{
+    bool must_flush_first = rule == FLUSH_OS ? wanted != FLUSH_OS : rule == FLUSH_BY_NODE && wanted == FLUSH_FSYNC;
+    return must_flush_first ? FLUSH_PENDING : wanted;
+}
+
+/* The last elections of a partition in which the leader may have lost unflushed records, the oldest first. Their ends rise. */
+#define LOG_LOSSES_MAX 4
+struct log_losses {
+    struct log_loss {
+        int32_t leader_epoch;
+        int64_t end_offset; /* the new leader went on here, so other records may have had these offsets before */
+        int64_t wall_ms;
+    } items[LOG_LOSSES_MAX];
+    uint32_t count;
+};
+
 /* Where the newest leader epochs of a log end, the newest first. */
 #define LOG_EPOCHS_MAX 4
 struct log_epochs {
@@ -36,6 +66,7 @@ struct isr_proposal {
     int32_t leader_epoch, partition_epoch;
     isr_set isr;
     bool wants_leader_acks;
+    enum flush_rule flush_rule;
 };
 
 #endif

@@ -24,6 +24,7 @@ static Skiff__AlterPartitionItem *pack_proposal(const struct controller_channel 
     out->partition_epoch = item->proposal.partition_epoch;
     out->recovering = item->is_recovering;
     out->wants_leader_acks = item->proposal.wants_leader_acks;
+    out->flush_rule = item->proposal.flush_rule;
     out->isr = arena_calloc(arena, item->member_count, sizeof *out->isr);
     out->n_isr = item->member_count;
     for (size_t i = 0; i < item->member_count; i++) {

@@ -5,6 +5,7 @@
 #include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
+#include "controller/metadata/topic_rules.h"
 
 #include <stdlib.h>
 
@@ -152,4 +153,5 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_of_coordinators(topic);
     out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);
+    out->flush_rule = topic_flush_rule(slice_str(image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_FLUSH_POLICY].name)));
 }

@@ -27,6 +27,7 @@ struct topic_settings {
     bool is_recompressed;   /* compression.type is not "producer" */
     enum compression compression;
     enum disk_priority disk_priority;
+    enum flush_rule flush_rule; /* flush.policy */
     int64_t gzip_level, lz4_level, zstd_level;
     /* The notes of controller/metadata/links.h, or NULL. Only the settings of replicas have them. */
     const struct Skiff__LinkedTopic *linked;

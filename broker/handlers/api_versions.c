@@ -105,6 +105,9 @@ static void add_doctor_facts(struct call *call, struct api_versions_response *re
     response->skiff_log_dirs_full_in = arena_calloc(&call->arena, count, sizeof *response->skiff_log_dirs_full_in);
     response->skiff_log_dirs_full_in_count = (int32_t)count;
     for (size_t i = 0; i < count; i++) response->skiff_log_dirs_full_in[i] = dirs[i].full_in_seconds;
+    response->skiff_log_dirs_flush_us = arena_calloc(&call->arena, count, sizeof *response->skiff_log_dirs_flush_us);
+    response->skiff_log_dirs_flush_us_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) response->skiff_log_dirs_flush_us[i] = dirs[i].flush_us;
 }
 
 static void add_connection_list(struct call *call, struct api_versions_response *response)

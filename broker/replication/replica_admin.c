@@ -87,11 +87,24 @@ static enum kafka_error check_deletion(const struct replica_delete_records *requ
     return request->offset == DELETE_RECORDS_TO_WATERMARK ? KAFKA_NONE : replica_check_new_start(replica, request->offset);
 }
 
+/* Only flushed records are deleted, and with flush.policy=os committed ones need not be flushed yet. */
+static bool begins_flush_for_deletion(struct replica_delete_records *request)
+{
+    const struct replica *replica = request->replica;
+    const struct partition *p = &replica->partition;
+    const struct replica_manager *m = request->manager;
+    if (!flush_rule_risks_records(p->flush_rule) || !partition_is_leader(p)) return false;
+    if (request->offset == DELETE_RECORDS_TO_WATERMARK) request->offset = p->high_watermark;
+    if (request->offset <= replica_deletable_end(replica) || request->offset > p->high_watermark) return false;
+    disk_log_flush(replica->disk);
+    return (env_now_us(m->env) - request->arrived_us) / 1000 < m->options.flush_stall_ms;
+}
+
 static void begin_deletion(struct replica_delete_records *request)
 {
     struct replica_manager *m = request->manager;
     const struct replica *replica = request->replica;
-    if (replica_unflushed_hides(replica, request->arrived_us)) {
+    if (replica_unflushed_hides(replica, request->arrived_us) || begins_flush_for_deletion(request)) {
         list_push_back(&admin_part(replica)->deletions, &request->node);
         env_timer_set(m->env, &request->timer, env_now_us(m->env) + AWAIT_FLUSH_US);
         return;
@@ -172,6 +185,7 @@ size_t replica_manager_dir_infos(const struct replica_manager *m, struct replica
         *info = (struct replica_dir_info){.path = log_dir_entry_name(dir), .id = log_dir_id(dir), .is_online = log_dir_is_online(dir)};
         info->is_cordoned = log_dir_is_cordoned(dir);
         info->is_full = log_dir_is_full(dir);
+        info->flush_us = log_dir_flush_us(dir);
         info->full_in_seconds = log_dir_full_in_seconds(dir);
         if (!info->is_online || env_space(m->env, info->path, &info->usable_bytes, &info->total_bytes) != ERR_OK)
             info->usable_bytes = info->total_bytes = -1;

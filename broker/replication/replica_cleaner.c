@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/mutant.h"
 #include "common/token_bucket.h"
 
 #include <stdlib.h>
@@ -84,7 +85,10 @@ static struct plog_dirt dirt_of(const struct replica *replica)
 {
     struct plog_clean_policy policy = replica->settings->cleaning;
     policy.wanted_end = replica_wanted_end(replica);
-    struct plog_dirt dirt = plog_look_for_dirt(replica_use_log(replica), &policy, replica->partition.high_watermark);
+    /* A record that was promised a flush must not give way to one that a power cut can take. */
+    bool needs_durable = replica->partition.flush_rule != FLUSH_BY_NODE && !MUTANT("cleaner_trusts_unflushed");
+    int64_t end = needs_durable ? replica_deletable_end(replica) : replica->partition.high_watermark;
+    struct plog_dirt dirt = plog_look_for_dirt(replica_use_log(replica), &policy, end);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "compaction", ERR_IO);
     if (dirt.needs_flush) disk_log_flush(replica->disk);
     return dirt;

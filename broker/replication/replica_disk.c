@@ -51,7 +51,11 @@ void replica_flush_when_due(const struct replica *replica)
     int64_t flush_ms = replica->settings->flush_ms;
     if (partition_wants_flush(&replica->partition)) {
         disk_log_flush(replica->disk);
-    } else if (flush_ms < INT64_MAX / 1000 && partition_needs_flush(&replica->partition) && !flush_part(replica)->planned) {
+        return;
+    }
+    if (!partition_needs_flush(&replica->partition)) return;
+    if (replica->partition.flush_rule == FLUSH_OS) disk_log_flush_in_background(replica->disk);
+    if (flush_ms < INT64_MAX / 1000 && !flush_part(replica)->planned) {
         struct planned_flush *planned = flush_part(replica)->planned = mem_alloc(sizeof *planned);
         planned->replica = replica;
         env_timer_init(&planned->timer, on_flush_due);

@@ -440,7 +440,8 @@ static void follow_start(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
     int64_t wanted = replica_tier_followed_start(replica, fetcher_part(replica)->leader_start);
-    int64_t start = min_i64(wanted, min_i64(p->high_watermark, partition_held_end(p)));
+    int64_t start = min_i64(wanted, replica_deletable_end(replica));
+    if (p->flush_rule == FLUSH_OS && start < min_i64(wanted, p->high_watermark)) disk_log_flush(replica->disk);
     if (start > p->log_start && plog_advance_start(replica_use_log(replica), start))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
 }

@@ -211,7 +211,7 @@ int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_byte
 #define FETCH_WITHOUT_SPACE (-1)
 
 struct disks *replica_create_disks(struct replica_manager *manager);
-/* Begins the flush that log.flush.policy or flush.messages asks for, or plans the one of flush.ms. */
+/* Begins the flush that the flush policy or flush.messages asks for, or plans a later one. */
 void replica_flush_when_due(const struct replica *replica);
 void replica_flush_cancel(const struct replica *replica);
 /* Takes the replica offline. The caller tells the controller. */

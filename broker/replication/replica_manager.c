@@ -4,6 +4,7 @@
 #include "broker/replication/replica_deleted.h"
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
+#include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_peers_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "broker/replication/replica_unflushed_internal.h"
@@ -206,16 +207,22 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
     if (actions.changed & PARTITION_START_MOVED) disk_log_want_durable_start(replica->disk);
     replica_check_deletions(replica);
     replica_flush_when_due(replica);
-    if (!could_fetch && partition_can_fetch(&replica->partition)) replica_fetcher_on_durable(replica);
+    bool may_follow_start = event->type == PARTITION_FLUSHED && replica->partition.flush_rule == FLUSH_OS;
+    if ((!could_fetch || may_follow_start) && partition_can_fetch(&replica->partition)) replica_fetcher_on_durable(replica);
 }
 
 void replica_feed_log(const struct replica *replica, enum partition_event_type type, int64_t offset)
 {
+    const struct partition *p = &replica->partition;
     struct partition_event event = {
         .type = type,
         .now_us = env_now_us(replica->manager->env),
-        .log = {.offset = offset, .truncations = replica->partition.truncations},
+        .log = {.offset = offset, .truncations = p->truncations},
     };
+    if (type == PARTITION_APPENDED && p->flush_rule == FLUSH_OS) {
+        event.log.has_transaction = plog_transactional_end(replica->log) > p->log_end;
+        event.log.has_older_epoch = p->role == PARTITION_FOLLOWER && plog_epoch_at(replica->log, p->log_end) < p->leader_epoch;
+    }
     replica_feed(replica, &event);
 }
 
@@ -234,6 +241,7 @@ struct plog *replica_use_log(const struct replica *replica)
 {
     struct plog *log = disk_log_use(replica->disk, replica->traffic->topic_name, &replica->settings->log);
     writable(replica)->log = log;
+    plog_expect_late_flushes(log, replica->partition.flush_rule == FLUSH_OS);
     return log;
 }
 
@@ -243,12 +251,19 @@ const char *replica_write_name(const struct replica *replica, char name[static R
     return name;
 }
 
+/* What a link reports as copied must be on the disk, because the source may be given up then. */
+static enum flush_rule wanted_flush_rule(const struct replica *replica)
+{
+    return replica->settings->flush_rule == FLUSH_OS && replica_is_linked(replica) ? FLUSH_BY_NODE : replica->settings->flush_rule;
+}
+
 static void configure(const struct replica *replica)
 {
     struct partition_event event = {.type = PARTITION_CONFIGURED,
                                     .now_us = env_now_us(replica->manager->env),
                                     .configured = {.min_insync = (int32_t)min_i64(replica->settings->min_insync, REPLICAS_MAX),
-                                                   .flush_messages = replica->settings->flush_messages}};
+                                                   .flush_messages = replica->settings->flush_messages,
+                                                   .flush_rule = wanted_flush_rule(replica)}};
     replica_feed(replica, &event);
 }
 

@@ -355,6 +355,7 @@ struct replica_dir_info {
     struct uuid id;
     bool is_online, is_cordoned, is_full;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
+    int32_t flush_us;                  /* 0: not measured */
     int32_t full_in_seconds;           /* -1: not within log.dir.full.warning.ms */
 };
 /* Describes all directories of log.dirs. Returns their number. */

@@ -44,7 +44,8 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
                      .isr = isr.ids,
                      .isr_count = isr.count,
                      .leader_acks = (enum leader_acks)now->leader_acks,
-                     .acks_rule = m->acks_rule},
+                     .acks_rule = m->acks_rule,
+                     .flush_rule = (enum flush_rule)now->flush_rule},
     };
     /* Without this a batch that waits for a move or a flush could be appended in a later leadership than the one that took it. */
     bool is_led_elsewhere = now->leader != replica->manager->options.node_id;

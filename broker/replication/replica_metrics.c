@@ -93,7 +93,7 @@ void replica_count_isr(const struct replica *replica, int32_t before)
 /* ---- the page ------------------------------------------------------------------------------------------------------ */
 
 struct replica_totals {
-    int64_t leaders, under_replicated, under_min_isr, at_min_isr, offline;
+    int64_t leaders, under_replicated, under_min_isr, at_min_isr, offline, flush_pending;
     int64_t log_bytes, stable_lag;
 };
 
@@ -107,6 +107,7 @@ static void count_leader(const struct replica *replica, struct replica_totals *t
     totals->leaders++;
     totals->stable_lag += p->high_watermark - replica_visible_end(replica, true);
     totals->under_replicated += (size_t)in_sync + adding < p->replica_count;
+    totals->flush_pending += p->flush_rule != p->wanted_flush_rule;
     totals->under_min_isr += in_sync < least;
     totals->at_min_isr += in_sync == least;
 }
@@ -140,6 +141,7 @@ static void put_totals(struct metrics *metrics, const struct replica_manager *m)
     metrics_put(metrics, METRIC_PARTITIONS, (double)replica_manager_count(m));
     metrics_put(metrics, METRIC_LEADERS, (double)totals.leaders);
     metrics_put(metrics, METRIC_UNDER_REPLICATED, (double)totals.under_replicated);
+    metrics_put(metrics, METRIC_FLUSH_PENDING, (double)totals.flush_pending);
     metrics_put(metrics, METRIC_UNDER_MIN_ISR, (double)totals.under_min_isr);
     metrics_put(metrics, METRIC_AT_MIN_ISR, (double)totals.at_min_isr);
     metrics_put(metrics, METRIC_OFFLINE_REPLICAS, (double)totals.offline);

@@ -56,7 +56,9 @@ static struct local_retention local_retention_of(const struct topic_settings *se
 
 int64_t replica_deletable_end(const struct replica *replica)
 {
-    return min_i64(replica->partition.high_watermark, partition_held_end(&replica->partition));
+    const struct partition *p = &replica->partition;
+    return min_i64(p->high_watermark,
+                   p->flush_rule == FLUSH_OS && !MUTANT("os_deletes_unflushed") ? p->durable_end : partition_held_end(p));
 }
 
 int64_t replica_retained_from(const struct replica *replica)

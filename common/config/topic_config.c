@@ -61,7 +61,7 @@ struct slice topic_config_of_file(const struct config *file, enum topic_config k
     return file->values[broker_key].text;
 }
 
-bool topic_may_check_schemas(struct slice topic)
+bool topic_is_written_by_brokers(struct slice topic)
 {
-    return !str_list_has(SLICE_LITERAL("__consumer_offsets,__transaction_state,__share_group_state,_schemas"), topic);
+    return str_list_has(SLICE_LITERAL("__consumer_offsets,__transaction_state,__share_group_state,_schemas"), topic);
 }

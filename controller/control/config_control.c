@@ -210,8 +210,15 @@ static struct refusal check_topic_value(struct control *control, struct slice to
     if (topic_config_is_of_schemas(setting)) {
         struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SCHEMA_CHECK, "Topics that check schemas");
         if (is_refused(refusal)) return refusal;
-        if (!topic_may_check_schemas(topic))
+        if (topic_is_written_by_brokers(topic))
             return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name,
+                          SLICE_ARG(topic));
+    }
+    if (setting == &topic_config_table[TOPIC_CONFIG_FLUSH_POLICY]) {
+        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_FLUSH_POLICY, "Topics with a flush.policy");
+        if (is_refused(refusal)) return refusal;
+        if (topic_is_written_by_brokers(topic))
+            return REFUSE(control, INVALID_CONFIG, "flush.policy cannot be set on %.*s: internal topics follow log.flush.policy.",
                           SLICE_ARG(topic));
     }
     if (topic_config_is_of_delays(setting)) {

@@ -52,7 +52,7 @@ struct control {
     struct controllers_level controllers; /* only for decisions about features */
     const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
-    int64_t wall_ms;                      /* only to tell people when a topic was deleted */
+    int64_t wall_ms;                      /* only to be stored */
     int64_t uncounted_ms;                 /* time that has passed, and is still in the left_ms of deleted topics */
 };
 

@@ -1,12 +1,14 @@
 #include "controller/control/partition_edit.h"
 
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/config/config.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/demotion.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/image_losses.h"
 #include "controller/metadata/offline_notes.h"
 #include "controller/metadata/salvage.h"
 #include "controller/metadata/topic_rules.h"
@@ -24,6 +26,7 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
                                     .offline = control->offline,
                                     .logs = log_reports_get(control->logs, topic, partition),
                                     .unclean_recovery_us = control->settings->unclean_recovery_ms * 1000,
+                                    .wall_ms = control->wall_ms,
                                     .refusals = &control->refusals,
                                     .topic = topic,
                                     .partition = partition,
@@ -70,6 +73,28 @@ void partition_edit_set_isr(struct partition_edit *edit, struct node_ids isr)
     ASSERT(isr.count > 0 && isr.count <= edit->before->replica_count);
     memcpy(edit->after.isr, isr.ids, isr.count * sizeof *isr.ids);
     edit->after.isr_count = isr.count;
+}
+
+static bool do_all_replicas_flush(const struct partition_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->after.replica_count; i++) {
+        const struct image_broker *broker = image_broker_get(edit->image, edit->after.replicas[i]);
+        if (!broker || !broker->is_flushing) return false;
+    }
+    return true;
+}
+
+bool partition_edit_set_flush_rule(struct partition_edit *edit, enum flush_rule rule)
+{
+    enum flush_rule before = edit->after.flush_rule;
+    if (rule != FLUSH_PENDING && rule != flush_rule_next(before, rule)) return false;
+    if (rule == FLUSH_PENDING && before == FLUSH_BY_NODE && do_all_replicas_flush(edit)) rule = FLUSH_FSYNC;
+    /* The leader vouches only for the ISR. A minimum that it does not know yet may have left it an ELR. */
+    bool has_elr = edit->before->elr_count > 0 || edit->after.isr_count < edit->before->isr_count;
+    if (before == FLUSH_PENDING && rule != FLUSH_OS && has_elr && !MUTANT("flush_forgets_elr")) rule = FLUSH_PENDING;
+    edit->moves_on |= rule == before; /* so that the leader learns that its proposal has ended */
+    edit->after.flush_rule = rule;
+    return true;
 }
 
 static bool is_offline(const struct partition_edit *edit, int32_t broker_id)
@@ -195,7 +220,7 @@ static int32_t unclean_candidate(const struct partition_edit *edit)
         const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
         return longest ? longest->broker_id : first_of(edit, state_replicas(&edit->after));
     }
-    if (edit->after.isr_count || edit->after.elr_count) return NO_LEADER;
+    if (edit->after.isr_count || edit->after.elr_count || edit->after.flush_rule != FLUSH_BY_NODE) return NO_LEADER;
     if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
     int32_t last = edit->before->last_known_leader;
     const struct image_broker *broker = image_broker_get(edit->image, last);
@@ -208,9 +233,9 @@ static bool elects_by_logs(const struct partition_edit *edit)
     return edit->after.replica_count > 1 && !MUTANT("first_of_elr_leads") && image_feature_level(edit->image, FEATURE_SKIFF) >= level;
 }
 
-/* E10, after a rollback. Any member of the ELR may have the most, whether it has crashed or not. The other replicas get the time that a
- * person needs to restart their nodes. */
-static bool has_waited_after_rollback(const struct partition_edit *edit)
+/* E11, and E10 after a rollback. Any member of the ELR may have the most, whether it has crashed or not. The other replicas get the time
+ * that a person needs to restart their nodes. */
+static bool has_waited_for_whole_elr(const struct partition_edit *edit)
 {
     struct node_ids elr = state_elr(&edit->after);
     for (uint32_t i = 0; i < elr.count; i++)
@@ -225,7 +250,7 @@ static int32_t longest_of_elr(const struct partition_edit *edit)
     uint32_t count = 0;
     const struct log_report *best = longest_log(edit, elr, &count), *longest = best;
     bool have_all_reported = true, has_waited = false, follows_rollback = salvage_awaits_first_leader(edit->image, edit->before);
-    if (!best) return edit->elects_at_once ? first_of(edit, elr) : NO_LEADER;
+    if (!best) return edit->elects_at_once && !edit->after.has_crashed_elr ? first_of(edit, elr) : NO_LEADER;
     int64_t reported_us = edit->logs->since_us + edit->logs->waited_us;
     bool awaits_running = false;
     for (uint32_t i = 0; i < elr.count; i++) awaits_running |= may_lead(edit, elr.ids[i]) && !candidate_log(edit, elr.ids[i]);
@@ -238,8 +263,9 @@ static int32_t longest_of_elr(const struct partition_edit *edit)
         bool has_more = log->end_offset > best->end_offset && (follows_rollback ? log_report_continues : log_report_contains)(log, best);
         if (has_more && log_report_is_ahead(log, longest)) longest = log;
     }
-    if (follows_rollback) has_waited = has_waited_after_rollback(edit);
-    return have_all_reported || has_waited || edit->elects_at_once ? longest->broker_id : NO_LEADER;
+    bool needs_all = edit->after.has_crashed_elr && !edit->is_unclean_allowed && !MUTANT("crashed_elr_waits_for_nobody");
+    if (follows_rollback || needs_all) has_waited = has_waited_for_whole_elr(edit);
+    return have_all_reported || has_waited || (edit->elects_at_once && !needs_all) ? longest->broker_id : NO_LEADER;
 }
 
 /* For a leader that could stay. */
@@ -265,9 +291,9 @@ static void elect(struct partition_edit *edit)
     if (after->leader != NO_LEADER) return;
     int32_t eligible = first_of(edit, state_elr(after));
     if (eligible != NO_LEADER) {
-        if (elects_by_logs(edit)) eligible = longest_of_elr(edit);
+        if (elects_by_logs(edit) || after->has_crashed_elr) eligible = longest_of_elr(edit);
         edit->is_from_elr = eligible != NO_LEADER;
-        if (edit->is_from_elr) become_whole_isr(edit, eligible, false);
+        if (edit->is_from_elr) become_whole_isr(edit, eligible, after->has_crashed_elr);
         return;
     }
     int32_t unclean = unclean_candidate(edit);
@@ -307,7 +333,7 @@ int32_t partition_edit_obey_refusal(struct partition_edit *edit)
     if (complete == NO_BROKER && after->elr_count == 0 && awaits_more_refusals(edit)) return NO_BROKER;
     edit->is_isr_dropped = true;
     if (complete != NO_BROKER) {
-        become_whole_isr(edit, complete, false);
+        become_whole_isr(edit, complete, after->has_crashed_elr && node_ids_contain(state_elr(after), complete));
         return complete;
     }
     after->isr_count = 0;
@@ -470,6 +496,7 @@ static bool is_changed(const struct partition_edit *edit)
     const struct image_partition *before = edit->before;
     const struct partition_state *after = &edit->after;
     return edit->moves_on || after->leader != before->leader || after->recovering != before->recovering ||
+           after->flush_rule != before->flush_rule || after->has_crashed_elr != before->has_crashed_elr ||
            after->leader_acks != before->leader_acks || after->last_known_leader != before->last_known_leader ||
            !node_ids_equal(state_isr(after), image_isr(before)) || !node_ids_equal(state_elr(after), image_elr(before)) ||
            is_reassignment_changed(edit);
@@ -484,10 +511,12 @@ static bool loses_replica(const struct partition_edit *edit)
     return false;
 }
 
-/* E5. */
+/* E5, E11. */
 static int32_t next_leader_epoch(const struct partition_edit *edit)
 {
-    bool is_new = edit->after.leader != edit->before->leader || loses_replica(edit);
+    bool has_new_rule = edit->after.flush_rule != edit->before->flush_rule && flush_rule_risks_records(edit->after.flush_rule) &&
+                        !MUTANT("flush_rule_without_leader_epoch");
+    bool is_new = edit->after.leader != edit->before->leader || loses_replica(edit) || has_new_rule;
     return edit->before->leader_epoch + is_new;
 }
 
@@ -512,6 +541,7 @@ bool partition_edit_finish(struct partition_edit *edit)
         after->last_known_leader = before->leader;
     if (edit->is_isr_dropped || (edit->is_dropped_empty && after->last_known_leader == edit->dropped)) after->last_known_leader = NO_BROKER;
     if (after->leader != before->leader) after->leader_acks = LEADER_ACKS_OFF;
+    if (after->elr_count == 0) after->has_crashed_elr = false;
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
@@ -530,10 +560,25 @@ static bool is_edit_handed_over(const struct partition_edit *edit)
     return from != to && from != NO_LEADER && to != NO_LEADER && image_is_active(edit->image, from);
 }
 
+/* E11. The time must rise, because coordinators tell by it which commits came before. A leader goes on behind what the object store has. */
+static void record_loss(const struct partition_edit *edit, struct records *records)
+{
+    const struct partition_state *after = &edit->after;
+    const struct log_report *log = log_report_of(edit->logs, edit->image, after->leader);
+    if (!log || !flush_rule_risks_records(after->flush_rule) || MUTANT("loss_is_not_recorded")) return;
+    const struct log_losses *earlier = image_losses_get(edit->topic, edit->partition);
+    const struct image_tier *tier = image_tier_get(edit->image, edit->topic->id, edit->partition);
+    struct log_loss loss = {.leader_epoch = after->leader_epoch,
+                            .end_offset = max_i64(log->end_offset, tier->is_on ? tier->end : 0),
+                            .wall_ms = max_i64(edit->wall_ms, earlier ? earlier->items[earlier->count - 1].wall_ms + 1 : 0)};
+    records_add_log_loss(records, edit->topic->id, edit->partition, loss);
+}
+
 bool partition_edit_commit(struct partition_edit *edit, struct records *records)
 {
     if (!partition_edit_finish(edit)) return false;
     records->announce |= is_edit_handed_over(edit);
     records_add_partition_change(records, edit->topic->id, edit->partition, &edit->after);
+    if (edit->is_unclean) record_loss(edit, records);
     return true;
 }

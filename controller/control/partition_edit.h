@@ -41,7 +41,12 @@
  *      takes the reported log with the highest last epoch, and then the highest end. It waits for the running members of the ELR,
  *      and if all candidates have crashed for each replica, but only for five seconds from the first candidate's report. A replica outside
  *      the ELR wins if it is longer, and its epochs show that it contains the best log. A higher last epoch alone would not. From
- *      SKIFF_LEVEL_LONGEST_LOG on. */
+ *      SKIFF_LEVEL_LONGEST_LOG on.
+ *
+ *  E11 Under FLUSH_OS and FLUSH_PENDING (proto/partition_ids.h), a replica that has crashed still has every record that was promised a
+ *      flush, but perhaps not the others. So it stays in the ELR, which is marked. The election of E10 then waits for all members of the
+ *      ELR, and for the other replicas up to unclean.recovery.timeout.ms. It counts as unclean, and the end of the new leader's log is
+ *      recorded (controller/metadata/image_losses.h). The leader epoch grows when a partition enters one of these two rules. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
@@ -52,7 +57,7 @@ struct partition_edit {
     const struct image *image;
     const struct told_replicas *offline; /* replicas that may not lead */
     const struct partition_reports *logs; /* may be NULL */
-    int64_t unclean_recovery_us;
+    int64_t unclean_recovery_us, wall_ms;
     const struct refusal_log *refusals;
     const struct image_topic *topic;
     int32_t partition;
@@ -79,6 +84,8 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
 void partition_edit_leave(struct partition_edit *edit, int32_t broker_id);
 /* Takes the broker out of ISR and ELR (E2). */
 void partition_edit_drop(struct partition_edit *edit, int32_t broker_id);
+/* Takes the flush rule that the leader proposes, with its ISR. Returns false if that step is not allowed. */
+bool partition_edit_set_flush_rule(struct partition_edit *edit, enum flush_rule rule);
 void partition_edit_set_isr(struct partition_edit *edit, struct node_ids isr);
 /* Changes the replicas to `target`, followed by those that are to be removed (KIP-455). Returns false if too few replicas that hold every
  * committed record would be left. */

@@ -9,7 +9,7 @@
 
 #define LIST_OF_DAMAGED LOG_DIRS_MAX
 
-enum claim { CLAIM_KEPT, CLAIM_DOUBTED, CLAIM_LOST };
+enum claim { CLAIM_KEPT, CLAIM_CRASHED, CLAIM_DOUBTED, CLAIM_LOST };
 
 struct claim_hearing {
     struct control *control;
@@ -27,9 +27,11 @@ static const Skiff__LogDirectory *find_listing_dir(const struct claim_hearing *h
     return NULL;
 }
 
-static enum claim claim_by_flushes(const struct claim_hearing *hearing, bool was_clean)
+static enum claim claim_by_flushes(const struct claim_hearing *hearing, enum flush_rule rule, bool was_clean)
 {
-    return hearing->is_same_process || hearing->before->is_flushing || was_clean ? CLAIM_KEPT : CLAIM_DOUBTED;
+    if (hearing->is_same_process || was_clean || rule == FLUSH_FSYNC) return CLAIM_KEPT;
+    if (rule != FLUSH_BY_NODE && !MUTANT("claim_ignores_flush_rule")) return CLAIM_CRASHED;
+    return hearing->before->is_flushing ? CLAIM_KEPT : CLAIM_DOUBTED;
 }
 
 static bool is_listing_outdated(const struct claim_hearing *hearing, const Skiff__LogDirectory *dir, int64_t served_epoch)
@@ -37,8 +39,11 @@ static bool is_listing_outdated(const struct claim_hearing *hearing, const Skiff
     return !hearing->is_same_process && dir->written_epoch < served_epoch && !MUTANT("old_copy_keeps_claim");
 }
 
-static enum claim judge_claim(const struct claim_hearing *hearing, struct uuid topic_id, int32_t partition, struct offline_note *note)
+static enum claim judge_claim(const struct claim_hearing *hearing, const struct image_topic *topic, int32_t partition,
+                              struct offline_note *note)
 {
+    struct uuid topic_id = topic->id;
+    enum flush_rule rule = (enum flush_rule)topic->partitions[partition].flush_rule;
     const Skiff__LogDirectory *dir = find_listing_dir(hearing, topic_id, partition);
     bool was_offline = note->state != OFFLINE_NOT;
     if (!was_offline) note->served_epoch = hearing->before->unfenced_epoch;
@@ -47,15 +52,15 @@ static enum claim judge_claim(const struct claim_hearing *hearing, struct uuid t
     if (dir) {
         if (is_damaged || is_listing_outdated(hearing, dir, note->served_epoch)) return CLAIM_DOUBTED;
         if (was_offline) note->state = OFFLINE_BACK;
-        return claim_by_flushes(hearing, dir->clean_shutdown);
+        return claim_by_flushes(hearing, rule, dir->clean_shutdown);
     }
     /* The last registration lacks the directory of a replica that was offline before it. */
     bool was_in_registered_dir = !was_offline || note->served_epoch == hearing->before->epoch;
     if (!is_damaged && hearing->has_all_directories && was_in_registered_dir)
-        return claim_by_flushes(hearing, hearing->request->clean_shutdown);
+        return claim_by_flushes(hearing, rule, hearing->request->clean_shutdown);
     if (!hearing->request->has_offline_directory) return CLAIM_LOST;
     note->state = OFFLINE_AWAY;
-    return claim_by_flushes(hearing, false);
+    return claim_by_flushes(hearing, rule, false);
 }
 
 static void hear_claim(void *context, const struct image_topic *topic, int32_t partition, struct offline_note *note)
@@ -67,17 +72,19 @@ static void hear_claim(void *context, const struct image_topic *topic, int32_t p
         note->state = OFFLINE_NOT;
         return;
     }
-    enum claim claim = judge_claim(hearing, topic->id, partition, note);
+    enum claim claim = judge_claim(hearing, topic, partition, note);
     bool has_claimed = node_ids_contain(image_isr(now), id) || node_ids_contain(image_elr(now), id);
     if (!has_claimed && now->last_known_leader != id) return;
     struct partition_edit edit;
     partition_edit_begin(&edit, hearing->control, topic, partition);
-    if (claim == CLAIM_KEPT)
+    bool stays_eligible = claim == CLAIM_KEPT || (claim == CLAIM_CRASHED && !MUTANT("crash_ends_flushed_claim"));
+    if (stays_eligible)
         partition_edit_leave(&edit, id);
     else
         partition_edit_drop(&edit, id);
     edit.is_dropped_empty = claim == CLAIM_LOST;
-    hearing->failed_count += has_claimed && claim != CLAIM_KEPT;
+    edit.after.has_crashed_elr |= has_claimed && claim == CLAIM_CRASHED;
+    hearing->failed_count += has_claimed && !stays_eligible;
     partition_edit_commit(&edit, hearing->control->records);
     records_cut(hearing->control->records);
 }

@@ -355,6 +355,8 @@ static enum kafka_error check_isr(const struct control *control, const struct im
     }
     if (!node_ids_contain((struct node_ids){isr, (uint32_t)item->n_isr}, partition->leader)) return KAFKA_INVALID_REQUEST;
     if (item->recovering && (item->n_isr > 1 || !partition->recovering)) return KAFKA_INVALID_REQUEST;
+    if (item->flush_rule > (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_FLUSH_POLICY ? FLUSH_BY_NODE : FLUSH_FSYNC))
+        return KAFKA_INVALID_REQUEST;
     if (item->wants_leader_acks && image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LEADER_ACKS)
         return KAFKA_INVALID_REQUEST;
     for (uint32_t i = 0; i < item->n_isr; i++) {
@@ -405,6 +407,8 @@ static enum kafka_error alter_one_replication(struct control *control, int32_t b
     struct partition_edit edit;
     partition_edit_begin(&edit, control, topic, item->partition);
     partition_edit_set_isr(&edit, (struct node_ids){isr, (uint32_t)item->n_isr});
+    if (item->flush_rule != partition->flush_rule && !partition_edit_set_flush_rule(&edit, (enum flush_rule)item->flush_rule))
+        return KAFKA_INVALID_REQUEST;
     edit.after.recovering = item->recovering;
     take_leader_acks(&edit, control, item->wants_leader_acks);
     partition_edit_commit(&edit, control->records);

@@ -25,6 +25,7 @@ struct growth {
     int32_t first, count; /* partitions */
     uint32_t replica_count;
     int32_t min_isr;
+    enum flush_rule flush_rule;
 };
 
 /* ---- names ----------------------------------------------------------------------------------------------------------- */
@@ -134,10 +135,18 @@ static int32_t min_isr_of_new_topic(const struct image *image, const struct crea
                               : (int32_t)min_i64(max_i64(least, 1), REPLICAS_MAX);
 }
 
+static enum flush_rule flush_rule_of_new_topic(const struct create_topics_request_topics *topic)
+{
+    for (int32_t i = 0; i < topic->configs_count; i++)
+        if (slice_equal_str(topic->configs[i].name, "flush.policy")) return topic_flush_rule(str_trim(topic->configs[i].value));
+    return FLUSH_BY_NODE;
+}
+
 static void add_partition(const struct growth *growth, int32_t partition, struct node_ids replicas)
 {
     struct partition_state state;
     assignment_first_state(growth->control->image, replicas, growth->min_isr, &state);
+    state.flush_rule = growth->flush_rule;
     records_add_partition(growth->control->records, growth->topic_id, partition, replicas, &state);
 }
 
@@ -261,6 +270,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
 
     struct growth growth = {.control = control, .placement = &creation->placement, .topic_id = new_topic_id(control)};
     growth.min_isr = min_isr_of_new_topic(control->image, topic);
+    growth.flush_rule = flush_rule_of_new_topic(topic);
     records_add_topic(control->records, growth.topic_id, topic->name);
     refusal = topic->assignments_count ? create_by_hand(&growth, topic) : create_automatically(&growth, topic);
     if (!is_refused(refusal)) refusal = count_partitions(control, growth.count);
@@ -482,6 +492,7 @@ static struct refusal grow_one(struct control *control, struct placement *placem
                             .topic_id = now->id,
                             .first = now->partition_count,
                             .min_isr = image_min_isr_configured(control->image, now),
+                            .flush_rule = topic_flush_rule(slice_str(image_configs_get(&now->configs, "flush.policy"))),
                             .count = topic->count - now->partition_count,
                             .replica_count = now->partitions[0].replica_count -
                                              image_removing(image_reassignment_get(control->image, now->id, 0)).count};

@@ -88,6 +88,7 @@ static bool awaits_longest_log(const struct control *control, const struct image
         const struct image_broker *broker = image_broker_get(control->image, replicas.ids[i]);
         if (broker && broker->is_flushing) return false;
     }
+    if (deleted->topic->partitions[partition].flush_rule != FLUSH_BY_NODE) return false;
     return replicas.count > 1 && !topic_allows_unclean(control->image, deleted->topic, control->settings->file) &&
            !MUTANT("undelete_elects_any_log");
 }
@@ -115,6 +116,7 @@ static struct refusal check_undeleted_leader(struct control *control, const stru
     struct partition_edit edit;
     if (find_undeleted_leader(&edit, control, deleted, partition) || awaits_longest_log(control, deleted, partition)) return NOT_REFUSED;
     if (state->elr_count > 0 && !topic_allows_unclean(control->image, deleted->topic, control->settings->file)) return NOT_REFUSED;
+    if (state->has_crashed_elr && has_running_member(control->image, deleted->topic, partition, image_elr(state))) return NOT_REFUSED;
     struct slice brokers = list_brokers_in_words(control, state->elr_count > 0 ? image_elr(state) : image_replicas(state));
     return REFUSE(control, ELIGIBLE_LEADERS_NOT_AVAILABLE,
                   "No broker that has the records of partition %d is running. Start %.*s, and try again.", partition, SLICE_ARG(brokers));

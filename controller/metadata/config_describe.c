@@ -143,7 +143,8 @@ static void describe_config_topic(const struct asked_node *node, const struct de
         /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with one of these, and a copy must not become expendable. */
         const struct setting *setting = &topic_config_table[i];
         describe_one_config(node, request, setting, &chain,
-                            i == TOPIC_CONFIG_DISK_PRIORITY || topic_config_is_of_delays(setting) || topic_config_is_of_schemas(setting),
+                            i == TOPIC_CONFIG_DISK_PRIORITY || i == TOPIC_CONFIG_FLUSH_POLICY || topic_config_is_of_delays(setting) ||
+                                topic_config_is_of_schemas(setting),
                             out);
     }
 }

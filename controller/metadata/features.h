@@ -19,6 +19,7 @@
 #define SKIFF_LEVEL_LEADER_ACKS   9 /* the metadata says which leaders acknowledge acks=1 alone */
 #define SKIFF_LEVEL_LONGEST_LOG   9 /* elections from the ELR wait for the logs of crashed replicas */
 #define SKIFF_LEVEL_STORE_PROBES  9 /* the index of a tiered segment says whether the store has verified its checksum */
+#define SKIFF_LEVEL_FLUSH_POLICY  9 /* topics choose their flush policy, and the metadata says where crashes have shortened logs */
 #define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

@@ -82,6 +82,7 @@ void image_topic_destroy(struct image_topic *topic)
     for (int32_t i = 0; i < topic->partition_count; i++)
         if (topic->partitions[i].replica_count > INLINE_NODES / 2) mem_free(topic->partitions[i].nodes.far);
     mem_free(topic->partitions);
+    mem_free(topic->losses);
     configs_deinit(&topic->configs);
     mem_free(topic->name);
     mem_free(topic);

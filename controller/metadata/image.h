@@ -14,6 +14,7 @@
 #include "common/map.h"
 #include "common/uuid.h"
 #include "controller/metadata/acl.h"
+#include "proto/partition_ids.h"
 
 #define SCHEMAS_TOPIC "_schemas" /* of the schema registry */
 
@@ -39,7 +40,9 @@ struct image_partition {
     uint32_t touched;          /* serial of the last delta (delta.h) with a row for this partition */
     uint8_t replica_count, isr_count, elr_count;
     bool recovering : 1;      /* the leader was elected uncleanly, and has not confirmed that yet */
-    unsigned leader_acks : 2; /* enum leader_acks. Both are bits, because a further byte would cost each partition eight */
+    unsigned leader_acks : 2; /* enum leader_acks. These are bits, because a further byte would cost each partition eight */
+    unsigned flush_rule : 2;  /* enum flush_rule */
+    bool has_crashed_elr : 1; /* rule E11 in controller/control/partition_edit.h */
     union {
         int32_t near[INLINE_NODES];
         int32_t *far; /* more than three replicas; room for 2 * replica_count ids: ISR and ELR are disjoint subsets of the replicas */
@@ -128,6 +131,7 @@ struct image_topic {
     int32_t partition_capacity;
     struct image_partition *partitions; /* [partition_count] */
     struct image_configs configs;
+    struct topic_losses *losses; /* image_losses.h; NULL: none */
 };
 
 struct image_listener {

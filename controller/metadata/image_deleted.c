@@ -7,6 +7,7 @@
 #include "common/mutant.h"
 #include "controller/metadata/deleted_records.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/image_losses.h"
 #include "proto/pb.h"
 
 #define AMONG_DELETED (UINT32_C(1) << 31) /* in the position of image_next_topic_or_deleted() */
@@ -62,7 +63,10 @@ static void copy_topic_content(struct image *image, struct image_topic *to, cons
         copy->unclean_epoch = source->unclean_epoch;
         copy->elr_epoch = source->elr_epoch;
         copy->recovering = source->recovering;
+        copy->flush_rule = source->flush_rule;
+        copy->has_crashed_elr = source->has_crashed_elr;
     }
+    image_losses_copy(to, from);
     for (uint32_t i = 0; i < from->configs.count; i++)
         (void)image_configs_set(&to->configs, from->configs.items[i].name, from->configs.items[i].value);
 }

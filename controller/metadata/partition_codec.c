@@ -31,6 +31,8 @@ enum {
     TAG_UNCLEAN_EPOCH = NUMBER_TAG(10),
     TAG_ELR_EPOCH = NUMBER_TAG(11),
     TAG_LEADER_ACKS = NUMBER_TAG(12),
+    TAG_FLUSH_RULE = NUMBER_TAG(13),
+    TAG_HAS_CRASHED_ELR = NUMBER_TAG(14),
 };
 
 /* ---- writing: from the end to the front, so that each length is known in time. Each function returns the new front. ---- */
@@ -68,7 +70,9 @@ static uint32_t to_zigzag(int32_t number) { return (uint32_t)number << 1 ^ (numb
 
 static uint8_t *prepend_state(uint8_t *end, uint8_t tag, const struct partition_state *state)
 {
-    uint8_t *at = prepend_number(end, TAG_LEADER_ACKS, state->leader_acks);
+    uint8_t *at = prepend_number(end, TAG_HAS_CRASHED_ELR, state->has_crashed_elr);
+    at = prepend_number(at, TAG_FLUSH_RULE, state->flush_rule);
+    at = prepend_number(at, TAG_LEADER_ACKS, state->leader_acks);
     at = prepend_number(at, TAG_ELR_EPOCH, state->elr_epoch);
     at = prepend_number(at, TAG_UNCLEAN_EPOCH, state->unclean_epoch);
     at = prepend_ids(at, TAG_REMOVING, state->removing, state->removing_count);
@@ -187,6 +191,8 @@ static ALWAYS_INLINED void take_state(struct field_reader *r, struct decoded_cha
     state->unclean_epoch = take_tagged(r, TAG_UNCLEAN_EPOCH);
     state->elr_epoch = take_tagged(r, TAG_ELR_EPOCH);
     state->leader_acks = (uint32_t)take_tagged(r, TAG_LEADER_ACKS);
+    state->flush_rule = (uint32_t)take_tagged(r, TAG_FLUSH_RULE);
+    state->has_crashed_elr = take_tagged(r, TAG_HAS_CRASHED_ELR) != 0;
     leave_field(r, outer_end);
 }
 

@@ -108,6 +108,8 @@ void partition_state_of(const struct image *image, const struct image_topic *top
     out->elr_epoch = partition->elr_epoch;
     out->recovering = partition->recovering;
     out->leader_acks = (enum leader_acks)partition->leader_acks;
+    out->flush_rule = (enum flush_rule)partition->flush_rule;
+    out->has_crashed_elr = partition->has_crashed_elr;
     out->has_new_replicas = false;
     out->isr_count = copy_record_ids(out->isr, image_isr(partition));
     out->elr_count = copy_record_ids(out->elr, image_elr(partition));
@@ -292,6 +294,17 @@ void records_add_tier(struct records *records, struct image_tier tier)
     Skiff__TierRecord body = tier_to_record(&tier);
     RECORDS_ADD(records, TIER, tier, &body);
     records_cut(records);
+}
+
+void records_add_log_loss(struct records *records, struct uuid topic_id, int32_t partition, struct log_loss loss)
+{
+    Skiff__LogLossRecord body = SKIFF__LOG_LOSS_RECORD__INIT;
+    body.topic_id = pb_uuid_data(&topic_id);
+    body.partition = partition;
+    body.leader_epoch = loss.leader_epoch;
+    body.end_offset = loss.end_offset;
+    body.wall_ms = loss.wall_ms;
+    RECORDS_ADD(records, LOG_LOSS, log_loss, &body);
 }
 
 void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed)

@@ -32,6 +32,8 @@ struct partition_state {
     int32_t leader, leader_epoch, partition_epoch, last_known_leader, unclean_epoch, elr_epoch;
     bool recovering;
     enum leader_acks leader_acks;
+    enum flush_rule flush_rule;
+    bool has_crashed_elr;
     uint32_t replica_count, isr_count, elr_count, adding_count, removing_count;
     int32_t replicas[REPLICAS_MAX], isr[REPLICAS_MAX], elr[REPLICAS_MAX], adding[REPLICAS_MAX], removing[REPLICAS_MAX];
     bool has_new_replicas; /* the record of a change says the replicas, too */
@@ -80,6 +82,7 @@ Skiff__TierRecord tier_to_record(struct image_tier *tier);
 /* False: the record makes no sense. */
 NODISCARD bool tier_from_record(const Skiff__TierRecord *record, struct image_tier *tier);
 void records_add_tier(struct records *records, struct image_tier tier);
+void records_add_log_loss(struct records *records, struct uuid topic_id, int32_t partition, struct log_loss loss);
 void records_add_leftovers(struct records *records, struct uuid topic_id, bool is_removed);
 Skiff__StoreOwnerRecord store_owner_to_record(const struct image_store_owner *owner);
 /* False: the record makes no sense. */

@@ -7,6 +7,7 @@
 #include "common/str.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/image_losses.h"
 #include "controller/metadata/partition_codec.h"
 #include "controller/metadata/records.h"
 #include "gen/metadata.pb-c.h"
@@ -54,6 +55,7 @@ static const char *check_replay_state(const Skiff__PartitionState *state, struct
     if (!has_no_duplicates(adding) || !has_no_duplicates(removing)) return "a broker twice in a reassignment";
     if (state->leader != NO_LEADER && !node_ids_contain(isr, state->leader)) return "a leader out of the ISR";
     if (state->leader_acks > LEADER_ACKS_ENDING) return "an unknown state of acks=1";
+    if (state->flush_rule > FLUSH_FSYNC) return "an unknown rule for flushes";
     return NULL;
 }
 
@@ -67,6 +69,8 @@ static void set_replay_state(struct image_partition *partition, const Skiff__Par
     partition->elr_epoch = state->elr_epoch;
     partition->recovering = state->recovering;
     partition->leader_acks = state->leader_acks & 3;
+    partition->flush_rule = state->flush_rule & 3;
+    partition->has_crashed_elr = state->has_crashed_elr;
     image_partition_set_isr(partition, ids_of(state->isr, state->n_isr), ids_of(state->elr, state->n_elr));
 }
 
@@ -152,6 +156,16 @@ static const char *change_partition(struct replay *replay, struct image_topic *t
 static const char *apply_partition_change(struct replay *replay, const Skiff__MetadataRecord *record)
 {
     return change_partition(replay, topic_or_deleted_of(replay, record->partition_change->topic_id), record->partition_change);
+}
+
+static const char *apply_log_loss(struct replay *replay, const Skiff__MetadataRecord *record)
+{
+    const Skiff__LogLossRecord *body = record->log_loss;
+    struct image_topic *topic = topic_of(replay, body->topic_id);
+    if (!topic || body->partition < 0 || body->partition >= topic->partition_count) return "a loss in an unknown partition";
+    if (body->end_offset < 0 || body->wall_ms == INT64_MAX) return "a loss without a valid offset and time";
+    image_losses_add(topic, body->partition, (struct log_loss){body->leader_epoch, body->end_offset, body->wall_ms});
+    return NULL;
 }
 
 static const char *apply_remove_topic(struct replay *replay, const Skiff__MetadataRecord *record)
@@ -434,6 +448,7 @@ static apply_fn *const APPLY[] = {
     [SKIFF__METADATA_RECORD__BODY_TOKEN] = apply_token,
     [SKIFF__METADATA_RECORD__BODY_TIER] = apply_tier,
     [SKIFF__METADATA_RECORD__BODY_LEFTOVERS] = apply_leftovers,
+    [SKIFF__METADATA_RECORD__BODY_LOG_LOSS] = apply_log_loss,
     [SKIFF__METADATA_RECORD__BODY_STORE_OWNER] = apply_store_owner,
 };
 

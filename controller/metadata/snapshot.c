@@ -7,6 +7,7 @@
 #include "controller/metadata/deleted_records.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/image_losses.h"
 #include "controller/metadata/records.h"
 #include "proto/pb.h"
 
@@ -81,6 +82,8 @@ static void write_topic(const struct image *image, const struct image_topic *top
         struct partition_state state;
         partition_state_of(image, topic, i, &state);
         records_add_partition(records, topic->id, i, image_replicas(&topic->partitions[i]), &state);
+        const struct log_losses *losses = image_losses_get(topic, i);
+        for (uint32_t k = 0; losses && k < losses->count; k++) records_add_log_loss(records, topic->id, i, losses->items[k]);
         records_cut(records);
     }
     write_configs(&topic->configs, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, topic->name, records);
@@ -214,7 +217,8 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 {
     return a->partition_epoch == b->partition_epoch && a->leader_epoch == b->leader_epoch && a->leader == b->leader &&
            a->last_known_leader == b->last_known_leader && a->unclean_epoch == b->unclean_epoch && a->elr_epoch == b->elr_epoch &&
-           a->recovering == b->recovering && a->leader_acks == b->leader_acks && node_ids_equal(image_replicas(a), image_replicas(b)) &&
+           a->recovering == b->recovering && a->leader_acks == b->leader_acks && a->flush_rule == b->flush_rule &&
+           a->has_crashed_elr == b->has_crashed_elr && node_ids_equal(image_replicas(a), image_replicas(b)) &&
            node_ids_equal(image_isr(a), image_isr(b)) && node_ids_equal(image_elr(a), image_elr(b));
 }
 

@@ -34,3 +34,9 @@ bool topic_allows_unclean(const struct image *image, const struct image_topic *t
     if (text) return text[0] == 't' || text[0] == 'T';
     return file && config_flag(file, CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE);
 }
+
+enum flush_rule topic_flush_rule(struct slice policy)
+{
+    if (slice_equal_str(policy, "os")) return FLUSH_OS;
+    return slice_equal_str(policy, "fsync") ? FLUSH_FSYNC : FLUSH_BY_NODE;
+}

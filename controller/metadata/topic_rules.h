@@ -11,5 +11,7 @@
 struct refusal topic_check_name(struct arena *arena, struct slice name);
 /* unclean.leader.election.enable. `file`: the config of the controller, or NULL. */
 bool topic_allows_unclean(const struct image *image, const struct image_topic *topic, const struct config *file);
+/* The rule that a value of flush.policy asks for. It may be null. */
+enum flush_rule topic_flush_rule(struct slice policy);
 
 #endif

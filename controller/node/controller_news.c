@@ -66,7 +66,7 @@ static void name_eligible(const struct image_partition *partition, char *text, s
 static bool elects_longest_log(const struct image *image, const struct image_partition *partition)
 {
     const struct image_broker *broker = image_broker_get(image, image_replicas(partition).ids[0]);
-    return broker && !broker->is_flushing && partition->replica_count > 1 &&
+    return broker && !broker->is_flushing && partition->flush_rule == FLUSH_BY_NODE && partition->replica_count > 1 &&
            image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
 }
 

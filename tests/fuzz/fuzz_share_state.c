@@ -45,7 +45,7 @@ static struct state_request draw_state_request(struct reader *r)
 static struct state_request read_fuzzed_state(const struct state_table *table, struct state_key key)
 {
     struct state_request read = {.op = STATE_READ, .key = key};
-    state_table_answer(table, &read);
+    state_table_answer(table, &read, NULL);
     ASSERT(share_progress_is_sound(&read.progress));
     return read;
 }
@@ -68,7 +68,7 @@ static void play_state_request(struct state_table *table, struct reader *r)
     struct writer key, value;
     writer_init(&key, 64);
     writer_init(&value, 64);
-    bool has_record = state_table_decide(table, &request, 0, &key, &value) == KAFKA_NONE;
+    bool has_record = state_table_decide(table, &request, NULL, 0, &key, &value) == KAFKA_NONE;
     if (has_record) {
         bool is_applied = state_table_apply(table, writer_slice(&key), writer_size(&value) ? writer_slice(&value) : SLICE_NULL);
         ASSERT(is_applied);
@@ -125,7 +125,8 @@ static void check_fuzzed_snapshot(const struct state_table *table, const struct 
     state_table_init(&other, 2);
     writer_init(&key, 64);
     writer_init(&value, 64);
-    enum kafka_error error = state_table_decide(table, &(struct state_request){.op = STATE_REWRITE, .key = state->key}, 0, &key, &value);
+    enum kafka_error error =
+        state_table_decide(table, &(struct state_request){.op = STATE_REWRITE, .key = state->key}, NULL, 0, &key, &value);
     bool is_applied = !error && state_table_apply(&other, writer_slice(&key), writer_slice(&value));
     struct state_request copy = read_fuzzed_state(&other, state->key);
     ASSERT(is_applied && copy.state_epoch == state->state_epoch);

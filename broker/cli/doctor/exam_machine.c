@@ -10,6 +10,7 @@
 #define SKEW_MS_MAX               2000
 #define FILES_SHARE_MAX           0.8
 #define FILES_LIMIT_MIN           4096
+#define NOTICED_FLUSH_US          500 /* a shorter one is lost in the round trips */
 #define SATURATED_PERCENT         90
 #define FREE_SHARE_MIN            0.1
 
@@ -98,6 +99,19 @@ static void examine_log_dir(struct exam *exam, int32_t node, const struct descri
         exam_add(exam, FINDING_OK, "disk-space", node, text, NULL);
 }
 
+/* A slow flush is a property of the disk and no fault, so this is never a warning. */
+static void examine_flushes(struct exam *exam, int32_t node, struct slice dir, int32_t flush_us)
+{
+    const char *gain = flush_us < NOTICED_FLUSH_US
+                           ? "flush.policy=os on a topic would gain little"
+                           : EXAM_TEXT(exam,
+                                       "a producer with acks=all that waits for each request sends at most %d a second. With "
+                                       "flush.policy=os on its topic it does not wait, and a power cut can take the newest records",
+                                       (1000000 + flush_us - 1) / flush_us);
+    exam_add(exam, FINDING_OK, "flush", node,
+             EXAM_TEXT(exam, "node %d takes %.2f ms for a flush in %.*s: %s", node, flush_us / 1000.0, SLICE_ARG(dir), gain), NULL);
+}
+
 static void add_silent_node(struct exam *exam, int32_t node)
 {
     exam_add(exam, FINDING_WARNING, "not-checked", node, EXAM_TEXT(exam, "node %d: %s", node, client_reason(exam->client)),
@@ -117,6 +131,8 @@ static void examine_disks(struct exam *exam, int32_t node, const struct api_vers
         for (int32_t i = 0; i < facts->skiff_full_log_dirs_count; i++) is_full |= facts->skiff_full_log_dirs[i] == dir;
         examine_log_dir(exam, node, &answer->results[dir], is_full,
                         dir < facts->skiff_log_dirs_full_in_count ? facts->skiff_log_dirs_full_in[dir] : -1);
+        if (dir < facts->skiff_log_dirs_flush_us_count && facts->skiff_log_dirs_flush_us[dir] > 0)
+            examine_flushes(exam, node, answer->results[dir].log_dir, facts->skiff_log_dirs_flush_us[dir]);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "controller/metadata/image_losses.h"
 
 #define NO_OFFSET (-1)
 
@@ -231,6 +232,10 @@ void group_coordinator_apply(struct group_coordinator *c, const struct image_del
     uint32_t at = 0;
     for (struct office *office; delta->deleted_changed && (office = shell_next_office(&c->shell, &at));)
         step(office, &(struct group_event){.type = GROUP_EVENT_DELETED_CHANGED}, now_us);
+    if (!image_delta_has_loss(delta)) return;
+    at = 0;
+    for (struct office *office; (office = shell_next_office(&c->shell, &at));)
+        step(office, &(struct group_event){.type = GROUP_EVENT_LOG_LOSS}, now_us);
 }
 
 void group_coordinator_stop(struct group_coordinator *c, int64_t now_us) { shell_stop(&c->shell, now_us); }

@@ -6,6 +6,7 @@
 #include "common/str.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/image_losses.h"
 #include "controller/security/authorizer.h"
 
 #include <strings.h>
@@ -15,7 +16,9 @@ static const struct group_image *group_image_of(const void *cluster) { return cl
 
 static bool tell_image_topic(const struct image_topic *topic, struct known_topic *out)
 {
-    if (topic) *out = (struct known_topic){slice_make(topic->name, topic->name_size), topic->id, topic->partition_count, topic};
+    if (topic)
+        *out = (struct known_topic){slice_make(topic->name, topic->name_size), topic->id, topic->partition_count, topic,
+                                    topic->losses != NULL};
     return topic != NULL;
 }
 
@@ -75,6 +78,11 @@ static struct slice tell_replica_rack(const struct group_cluster *cluster, const
     return slice_str(broker ? broker->rack : "");
 }
 
+static const struct log_losses *tell_log_losses(const struct known_topic *topic, int32_t partition)
+{
+    return image_losses_get(topic->source, partition);
+}
+
 static int32_t tell_group_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,
                                   enum consumer_setting setting)
 {
@@ -108,6 +116,7 @@ void group_image_init(struct group_image *view, const struct image *image, const
                     .next_topic = tell_next_topic,
                     .may_see = tell_may_see,
                     .replica_rack = tell_replica_rack,
+                    .losses = tell_log_losses,
                     .setting = tell_group_setting,
                     .deleted_by_id = tell_deleted_by_id,
                     .deleted_by_name = tell_deleted_by_name},

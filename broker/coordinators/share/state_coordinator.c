@@ -10,6 +10,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/image_losses.h"
 
 #define NO_OFFSET          (-1)
 #define REWRITE_LOT        512 /* snapshots on their way at a time */
@@ -42,6 +43,19 @@ struct state_core {
 
 static struct state_core *states_in(const struct office *office) { return office->core; }
 
+static const struct log_losses *losses_of_key(const struct office *office, const struct state_key *key)
+{
+    return image_losses_get(image_topic_by_id(office->shell->image, key->topic_id), key->partition);
+}
+
+/* A read stores its leader epoch, and the state would then count as newer than a loss that this broker has yet to learn of. */
+static bool may_lack_loss(const struct office *office, const struct state_request *request)
+{
+    const struct image_partition *now = image_partition_get(office->shell->image, request->key.topic_id, request->key.partition);
+    return request->op == STATE_READ && now && now->leader_epoch < request->leader_epoch &&
+           (now->flush_rule != FLUSH_BY_NODE || now->leader == NO_LEADER);
+}
+
 /* ---- jobs ---- */
 
 static void end_state_job(struct state_core *core, struct state_job *job, enum kafka_error error)
@@ -53,7 +67,7 @@ static void end_state_job(struct state_core *core, struct state_job *job, enum k
     if (!visit) return;
     visit->job = NULL;
     visit->request->error = error;
-    if (!error && visit->request->op == STATE_READ) state_table_answer(&core->table, visit->request);
+    if (!error && visit->request->op == STATE_READ) state_table_answer(&core->table, visit->request, NULL);
     visit->done(visit);
 }
 
@@ -91,8 +105,9 @@ static void advance_state_line(struct office *office, struct state_line *line)
         const struct state_request own = {.op = job->op, .key = line->key};
         writer_init(&line->record_key, 128);
         writer_init(&line->record_value, 64);
-        enum kafka_error error = state_table_decide(&core->table, job->visit ? job->visit->request : &own, env_wall_ms(office->shell->env),
-                                                    &line->record_key, &line->record_value);
+        enum kafka_error error =
+            state_table_decide(&core->table, job->visit ? job->visit->request : &own, losses_of_key(office, &line->key),
+                               env_wall_ms(office->shell->env), &line->record_key, &line->record_value);
         if (!error) {
             line->token = ++core->last_token;
             map_put(&core->by_token, MAP_KEY(&line->token), line);
@@ -191,6 +206,13 @@ static void delete_orphaned_states(struct office *office)
         if (!image_topic_or_deleted(office->shell->image, state->key.topic_id)) add_state_job(office, &state->key, STATE_DELETE, NULL);
 }
 
+/* The metadata keeps only the last losses, so they are applied also for a group that does not read now. */
+static void rewrite_states_after_losses(struct office *office)
+{
+    MAP_FOR_EACH (&states_in(office)->table.states, const struct share_state, state)
+        if (share_state_precedes_loss(state, losses_of_key(office, &state->key))) add_state_job(office, &state->key, STATE_REWRITE, NULL);
+}
+
 /* ---- what the shell calls ---- */
 
 static void open_states(struct office *office)
@@ -220,6 +242,7 @@ static void on_states_loaded(struct office *office, int64_t now_us)
                  SHARE_STATE_TOPIC "-%d holds records that this version cannot read: they are skipped, and the log is not trimmed",
                  office->partition);
     delete_orphaned_states(office);
+    rewrite_states_after_losses(office);
 }
 
 static void close_states(struct office *office, int64_t now_us)
@@ -261,18 +284,25 @@ void state_coordinator_apply(struct state_coordinator *c, const struct image_del
     shell_apply(&c->shell, delta, now_us);
     bool may_have_orphans = delta->topics_removed.count > 0 || delta->deleted_changed;
     for (struct office *office; may_have_orphans && (office = shell_next_office(&c->shell, &at));) delete_orphaned_states(office);
+    if (!image_delta_has_loss(delta)) return;
+    at = 0;
+    for (struct office *office; (office = shell_next_office(&c->shell, &at));) rewrite_states_after_losses(office);
 }
 
 void state_coordinator_send(struct state_coordinator *c, int32_t partition, struct state_visit *visit)
 {
     struct state_request *request = visit->request;
     struct office *office = shell_office_at(&c->shell, partition, &request->error);
+    if (office && may_lack_loss(office, request)) {
+        request->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        office = NULL;
+    }
     if (office && request->op != STATE_SUMMARY) {
         add_state_job(office, &request->key, request->op, visit);
         return;
     }
     if (office) request->error = shell_holds_lease(&c->shell) ? KAFKA_NONE : KAFKA_NOT_COORDINATOR;
-    if (office && !request->error) state_table_answer(&states_in(office)->table, request);
+    if (office && !request->error) state_table_answer(&states_in(office)->table, request, losses_of_key(office, &request->key));
     visit->done(visit);
 }
 

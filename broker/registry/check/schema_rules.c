@@ -35,7 +35,7 @@ const struct schema_rules *schema_rules_read(const struct image_topic *topic, st
 {
     enum schema_check keys = schema_check_of(topic, TOPIC_CONFIG_SCHEMA_CHECK_KEYS, TOPIC_CONFIG_CONFLUENT_KEY_VALIDATION);
     enum schema_check values = schema_check_of(topic, TOPIC_CONFIG_SCHEMA_CHECK, TOPIC_CONFIG_CONFLUENT_VALUE_VALIDATION);
-    if ((!keys && !values) || !topic_may_check_schemas(slice_str(topic->name))) return NULL;
+    if ((!keys && !values) || topic_is_written_by_brokers(slice_str(topic->name))) return NULL;
     struct schema_rules *rules = arena_alloc(arena, sizeof *rules);
     *rules = (struct schema_rules){.sides = {[RECORD_KEY] = {keys, subject_strategy_of(topic, TOPIC_CONFIG_CONFLUENT_KEY_STRATEGY)},
                                              [RECORD_VALUE] = {values, subject_strategy_of(topic, TOPIC_CONFIG_CONFLUENT_VALUE_STRATEGY)}}};

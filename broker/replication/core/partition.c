@@ -15,6 +15,8 @@
  *  P7  A follower fetches only when its appends and truncations are durable (Q-TRUNC).
  *  P8  While the committed or the proposed leader_acks is OFF, every member of the maximal ISR holds all that this leader has
  *      acknowledged, if the cluster has LEADER_ACKS_WITH_CONSENT (Q-ACKS1).
+ *  P9  Every member of the ISR and the ELR has flushed each committed record that is part of a transaction, or was committed under another
+ *      rule than FLUSH_OS by nodes that flush. A leader proposes to end FLUSH_PENDING only when they have flushed all (Q-POLICY).
  *
  *                    leader is another            leader is this node
  *        +--------+ ------------------> +----------+ ------------> +--------+
@@ -72,10 +74,24 @@ isr_set partition_maximal_isr(const struct partition *p)
     return isr_maximal(p->isr, p->proposal_state == PROPOSAL_NONE ? 0 : p->proposal.isr);
 }
 
-int64_t partition_held_end(const struct partition *p)
+bool partition_counts_unflushed(const struct partition *p)
 {
-    if (MUTANT("hw_ignores_own_flush")) return p->log_end;
-    return p->settings->counts_unflushed ? p->allowed_end : p->durable_end;
+    return p->flush_rule == FLUSH_BY_NODE ? p->settings->counts_unflushed : p->flush_rule == FLUSH_OS;
+}
+
+static int64_t counted_end(const struct partition *p)
+{
+    if (!partition_counts_unflushed(p)) return p->durable_end;
+    return p->flush_rule == FLUSH_OS ? min_i64(p->allowed_end, p->cached_end) : p->allowed_end;
+}
+
+int64_t partition_held_end(const struct partition *p) { return MUTANT("hw_ignores_own_flush") ? p->log_end : counted_end(p); }
+
+/* The topic asks for flushes that the followers do not make yet, so nothing is committed until the new rule is. */
+static bool awaits_stricter_rule(const struct partition *p)
+{
+    return partition_counts_unflushed(p) && flush_rule_next(p->flush_rule, p->wanted_flush_rule) == FLUSH_PENDING &&
+           !MUTANT("old_flush_rule_goes_on");
 }
 
 static bool can_commit(const struct partition *p) { return isr_count(p->isr) >= isr_effective_minimum(p->min_insync, p->replica_count); }
@@ -122,7 +138,8 @@ bool partition_may_ack_unflushed(const struct partition *p, int64_t end)
 int64_t partition_local_ack_end(const struct partition *p)
 {
     if (!acks_alone(p)) return min_i64(replicated_end(p), p->allowed_end);
-    return commits_alone(p) ? partition_held_end(p) : p->allowed_end;
+    if (!commits_alone(p)) return p->allowed_end;
+    return awaits_stricter_rule(p) ? p->high_watermark : partition_held_end(p);
 }
 
 bool partition_has_unreplicated_acks(const struct partition *p)
@@ -148,13 +165,13 @@ bool partition_needs_flush(const struct partition *p)
 
 bool partition_wants_flush(const struct partition *p)
 {
-    return partition_needs_flush(p) && (!p->settings->counts_unflushed || p->allowed_end < p->log_end);
+    return partition_needs_flush(p) && (!partition_counts_unflushed(p) || counted_end(p) < p->log_end);
 }
 
 bool partition_can_fetch(const struct partition *p)
 {
     if (p->role != PARTITION_FOLLOWER) return false;
-    bool counts = p->settings->counts_unflushed && p->is_truncation_durable && p->allowed_end == p->log_end;
+    bool counts = p->is_truncation_durable && counted_end(p) == p->log_end;
     return counts || !partition_needs_flush(p) || MUTANT("fetch_before_flush");
 }
 
@@ -231,6 +248,7 @@ static void complete_local_waiters(struct partition *p, struct partition_actions
 static void advance_watermark(struct partition *p, struct partition_actions *actions)
 {
     ASSERT(p->role == PARTITION_LEADER);
+    if (awaits_stricter_rule(p)) return;
     int64_t ends[REPLICAS_MAX] NOT_ZEROED;
     collect_ends(p, ends);
     struct isr_watermark_input input = {
@@ -260,16 +278,40 @@ static void fail_waiters_below_minimum(struct partition *p, struct partition_act
 
 /* ---- the in-sync set ---- */
 
-static void propose_partition(struct partition *p, isr_set isr, bool wants_leader_acks, struct partition_actions *actions)
+static void propose_with_rule(struct partition *p, isr_set isr, bool wants_leader_acks, enum flush_rule rule,
+                              struct partition_actions *actions)
 {
     ASSERT(p->proposal_state == PROPOSAL_NONE);
     ASSERT(isr_has(isr, p->local));
-    p->proposal = (struct isr_proposal){
-        .leader_epoch = p->leader_epoch, .partition_epoch = p->partition_epoch, .isr = isr, .wants_leader_acks = wants_leader_acks};
+    p->proposal = (struct isr_proposal){.leader_epoch = p->leader_epoch,
+                                        .partition_epoch = p->partition_epoch,
+                                        .isr = isr,
+                                        .wants_leader_acks = wants_leader_acks,
+                                        .flush_rule = rule};
     p->proposal_state = PROPOSAL_SENT;
     if (isr_contains(p->isr, isr) && MUTANT("isr_shrink_without_cas")) p->isr = isr;
     actions->propose = true;
     actions->proposal = p->proposal;
+}
+
+static void propose_partition(struct partition *p, isr_set isr, bool wants_leader_acks, struct partition_actions *actions)
+{
+    propose_with_rule(p, isr, wants_leader_acks, p->flush_rule, actions);
+}
+
+/* P9. FLUSH_PENDING began with a leader epoch, so each fetch in this one says what is durable. A smaller ISR would have an ELR beside it.
+ */
+static bool has_isr_flushed(const struct partition *p)
+{
+    return (can_commit(p) && min_i64(p->durable_end, followers_end(p)) >= p->epoch_start) || MUTANT("fsync_counts_at_once");
+}
+
+static void propose_flush_rule(struct partition *p, int64_t now_us, struct partition_actions *actions)
+{
+    if (p->flush_rule == p->wanted_flush_rule || p->proposal_state != PROPOSAL_NONE || now_us < p->propose_after_us) return;
+    enum flush_rule next = flush_rule_next(p->flush_rule, p->wanted_flush_rule);
+    if (p->flush_rule == FLUSH_PENDING && next != FLUSH_OS && !has_isr_flushed(p)) return;
+    propose_with_rule(p, p->isr, p->leader_acks != LEADER_ACKS_OFF, next, actions);
 }
 
 static bool may_join(const struct partition *p, size_t i)
@@ -489,6 +531,8 @@ static isr_set isr_of_ids(const struct partition *p, const int32_t *ids, size_t 
 /* To be called when an end of the log or flush.messages has changed. */
 static void move_allowed_end(struct partition *p, struct partition_actions *actions)
 {
+    p->promised_end = min_i64(p->promised_end, p->log_end);
+    p->cached_end = p->durable_end >= p->promised_end ? p->log_end : max_i64(min_i64(p->cached_end, p->log_end), p->durable_end);
     bool is_met = p->flush_messages == 0 || p->log_end - p->durable_end < p->flush_messages || MUTANT("flush_messages_is_ignored");
     p->allowed_end = is_met ? p->log_end : max_i64(min_i64(p->allowed_end, p->log_end), p->durable_end);
     complete_local_waiters(p, actions);
@@ -506,12 +550,14 @@ static void on_assigned(struct partition *p, const struct partition_event *event
     take_replicas(p, a, event->now_us);
     p->leader_acks = a->leader_acks;
     p->acks_rule = a->acks_rule;
+    p->flush_rule = a->flush_rule;
     if (is_newer) commit_isr(p, isr_of_ids(p, a->isr, a->isr_count), a->partition_epoch, actions);
     if (is_new_role) take_role(p, a, event->now_us, actions);
     if (p->role != PARTITION_LEADER) return;
     advance_watermark(p, actions);
     complete_local_waiters(p, actions);
     fail_waiters_below_minimum(p, actions);
+    propose_flush_rule(p, event->now_us, actions);
     propose_leader_acks(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
 }
@@ -521,10 +567,12 @@ static void on_configured(struct partition *p, const struct partition_event *eve
     ASSERT(event->configured.min_insync > 0);
     p->min_insync = event->configured.min_insync;
     p->flush_messages = event->configured.flush_messages;
+    p->wanted_flush_rule = event->configured.flush_rule;
     move_allowed_end(p, actions);
     if (p->role != PARTITION_LEADER) return;
     advance_watermark(p, actions);
     fail_waiters_below_minimum(p, actions);
+    propose_flush_rule(p, event->now_us, actions);
 }
 
 /* Followers do not fetch from a partition that has no new records. So those that hold everything have been caught up until this append. */
@@ -534,15 +582,23 @@ static void note_end_of_idleness(struct partition *p, int64_t now_us)
         if (p->replicas[i].end_offset == p->log_end) p->replicas[i].caught_up_us = now_us;
 }
 
+/* P9. Records of earlier leader epochs may have been committed under another rule. A member of the ISR has flushed those already. */
+static bool is_flush_promised(const struct partition *p, const struct partition_event *event)
+{
+    if (p->flush_rule != FLUSH_OS || (event->log.has_transaction && !MUTANT("os_transaction_is_not_flushed"))) return true;
+    return event->log.has_older_epoch && !isr_has(p->isr, p->local) && !MUTANT("os_follower_flushes_no_history");
+}
+
 static void on_partition_appended(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     ASSERT(p->role == PARTITION_LEADER || p->role == PARTITION_FOLLOWER);
     ASSERT(event->log.offset >= p->log_end);
     note_end_of_idleness(p, event->now_us);
     p->log_end = event->log.offset;
+    if (is_flush_promised(p, event)) p->promised_end = p->log_end;
     move_allowed_end(p, actions);
     actions->changed |= PARTITION_END_MOVED;
-    if (p->role == PARTITION_LEADER && p->settings->counts_unflushed) advance_watermark(p, actions);
+    if (p->role == PARTITION_LEADER && partition_counts_unflushed(p)) advance_watermark(p, actions);
 }
 
 static void on_flushed(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -552,7 +608,9 @@ static void on_flushed(struct partition *p, const struct partition_event *event,
     p->is_truncation_durable = true;
     p->durable_end = max_i64(p->durable_end, min_i64(event->log.offset, p->log_end));
     move_allowed_end(p, actions);
-    if (p->role == PARTITION_LEADER) advance_watermark(p, actions);
+    if (p->role != PARTITION_LEADER) return;
+    advance_watermark(p, actions);
+    propose_flush_rule(p, event->now_us, actions);
 }
 
 static void on_truncated(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -586,6 +644,7 @@ static void on_reset(struct partition *p, const struct partition_event *event, s
 {
     ASSERT(p->role != PARTITION_LEADER || (p->log_start == p->log_end && event->log.offset > p->log_end));
     p->log_start = p->log_end = p->durable_end = p->allowed_end = p->high_watermark = event->log.offset;
+    p->promised_end = p->cached_end = event->log.offset;
     p->truncations++;
     p->is_truncation_durable = false;
     actions->changed |= PARTITION_END_MOVED | PARTITION_START_MOVED;
@@ -622,6 +681,7 @@ static void on_fetched_by(struct partition *p, const struct partition_event *eve
     if (!isr_has(p->isr, (size_t)at)) propose_joins(p, event->now_us, actions);
     if (replica->is_full) propose_leaves(p, event->now_us, actions);
     if (p->leader_acks != LEADER_ACKS_OFF) propose_leader_acks(p, event->now_us, actions);
+    propose_flush_rule(p, event->now_us, actions);
 }
 
 static void on_partition_fetched(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
@@ -652,7 +712,7 @@ static void on_waiting(struct partition *p, const struct partition_event *event,
 static bool is_same_proposal(const struct isr_proposal *a, const struct isr_proposal *b)
 {
     return a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch && a->isr == b->isr &&
-           a->wants_leader_acks == b->wants_leader_acks;
+           a->wants_leader_acks == b->wants_leader_acks && a->flush_rule == b->flush_rule;
 }
 
 static void on_isr_answered(struct partition *p, const struct partition_event *event)
@@ -676,6 +736,7 @@ static void on_partition_tick(struct partition *p, const struct partition_event 
     if (p->role != PARTITION_LEADER) return;
     propose_leaves(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
+    propose_flush_rule(p, event->now_us, actions);
     propose_leader_acks(p, event->now_us, actions);
 }
 
@@ -717,6 +778,8 @@ void partition_init(struct partition *p, const struct partition_settings *settin
         .log_end = log_end,
         .durable_end = max_i64(durable_end, log_start), /* after a crash the recovery point may be below the start of the log */
         .allowed_end = log_end,
+        .promised_end = log_end,
+        .cached_end = max_i64(durable_end, log_start),
         .is_truncation_durable = true,
         .high_watermark = min_i64(max_i64(high_watermark, log_start), log_end),
     };

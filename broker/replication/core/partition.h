@@ -12,7 +12,7 @@
  *
  *   durable      On disk: it survives a power cut.
  *
- *   held         Counted as stored by a replica: what is durable or, with log.flush.policy=os, also what is in the page cache.
+ *   held         Counted as stored by a replica: what is durable or, with the flush policy os, also what is in the page cache.
  *
  *   assignment   What the metadata says of this partition: its replicas, leader, committed ISR and epochs.
  *
@@ -124,13 +124,18 @@ struct partition {
     int64_t acked_end;            /* leader: records below it may have been acknowledged with acks=1 */
     int64_t acks_wanted_us;       /* leader: when the last batch with acks=1 came */
 
+    enum flush_rule flush_rule;        /* the committed one */
+    enum flush_rule wanted_flush_rule; /* by the topic's setting */
+    int64_t promised_end;              /* under FLUSH_OS, records below it count only when they are durable */
+    int64_t cached_end;                /* the log end when all those were last durable, and at least durable_end */
+
     struct purgatory produce; /* leader: produce requests that wait for the high watermark */
     struct purgatory flushes; /* leader: those with acks=1 that wait for partition_local_ack_end() */
 };
 
 enum partition_event_type {
     PARTITION_ASSIGNED,     /* new metadata: an assignment, or other brokers are eligible */
-    PARTITION_CONFIGURED,   /* min.insync.replicas or flush.messages has changed */
+    PARTITION_CONFIGURED,   /* min.insync.replicas, flush.messages or flush.policy has changed */
     PARTITION_APPENDED,     /* leader or follower: the log has grown and ends at `offset` */
     PARTITION_FLUSHED,      /* a flush that began when `truncations` was as given has made the log durable up to `offset` */
     PARTITION_TRUNCATED,    /* the log now ends at `offset`; that is not durable yet */
@@ -161,6 +166,7 @@ struct partition_assignment {
     size_t isr_count;
     enum leader_acks leader_acks;
     enum leader_acks_rule acks_rule;
+    enum flush_rule flush_rule;
 };
 
 struct partition_event {
@@ -171,10 +177,12 @@ struct partition_event {
         struct {
             int32_t min_insync;
             int64_t flush_messages; /* 0: no limit */
+            enum flush_rule flush_rule;
         } configured;
         struct {
             int64_t offset;
             uint32_t truncations; /* FLUSHED */
+            bool has_transaction, has_older_epoch; /* APPENDED: among the new batches */
         } log;
         struct {
             int32_t replica_id;
@@ -210,7 +218,9 @@ struct partition_actions {
     unsigned changed; /* enum partition_moved */
 };
 
-/* Whether a flush must begin now. With log.flush.policy=os most appends need none. */
+/* Whether records in the page cache can count as held. */
+bool partition_counts_unflushed(const struct partition *partition);
+/* Whether a flush must begin now. With the flush policy os, most appends need none. */
 bool partition_wants_flush(const struct partition *partition);
 
 /* Takes the offsets of the log as it was opened, and the high watermark of the checkpoint, which is limited to what the log holds. */
@@ -240,7 +250,7 @@ enum kafka_error partition_check_follower(const struct partition *p, int32_t rep
  * than what an earlier leader told them. */
 static inline bool partition_is_end_known(const struct partition *p) { return p->high_watermark >= p->epoch_start; }
 /* Follower: may the next fetch leave? It asks from log_end and thereby claims that everything before is held, so appends and truncations
- * must be durable first. With log.flush.policy=os appends need not be. */
+ * must be durable first. With the flush policy os, most appends need not be. */
 bool partition_can_fetch(const struct partition *p);
 /* This replica is in the ISR or the ELR: its history is that of the partition, as far as it is committed. */
 bool partition_is_vouched_for(const struct partition *p);

@@ -23,6 +23,8 @@ void disk_log_free_when_over(struct disk_log *log)
 void disk_log_flush(struct disk_log *log)
 {
     struct log_dir *dir = log->dir;
+    if (log->is_in_background && list_is_linked(&log->to_sync)) list_remove(&log->to_sync);
+    log->is_in_background = false;
     if (!log->log || !dir->is_online || list_is_linked(&log->to_sync)) return;
     bool is_small = dir->journal.is_in_use && !dir->journal.lacks_space && plog_journal_bytes(log->log) > 0;
     list_push_back(is_small ? &dir->journal.to_write : &dir->to_flush, &log->to_sync);
@@ -113,8 +115,8 @@ static bool is_any_flush_pending(const struct disks *disks)
 {
     for (size_t i = 0; i < disks->dir_count; i++) {
         const struct log_dir *dir = disks->dirs[i];
-        bool is_pending =
-            dir->is_committing || dir->journal.is_writing || !list_is_empty(&dir->to_flush) || !list_is_empty(&dir->journal.to_write);
+        bool is_pending = dir->is_committing || dir->background.is_under_way || dir->journal.is_writing || !list_is_empty(&dir->to_flush) ||
+                          !list_is_empty(&dir->journal.to_write);
         if (dir->is_online && is_pending) return true;
     }
     return false;

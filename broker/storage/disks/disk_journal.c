@@ -17,6 +17,11 @@
 
 /* ---- the disk's speed ---- */
 
+int32_t log_dir_flush_us(const struct log_dir *dir)
+{
+    return dir->is_online && dir->journal.is_in_use ? (int32_t)min_i64(dir->journal.speed.flush_us, INT32_MAX) : 0;
+}
+
 void disks_adapt_journals(struct disks *disks)
 {
     const struct disks_options *options = &disks->options;

@@ -69,6 +69,8 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     env_mark(dir->env, "a log directory went offline");
     flush_watch_end(&dir->watch, false);
     flush_watch_end(&dir->journal.watch, false);
+    flush_watch_end(&dir->background.watch, false);
+    log_dir_stop_background(dir);
     while (list_pop_front(&dir->to_flush) != NULL) continue;
     while (list_pop_front(&dir->journal.to_write) != NULL) continue;
     disks_schedule(dir->disks);
@@ -315,13 +317,14 @@ void disks_stop(struct disks *disks)
     env_timer_clear(disks->env, &disks->space);
     env_timer_clear(disks->env, &disks->kept.timer);
     env_timer_clear(disks->env, &disks->group_timer);
+    for (size_t i = 0; i < disks->dir_count; i++) log_dir_stop_background(disks->dirs[i]);
 }
 
 /* Whether an operation on the directory is under way. */
 static bool is_busy(const struct log_dir *dir)
 {
-    bool is_busy =
-        dir->is_committing || dir->journal.is_writing || dir->is_writing_meta || dir->history.is_under_way || dir->operations > 0;
+    bool is_busy = dir->is_committing || dir->background.is_under_way || dir->journal.is_writing || dir->is_writing_meta ||
+                   dir->history.is_under_way || dir->operations > 0;
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++) is_busy |= dir->checkpoints[i].is_under_way;
     return is_busy;
 }
@@ -379,6 +382,7 @@ static void abandon_dir(struct log_dir *dir)
     struct list *lists[] = {&dir->attached, &dir->unused, &dir->unclaimed, &dir->deleted};
     flush_watch_end(&dir->watch, false);
     flush_watch_end(&dir->journal.watch, false);
+    flush_watch_end(&dir->background.watch, false);
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         LIST_FOR_EACH (lists[i], node) {
             struct disk_log *log = disk_log_in_dir(node);

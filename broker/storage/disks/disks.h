@@ -187,6 +187,8 @@ bool log_dir_is_filling(const struct log_dir *dir);
 int64_t log_dir_room(const struct log_dir *dir);
 /* -1: the directory is offline or full, or will not be full within log.dir.full.warning.ms. */
 int32_t log_dir_full_in_seconds(const struct log_dir *dir);
+/* What a small write to its journal takes; 0 without a journal. */
+int32_t log_dir_flush_us(const struct log_dir *dir);
 /* Of a full or scarce directory: the reason that producers get, with NOT_ENOUGH_REPLICAS. */
 const char *log_dir_produce_refusal(const struct log_dir *dir);
 void log_dir_each_unclaimed(struct log_dir *dir, void (*each)(void *context, struct plog *log, int64_t high_watermark), void *context);
@@ -225,6 +227,8 @@ int64_t disk_log_high_watermark(const struct disk_log *log);
 
 /* Flushes the log with the next frame or round. */
 void disk_log_flush(struct disk_log *log);
+/* Flushes it some time, for records that nobody waits for. */
+void disk_log_flush_in_background(struct disk_log *log);
 /* A log holds its files open from an append to the next flush. False: descriptors run out, and all logs are being flushed: ask again soon.
  */
 NODISCARD bool disks_may_append(struct disks *disks);

@@ -27,6 +27,7 @@ struct disk_log {
     struct kept_log *kept;          /* disk_kept.c; NULL unless its topic is deleted */
     char *alias;                    /* during a rename: the other topic name, under which checkpoints list it, too */
     bool is_flushing, is_writing_back;
+    bool is_in_background;      /* to_sync was last put into dir->background.waiting */
     struct plog_flush flush;    /* under way */
     uint32_t flush_truncations; /* the value of `truncations` when the flush began */
     uint32_t truncations;
@@ -113,6 +114,15 @@ struct log_dir_journal {
     uint64_t written_bytes, overflows, repairs; /* for metrics */
 };
 
+/* disk_background.c */
+struct log_dir_background {
+    struct list waiting, flushing;
+    bool is_under_way;
+    struct env_timer timer;
+    struct env_op commit;
+    struct flush_watch watch;
+};
+
 /* disk_save.c */
 struct log_dir_saves {
     struct list waiting;
@@ -176,6 +186,7 @@ struct log_dir {
     uint32_t stall_count; /* flushes that are overdue */
     struct log_dir_journal journal;
     struct log_dir_saves saves;
+    struct log_dir_background background;
 
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
     uint64_t dropped;     /* counts changes that checkpoints must cover: mostly deleted logs, which they name until then */
@@ -279,6 +290,12 @@ NODISCARD enum err log_dir_note_damage(struct log_dir *dir);
 /* Both do nothing if the file is up to date. */
 void log_dir_write_history(struct log_dir *dir);
 void log_dir_write_history_wait(struct log_dir *dir);
+
+/* ---- disk_background.c ---- */
+
+void log_dir_init_background(struct log_dir *dir);
+/* No further flush begins. */
+void log_dir_stop_background(struct log_dir *dir);
 
 /* ---- disk_commit.c ---- */
 

@@ -217,6 +217,11 @@ struct plog_batch {
  * verdict FAILED is in the log. */
 NODISCARD enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t count, int32_t leader_epoch);
 
+/* If only transactions wait for a flush, batches go to the page cache at once, and no copy of the others is kept for the journal. */
+void plog_expect_late_flushes(struct plog *log, bool are_late);
+/* No transactional batch or marker that this process has appended lies behind this offset. */
+int64_t plog_transactional_end(const struct plog *log);
+
 /* Appends batches from a leader's answer as a follower. An unfinished batch at the end of the bytes is left out. Each batch must continue
  * the log: its CRC is right, its offset is the next one, and its epoch is neither lower than the one before nor above max_epoch. Otherwise
  * returns ERR_CORRUPT; the batches before the bad one are appended. */

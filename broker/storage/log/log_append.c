@@ -47,6 +47,7 @@ static void group_add(struct plog *log, struct group *group, const struct record
     ASSERT(group->count < GROUP_BATCHES_MAX && head->base_offset >= group->next_offset);
     if (plog_producer_event(head, &event)) {
         if (batch) event.origin = batch->origin;
+        if (event.is_transactional) log->transactional_end = record_batch_next_offset(head);
         producer_state_prepare_undo(&log->producers, event.producer_id, &group->undos[group->undo_count++]);
         struct ended_txn ended = producer_state_append(&log->producers, &event, plog_producer_time_us(log));
         if (ended.first_offset >= 0) group->ended[group->ended_count++] = ended;
@@ -107,8 +108,12 @@ static enum err write_buffered(struct plog *log, struct env_file *file, const st
     struct segment *active = plog_active(log);
     enum err err = log->is_failed ? ERR_IO : segment_reserve(active, group->bytes, log->config.segment_bytes);
     if (!err) err = env_pwritev(log->shared->env, file, group->slices, group->count, active->size);
-    if (!err) plog_keep_fresh(log, group->slices, group->count, (size_t)group->bytes);
-    return err;
+    if (err) return err;
+    if (log->has_late_flushes && log->transactional_end <= plog_end(log))
+        plog_drop_fresh(log);
+    else
+        plog_keep_fresh(log, group->slices, group->count, (size_t)group->bytes);
+    return ERR_OK;
 }
 
 static enum err group_write(struct plog *log, struct group *group)
@@ -118,6 +123,7 @@ static enum err group_write(struct plog *log, struct group *group)
     enum err err = plog_open_active(log, &file);
     struct segment *active = plog_active(log);
     log->unflushed_batches += group->count;
+    if (log->has_late_flushes && !MUTANT("os_append_stays_in_memory")) plog_use_page_cache(log);
     if (!err && !plog_append_direct(log, group->slices, group->bufs, group->count, group->bytes)) err = write_buffered(log, file, group);
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);
@@ -254,6 +260,9 @@ enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t
     plog_invariants(log);
     return err;
 }
+
+void plog_expect_late_flushes(struct plog *log, bool are_late) { log->has_late_flushes = are_late; }
+int64_t plog_transactional_end(const struct plog *log) { return log->transactional_end; }
 
 /* ---- the follower -------------------------------------------------------------------------------------------------- */
 

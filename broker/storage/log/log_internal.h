@@ -104,6 +104,7 @@ struct plog {
     struct file_set unsynced, flushing;
     uint32_t unflushed_batches;
     bool is_flushing;
+    bool has_late_flushes;             /* plog_expect_late_flushes() */
     bool has_directory;                /* with partition.metadata in it */
     char *spare_directory;             /* in a rename by links (relink.h): first the links, then the former directory */
     bool is_name_taken;
@@ -116,6 +117,7 @@ struct plog {
     struct log_journal *journal;       /* log_journal.c; NULL before the first small append */
     int64_t journal_generation;        /* 0: the log's directory has none yet */
     struct direct_history direct;
+    int64_t transactional_end;
 
     /* -- compaction -- */
     struct log_marks *marks;       /* log_marks.c; NULL: never compacted */

@@ -273,7 +273,9 @@ void checker_on_crash(struct checker *checker, uint32_t node, bool is_power)
         struct checker_replica *replica = &checker->partitions[p].replicas[node];
         replica->is_seen = false;
         if (is_power) replica->log_end = replica->durable_end;
+        checker->partitions[p].led_watermarks[node] = INT64_MAX;
     }
+    if (is_power) checker_on_lost_cache(checker, node);
 }
 
 void checker_on_wipe(struct checker *checker, uint32_t node)
@@ -285,8 +287,15 @@ void checker_on_wipe(struct checker *checker, uint32_t node)
     checker_on_lost_records(checker, node);
 }
 
+void checker_on_lost_cache(struct checker *checker, uint32_t node)
+{
+    for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++)
+        checker->partitions[p].uncached_until[node] = checker->nodes[node].broker_epoch + 1;
+}
+
 void checker_on_lost_records(struct checker *checker, uint32_t node)
 {
+    checker_on_lost_cache(checker, node);
     checker->nodes[node].lost_epoch = checker->nodes[node].broker_epoch;
     for (uint32_t p = 0; p < WORKLOAD_PARTITIONS_MAX; p++) {
         checker->partitions[p].replicas[node] = (struct checker_replica){.owes_nothing = true};

@@ -18,6 +18,8 @@
  *   L-TORN      no log is called damaged unless it has rotted: power cuts and failing disks leave torn tails
  *   Q-ACK       nothing is acknowledged above the greatest high watermark
  *   Q-ACKS1     with acks=1 the history forgives a change of the leader only if the old one had leader_acks, and Kafka could lose, too
+ *   Q-POLICY    where flush.policy changes, the history forgives only what was promised no flush, and only if no member of the ELR has kept
+ *               its page cache
  *   L-START     no log starts above what clients asked to be deleted, unless the records have been there for retention.ms
  *   Q-TRIM      the leader's log does not start below what an answer called deleted
  *   L-MATCH     in the end all replicas hold the same bytes
@@ -62,6 +64,9 @@ struct checker_partition {
     int32_t epochs_below_level;                    /* lower leader epochs began below SKIFF_LEVEL_LEADER_ACKS */
     bool may_lose_acks_one;                        /* if the leader changes now */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */
+    int64_t promised_end;                          /* Q-POLICY: the records below it must be flushed */
+    int64_t led_watermarks[WORKLOAD_NODES_MAX];    /* of the nodes that led at their last look; otherwise INT64_MAX */
+    int64_t uncached_until[WORKLOAD_NODES_MAX];    /* a node may lack its page cache until it is in the ISR with this broker epoch; or 0 */
     struct checker_replica replicas[WORKLOAD_NODES_MAX];
 };
 struct checker_node {
@@ -85,7 +90,8 @@ struct checker {
     struct history *history; /* the workload's, for what it must forget */
     uint32_t node_count, voter_count;
     bool has_full_disk; /* some disk has been full */
-    uint64_t trims, lossless_changes;
+    uint64_t trims, lossless_changes, kept_caches, lost_caches;
+    bool may_drop_pages; /* disks fail, and a failed flush takes the page cache too */
     const char *traced; /* $SIM_TRACE */
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];
@@ -117,6 +123,7 @@ void checker_on_crash(struct checker *checker, uint32_t node, bool is_power);
 void checker_on_wipe(struct checker *checker, uint32_t node);
 /* The same, but the metadata log is whole. */
 void checker_on_lost_records(struct checker *checker, uint32_t node);
+void checker_on_lost_cache(struct checker *checker, uint32_t node);
 /* Something happened on the node. `newest`: the newest image of any node that runs. */
 void checker_look(struct checker *checker, uint32_t node, const struct checker_view *view, const struct image *newest);
 /* Their node ids, as bits. */

@@ -59,7 +59,7 @@ static void trace_state(const struct checker *checker, uint32_t partition, const
     print_ids("replicas", image_replicas(state));
     print_ids("isr", image_isr(state));
     print_ids("elr", image_elr(state));
-    (void)fprintf(stderr, "\n");
+    (void)fprintf(stderr, " flush rule %d%s\n", state->flush_rule, state->has_crashed_elr ? ", crashed" : "");
 }
 
 static void trace_replica(const struct checker *checker, uint32_t partition, const struct replica_info *info)
@@ -296,6 +296,22 @@ static int64_t stored_end_of(struct checker *checker, uint32_t partition)
     return *end;
 }
 
+/* Q-POLICY. What a leader commits while it knows that the topic wants flushes is promised one. */
+static void note_promise(struct checker *checker, uint32_t partition, const struct replica_info *info, struct uuid topic_id, int32_t index)
+{
+    struct checker_partition *p = &checker->partitions[partition];
+    int64_t *before = &p->led_watermarks[checker->current_node];
+    const struct replica *replica = NULL;
+    for (uint32_t i = 0; !replica && i < checker->current.shard_count; i++)
+        replica = replica_find(checker->current.replicas[i], topic_id, index);
+    bool is_leader = replica && info->role == PARTITION_LEADER && history_counts(checker->history, partition, info->leader_epoch);
+    enum flush_rule wanted = is_leader ? replica->settings->flush_rule : FLUSH_OS;
+    bool is_promising = wanted == FLUSH_FSYNC || (wanted == FLUSH_BY_NODE && !checker->counts_memory);
+    if (is_promising && info->high_watermark > *before) p->promised_end = max_i64(p->promised_end, info->high_watermark);
+    if (is_leader) p->watermark = max_i64(p->watermark, info->high_watermark);
+    *before = is_promising ? info->high_watermark : INT64_MAX;
+}
+
 static void look_at_one(void *context, struct uuid topic_id, int32_t index, const struct replica_info *info)
 {
     struct checker *checker = context;
@@ -312,6 +328,7 @@ static void look_at_one(void *context, struct uuid topic_id, int32_t index, cons
         bool is_only_local = info->role == PARTITION_IDLE || (info->role == PARTITION_FOLLOWER && info->log_start == info->local_start);
         if (topic->is_tiered && is_only_local && info->log_start <= stored_end_of(checker, topic->first + (uint32_t)index))
             seen.log_start = min_i64(info->log_start, checker->history->partitions[topic->first + (uint32_t)index].trim_asked);
+        if (topic->loses_only_unflushed) note_promise(checker, topic->first + (uint32_t)index, info, topic_id, index);
         if (topic->is_unclean)
             trace_replica(checker, topic->first + (uint32_t)index, info);
         else
@@ -335,6 +352,32 @@ static bool may_have_lost_acks_one(struct checker *checker, uint32_t partition, 
     return may_lose;
 }
 
+static bool has_elr_kept_a_cache(const struct checker *checker, const struct checker_partition *p)
+{
+    for (uint32_t n = 0; n < checker->node_count && !checker->may_drop_pages; n++)
+        if ((p->counted_on >> n & 1) && p->uncached_until[n] == 0) return true;
+    return false;
+}
+
+/* Q-POLICY. Once the metadata no longer expects a loss, all that was committed counts as flushed. Nodes that do not flush promise nothing.
+ */
+static void see_flush_rule(struct checker *checker, uint32_t partition, const struct image_partition *state)
+{
+    struct checker_partition *p = &checker->partitions[partition];
+    bool is_by_node = state->flush_rule == FLUSH_BY_NODE;
+    if (state->recovering && state->leader != NO_LEADER && state->unclean_epoch > p->leader_epoch) {
+        bool keeps_all = !is_by_node && has_elr_kept_a_cache(checker, p);
+        checker->kept_caches += keeps_all;
+        checker->lost_caches += !keeps_all;
+        if (!keeps_all) history_forget(checker->history, partition, state->leader_epoch, p->watermark = p->promised_end);
+    }
+    if (!flush_rule_risks_records((enum flush_rule)state->flush_rule))
+        p->promised_end = is_by_node && checker->counts_memory ? 0 : p->watermark;
+    struct node_ids isr = image_isr(state);
+    for (const int32_t *id = isr.ids; id < isr.ids + isr.count; id++)
+        if (checker->nodes[*id].broker_epoch >= p->uncached_until[*id]) p->uncached_until[*id] = 0;
+}
+
 /* Records that any leader may lose say nothing: only the history knows what was acknowledged since. */
 static void see_unclean_election(struct checker *checker, uint32_t partition, const struct image_partition *state)
 {
@@ -343,7 +386,7 @@ static void see_unclean_election(struct checker *checker, uint32_t partition, co
     bool is_clean = !state->recovering && (p->counted_on >> state->leader & 1) && !checker->workload->may_lose_records;
     if (is_clean && !may_have_lost_acks_one(checker, partition, state)) return;
     checker->unclean_elections++;
-    history_forget(checker->history, partition, state->leader_epoch);
+    history_forget(checker->history, partition, state->leader_epoch, 0);
 }
 
 /* Recovery has cut this log at a flipped bit. As after a wipe, the replica owes nothing until its node has registered again. */
@@ -425,7 +468,10 @@ void checker_look_at_truth(struct checker *checker)
             verdict_fail(checker->verdict, "P-PE", "partition %u went back from epochs (%d, %d) to (%d, %d)", partition, p->leader_epoch,
                          p->partition_epoch, state->leader_epoch, state->partition_epoch);
         bool is_unclean = workload_topic_of(checker->workload, partition)->is_unclean;
-        if (is_unclean) see_unclean_election(checker, partition, state);
+        if (workload_topic_of(checker->workload, partition)->loses_only_unflushed)
+            see_flush_rule(checker, partition, state);
+        else if (is_unclean)
+            see_unclean_election(checker, partition, state);
         p->leader = state->leader;
         p->leader_epoch = state->leader_epoch;
         p->partition_epoch = state->partition_epoch;

@@ -1,4 +1,5 @@
 /* What clients were told, and whether it fits together. */
+#include "common/checked.h"
 #include "tests/sim/kernel/sim_internal.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -59,16 +60,17 @@ void history_acked(struct history *history, uint64_t value, int64_t offset, int6
     history_place(history, partition, offset, value, "an acknowledgement");
 }
 
-void history_forget(struct history *history, uint32_t partition, int32_t leader_epoch)
+void history_forget(struct history *history, uint32_t partition, int32_t leader_epoch, int64_t from)
 {
     struct history_partition *p = &history->partitions[partition];
     p->since_epoch = leader_epoch;
-    p->readable_end = p->count = 0;
-    if (p->capacity) memset(p->values, 0, (size_t)p->capacity * sizeof *p->values);
+    p->readable_end = min_i64(p->readable_end, from);
+    while (p->count > from) p->values[--p->count] = 0;
     for (uint32_t c = 0; c < WORKLOAD_CLIENTS_MAX; c++)
-        for (uint32_t i = 0; i < p->producers[c].count; i++) p->producers[c].offsets[i] = -1;
+        for (uint32_t i = 0; i < p->producers[c].count; i++)
+            if (p->producers[c].offsets[i] >= from) p->producers[c].offsets[i] = -1;
     /* A deletion that may still come takes away what is new, too. */
-    if (!p->trim_lingers && p->trim_done == p->trim_asked) p->trim_asked = p->trim_done = 0;
+    if (from == 0 && !p->trim_lingers && p->trim_done == p->trim_asked) p->trim_asked = p->trim_done = 0;
 }
 
 void history_readable(struct history *history, uint32_t partition, int64_t end)

@@ -161,7 +161,8 @@ static int64_t choose_unclean(struct cluster *cluster, const struct image_partit
     for (uint32_t i = 0; image && i < workload->partition_count; i++) {
         uint32_t partition = (first + i) % workload->partition_count;
         const struct workload_topic *topic = workload_topic_of(workload, partition);
-        const struct image_topic *found = topic->is_unclean && !topic->is_deleted ? image_topic_by_id(image, topic->id) : NULL;
+        const struct image_topic *found =
+            topic->is_unclean && !topic->loses_only_unflushed && !topic->is_deleted ? image_topic_by_id(image, topic->id) : NULL;
         if (!found) continue;
         *state = &found->partitions[partition - topic->first];
         if ((*state)->isr_count >= 2 && (*state)->isr_count == (*state)->replica_count) return partition;

@@ -207,7 +207,7 @@ static void on_session_timer(struct env_timer *timer, int64_t now_us)
 {
     struct admin_session *session = CONTAINER_OF(timer, struct admin_session, timer);
     (void)now_us;
-    if (session->cluster->phase == PHASE_END) return;
+    if (session->cluster->phase == PHASE_END && !session->outlasts_faults) return;
     draw_target(session, session_one_in(session, 3));
     if (session->cluster->phase != PHASE_BIRTH) session->step(session);
     if (!client_call_is_pending(&session->call)) pause_session(session);

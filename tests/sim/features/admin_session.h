@@ -25,6 +25,7 @@ struct admin_session {
     void (*on_failure)(struct admin_session *session, enum err err); /* optional: no response has come */
     int64_t pause_ms;
     struct dialer *dialer; /* NULL: the super user's */
+    bool outlasts_faults;  /* it takes steps in PHASE_END, too */
     bool reconnects;       /* for each request */
 
     /* The request under way. Its target is drawn before step(), and again if that does not serve the API. */

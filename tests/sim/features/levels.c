@@ -161,7 +161,7 @@ static void try_gated_topic(struct admin_session *session)
     static const struct gated_config {
         const char *name, *value;
         uint32_t level;
-    } gated[] = {{"share.delay.ms", "10", 7}, {"internal.segment.bytes", "100000", 8}};
+    } gated[] = {{"share.delay.ms", "10", 7}, {"internal.segment.bytes", "100000", 8}, {"flush.policy", "os", 9}};
     const struct gated_config *drawn = &SESSION_PICK(session, gated);
     struct create_topics_request_configs config = {slice_str(drawn->name), slice_str(drawn->value)};
     struct create_topics_request_topics topic = {SLICE_LITERAL("gated"), 1, 1, .configs = &config, .configs_count = 1};

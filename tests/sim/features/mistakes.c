@@ -17,6 +17,7 @@ static void draw_mistakes(struct cluster *cluster, struct prng *prng)
     workload->on_any_ack = copies_on_acked;
     for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
         topic->is_unclean = true;
+        topic->loses_only_unflushed = false;
         topic->records_max = MISTAKE_RECORDS_MAX / 2;
         topic->think_us = prng_range(prng, 60, 200) * SIM_MS;
     }

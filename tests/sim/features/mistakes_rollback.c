@@ -209,7 +209,7 @@ void rollback_begin(struct cluster *cluster)
 {
     struct cluster_rollback *rollback = &cluster->mistakes.rollback;
     rollback->has_begun = true;
-    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) history_forget(&cluster->workload.history, p, INT32_MAX);
+    for (uint32_t p = 0; p < cluster->workload.partition_count; p++) history_forget(&cluster->workload.history, p, INT32_MAX, 0);
     put_copies_back(cluster);
     if (prng_chance(&cluster->mistakes.prng, 1, 3)) return;
     /* The old copies get a head start, and may serve clients meanwhile. */
@@ -245,7 +245,7 @@ void rollback_end(struct cluster *cluster)
     for (uint32_t p = 0; p < cluster->workload.partition_count; p++) {
         const struct workload_topic *topic = workload_topic_of(&cluster->workload, p);
         const struct image_partition *state = image_partition_get(image, topic->id, (int32_t)(p - topic->first));
-        history_forget(&cluster->workload.history, p, state ? state->leader_epoch : 0);
+        history_forget(&cluster->workload.history, p, state ? state->leader_epoch : 0, 0);
     }
     for (struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) node->may_end = false;
 }

@@ -79,6 +79,14 @@ static void narrow_undeletes(uint64_t seed, struct cluster_options *options)
     if (seed % 5 == 1) options->faults = BIT(FULL) | (seed % 2 ? BIT(KILL) : 0);
 }
 
+/* Power cuts are the rule. Half of the seeds have transactions, and with them a group. */
+static void narrow_flushes(uint64_t seed, struct cluster_options *options)
+{
+    focus_on(options, WITH(FLUSH_POLICY) | WITH(PRODUCERS) | (seed % 2 ? WITH(TRANSACTIONS) : 0) | (seed % 8 == 4 ? WITH(TIERS) : 0));
+    options->faults = BIT(POWER) | BIT(POWER_ALL) | (seed % 4 < 2 ? BIT(KILL) | BIT(DEPOSE) : BIT(STOP) | BIT(ISOLATE) | BIT(TRIM));
+    if (seed % 8 == 6) options->faults = BIT(KILL) | BIT(PAUSE) | BIT(POWER);
+}
+
 static void run_raft(struct seed_run *run)
 {
     static const int voters[] = {3, 3, 3, 5, 5, 1};
@@ -119,6 +127,7 @@ const struct preset PRESETS[] = {
     {"tiers", "tiered storage", 40, narrow_tiers, NULL},
     {"mistakes", "operators' mistakes", 60, narrow_mistakes, NULL},
     {"undeletes", "undeletes", 20, narrow_undeletes, NULL},
+    {"flushes", "topics that change their flush policy", 20, narrow_flushes, NULL},
     {"store", "clusters and clones with one object store", 30, NULL, scenario_run},
     {"link", "two clusters and a link", 12, NULL, sites_run},
     {"raft", "the controllers' Raft", 100, NULL, run_raft},

@@ -49,7 +49,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
         {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
     int32_t count = 3;
     configs[count++] = config_of_topic("file.delete.delay.ms", delay);
-    if (topic->is_unclean && !client->workload->may_lose_records)
+    if (topic->is_unclean && !topic->loses_only_unflushed && !client->workload->may_lose_records)
         configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
     if (topic->is_trimmable || topic->has_low_priority)
         configs[count++] = config_of_topic("disk.priority", topic->is_trimmable ? "expendable" : "low");

@@ -51,8 +51,9 @@ static void send_about_topic(struct client *client, uint32_t t, bool is_undelete
     struct delete_topics_request_topics wanted = {.name = SLICE_NULL, .topic_id = topic->id};
     struct delete_topics_request request = {.topics = &wanted, .topics_count = !is_undelete, .timeout_ms = 2000};
     if (is_undelete) {
-        request.skiff_action =
-            topic->is_unclean || (undeletes->is_unclean && !undeletes->has_drop[t]) ? DELETED_UNDELETE_UNCLEAN : DELETED_UNDELETE;
+        request.skiff_action = (topic->is_unclean && !topic->loses_only_unflushed) || (undeletes->is_unclean && !undeletes->has_drop[t])
+                                   ? DELETED_UNDELETE_UNCLEAN
+                                   : DELETED_UNDELETE;
         request.skiff_topic_id = topic->id;
     }
     undeletes->topic = t;

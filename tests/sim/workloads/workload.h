@@ -82,8 +82,8 @@ void history_deinit(struct history *history);
 /* Someone was told that `value` is at `offset`. */
 void history_place(struct history *history, uint32_t partition, int64_t offset, uint64_t value, const char *told_by);
 void history_acked(struct history *history, uint64_t value, int64_t offset, int64_t now_us);
-/* An unclean election: the new leader's log is the truth, and what was told before is forgiven. */
-void history_forget(struct history *history, uint32_t partition, int32_t leader_epoch);
+/* An unclean election: the new leader's log is the truth, and what was told before is forgiven, from offset `from` on. */
+void history_forget(struct history *history, uint32_t partition, int32_t leader_epoch, int64_t from);
 static inline bool history_counts(const struct history *history, uint32_t partition, int32_t leader_epoch)
 {
     return leader_epoch >= history->partitions[partition].since_epoch;
@@ -110,6 +110,7 @@ struct workload_topic {
     int16_t replication_factor, min_insync;
     bool is_unclean; /* any replica may lead */
     bool has_acks_one; /* its producers use acks=1. It is then unclean, too */
+    bool loses_only_unflushed; /* it is unclean only because its flush.policy changes, and allows no unclean elections */
     bool is_compacted;
     bool is_transactional; /* only transactions write and read it (txn_history.h) */
     bool is_expendable;    /* only producers and consumers use it, so it may go for good */

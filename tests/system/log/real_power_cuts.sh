@@ -14,7 +14,7 @@ kind=${2:?which file system} cuts=${3:-12} seed=${4:-$RANDOM}
 scenario="$scenario $kind"
 RANDOM=$seed
 echo "# seed $seed"
-for needed in xfs_io "mkfs.$kind" mkfs.ext4 curl; do command -v "$needed" >/dev/null || skip_all "$needed is not installed"; done
+for needed in xfs_io "mkfs.$kind" mkfs.ext4 curl kcat; do command -v "$needed" >/dev/null || skip_all "$needed is not installed"; done
 disks=$(mktemp -d)
 disk_mb=400
 trap 'status=$?; umount -l "$disks" && rmdir "$disks"; (exit "$status"); leave' EXIT
@@ -59,13 +59,17 @@ cut_and_restart() { # PERCENT
 }
 
 # ---- runs ----
-begin() { # NAME NODES SETTING CLIENT-OPTION...
+prepare() { # NAME NODES SETTING
   local node
   name=$1
   mapfile -t nodes < <(seq 0 "$(($2 - 1))")
   cluster configure --nodes "$2" --port 0 --set "$3" --set log.segment.bytes=8388608 --set admin.http.listener=127.0.0.1:0 >/dev/null
   for node in "${nodes[@]}"; do must "$name: node $node gets a disk" make_disk "$node"; done
   must "$name: the cluster starts" cluster start --wait
+}
+
+begin() { # NAME NODES SETTING CLIENT-OPTION...
+  prepare "$@"
   client_start "$(cluster bootstrap)" stream --replicas "$2" --min-insync "$(($2 > 1 ? 2 : 1))" --lines 1 --request-timeout 2000 \
     --set reconnect.backoff.max.ms=200 "${@:4}"
 }
@@ -107,6 +111,39 @@ large_way=skiff_log_direct_bytes_total
 survive_cuts skiff_journal_written_bytes_total "small batches" 1 log.flush.policy=fsync "${small[@]}"
 survive_cuts "$large_way" "large batches" 1 log.flush.policy=fsync "${large[@]}"
 survive_cuts skiff_journal_written_bytes_total "three nodes" 3 log.flush.policy=fsync "${small[@]}"
+
+# A topic changes its policy between the cuts. Its numbers are its offsets plus one, until a cut has taken some.
+send() { seq "$1" "$2" | kcat -q -b "$(cluster bootstrap)" -P -t stream -p 0 -X acks=all; }
+numbers() { kcat -q -b "$(cluster bootstrap)" -C -e -t stream -p 0 -f '%s\n'; }
+tool() { "$skiff" "$@" --bootstrap-server "$(cluster bootstrap)"; }
+committed() { tool group reset readers --topic stream --to current --export | cut -d, -f3; }
+is_in_sync() { [[ $("$probe" topic "$(address_of 0)" stream) == *isr=?,?,?* ]]; }
+has_none_pending() { for node in "${nodes[@]}"; do curl -s "http://$(http_of "$node")/metrics"; done | grep -c '^skiff_flush_pending_partitions.* 0$' | grep -qx 3; }
+change_policy_between_cuts() {
+  local left
+  prepare "a topic's policy" 3 log.flush.policy=fsync
+  must "$name: a topic" tool topic create stream --partitions 1 --replication-factor 3 min.insync.replicas=2
+  must "$name: gets records with fsync" send 1 1000
+  must "$name: and a group" tool group reset readers --topic stream --to earliest --yes
+  must "$name: chooses os" tool topic config stream flush.policy=os
+  must "$name: gets more" send 1001 5000
+  must "$name: which the group reads" tool group reset readers --topic stream --to 5000 --yes
+  must "$name: a cut" cut_and_restart 0
+  must "$name: all replicas are in sync again" await 60 is_in_sync
+  left=$(numbers | tee "$work/left" | wc -l)
+  check "$name: the first $left are left, with all that were promised a flush" cmp <(seq 1 "$((left > 1000 ? left : 1000))") "$work/left"
+  must "$name: new records take the offsets" send "$((left + 1))" 6000
+  check "$name: the group goes on at the first of them" await 30 shows "^$left\$" committed
+  must "$name: the topic chooses fsync" tool topic config stream flush.policy=fsync
+  must "$name: gets one more record" send 6001 6001
+  must "$name: no flush is pending" await 30 has_none_pending
+  must "$name: another cut" cut_and_restart 0
+  must "$name: all replicas are in sync once more" await 60 is_in_sync
+  check "$name: nothing is lost" cmp <(seq 1 6001) <(numbers)
+  check "$name: no log is called damaged" lacks_damage
+  end
+}
+change_policy_between_cuts
 
 # The control shows that these cuts lose what was not flushed, and that the client notices.
 begin "without flushes" 1 log.flush.policy=os "${small[@]}" --set enable.idempotence=false

@@ -116,6 +116,16 @@ static void say_changes(struct player *player, unsigned changed)
     if (changed & PARTITION_WATERMARK_MOVED) say(player, "hw %lld\n", (long long)p->high_watermark);
 }
 
+static const char *const RULES[] = {"node", "os", "pending", "fsync"};
+
+static enum flush_rule rule_named(const char *name)
+{
+    for (size_t i = 0; name && i < COUNT_OF(RULES); i++)
+        if (strcmp(RULES[i], name) == 0) return (enum flush_rule)i;
+    ck_assert_msg(!name, "no such rule: %s", name);
+    return FLUSH_BY_NODE;
+}
+
 static void step(struct player *player, struct partition_event event)
 {
     struct partition_actions actions;
@@ -134,6 +144,7 @@ static void step(struct player *player, struct partition_event event)
     player->proposal = actions.proposal;
     say(player, "propose isr ");
     say_isr(player, actions.proposal.isr);
+    if (actions.proposal.flush_rule != player->partition.flush_rule) say(player, " rule %s", RULES[actions.proposal.flush_rule]);
     say(player, " at %d/%d\n", actions.proposal.leader_epoch, actions.proposal.partition_epoch);
 }
 
@@ -167,7 +178,8 @@ static void assign(struct player *player, const struct words *words)
                                                  .members = members,
                                                  .member_count = ids(words, "replicas", replicas),
                                                  .isr = isr,
-                                                 .isr_count = ids(words, "isr", isr)}};
+                                                 .isr_count = ids(words, "isr", isr),
+                                                 .flush_rule = rule_named(text(words, "rule"))}};
     for (size_t i = 0; i < event.assigned.member_count; i++) {
         bool is_registered = !holds(unregistered, unregistered_count, replicas[i]);
         int64_t registered = holds(restarted, restarted_count, replicas[i]) ? 2 : 1;
@@ -183,6 +195,8 @@ static void log_event(struct player *player, enum partition_event_type type, con
 {
     struct partition_event event = {.type = type, .log = {.offset = parse(words->names[1]), .truncations = player->partition.truncations}};
     if (type == PARTITION_FLUSHED && text(words, "begun-before-the-cut")) event.log.truncations--;
+    event.log.has_transaction = text(words, "transaction") != NULL;
+    event.log.has_older_epoch = text(words, "older") != NULL;
     step(player, event);
 }
 
@@ -283,6 +297,9 @@ static void play(struct player *player, const struct words *words)
         step(player, (struct partition_event){.type = PARTITION_FETCHED, .fetched = {.leader_high_watermark = number(words, "hw", 0)}});
     else if (strcmp(name, "min") == 0)
         step(player, (struct partition_event){.type = PARTITION_CONFIGURED, .configured = {.min_insync = (int32_t)parse(words->names[1])}});
+    else if (strcmp(name, "policy") == 0)
+        step(player, (struct partition_event){.type = PARTITION_CONFIGURED,
+                                              .configured = {player->partition.min_insync, 0, rule_named(words->names[1])}});
     else if (strcmp(name, "pass") == 0)
         player->now_us += parse(words->names[1]) * 1000;
     else

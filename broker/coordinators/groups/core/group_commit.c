@@ -22,7 +22,8 @@ static enum kafka_error check_offset_partition(const struct group_shard *shard, 
 }
 
 static void add_commit(const struct group_shard *shard, struct group_batch *batch, const struct group_request *request,
-                       const struct offset_commit_request_topics *topic, const struct offset_commit_request_partitions *partition)
+                       const struct offset_commit_request_topics *topic, const struct offset_commit_request_partitions *partition,
+                       int64_t commit_ms)
 {
     int64_t retention_ms = request->in.commit->retention_time_ms;
     int64_t expire_ms = retention_ms == -1 ? -1 : max_i64(saturating_add_i64(shard->wall_ms, retention_ms), 0);
@@ -30,7 +31,7 @@ static void add_commit(const struct group_shard *shard, struct group_batch *batc
         .offset = partition->committed_offset,
         .leader_epoch = partition->committed_leader_epoch,
         .metadata = slice_is_null(partition->committed_metadata) ? SLICE_LITERAL("") : partition->committed_metadata,
-        .commit_timestamp = shard->wall_ms,
+        .commit_timestamp = commit_ms,
         .expire_timestamp = expire_ms,
         .topic_id = topic->topic_id,
     };
@@ -65,11 +66,15 @@ static void commit_offset(struct group_shard *shard, struct group *group, struct
     group_request_fail(request, KAFKA_NONE);
     for (int32_t i = 0; i < in->topics_count; i++) {
         const struct group_topic *topic = group_offsets_topic(&group->offsets, in->topics[i].name);
+        struct known_topic known;
+        bool has_losses = find_topic_with_losses(shard, in->topics[i].name, &known);
         for (int32_t k = 0; k < in->topics[i].partitions_count; k++) {
+            int64_t commit_ms =
+                has_losses ? commit_time_after_losses(shard, &known, in->topics[i].partitions[k].partition_index) : shard->wall_ms;
             enum kafka_error error = check_offset_partition(shard, topic, &in->topics[i].partitions[k]);
             request->out.commit.topics[i].partitions[k].error_code = (int16_t)error;
             if (error == KAFKA_NONE && !batch_is_too_large(batch))
-                add_commit(shard, batch, request, &in->topics[i], &in->topics[i].partitions[k]);
+                add_commit(shard, batch, request, &in->topics[i], &in->topics[i].partitions[k], commit_ms);
         }
     }
     shard->counters.offset_commits += submit_or_answer(shard, batch, request);
@@ -159,6 +164,8 @@ static void fetch_asked(const struct group_shard *shard, const struct group *gro
         const struct offset_fetch_request_groups_topics *asked = &in->topics[i];
         struct offset_fetch_response_groups_topics *to = &out->topics[i];
         const struct group_topic *topic = group && !hidden_name_is(asked->name) ? group_offsets_topic(&group->offsets, asked->name) : NULL;
+        struct known_topic known;
+        bool has_losses = topic && find_topic_with_losses(shard, asked->name, &known);
         to->name = asked->name;
         to->topic_id = asked->topic_id;
         to->partitions_count = asked->partition_indexes_count;
@@ -166,12 +173,13 @@ static void fetch_asked(const struct group_shard *shard, const struct group *gro
         for (int32_t k = 0; k < to->partitions_count; k++) {
             struct committed_offset offset;
             bool is_known = group_offsets_find(topic, asked->partition_indexes[k], &offset) && is_of_topic(shard, &offset, asked->topic_id);
+            if (is_known && has_losses) (void)lower_to_losses(shard, &known, &offset);
             fill_fetched(request, is_known ? &offset : NULL, asked->partition_indexes[k], &to->partitions[k]);
         }
     }
 }
 
-static void fetch_all(const struct group *group, struct group_request *request)
+static void fetch_all(const struct group_shard *shard, const struct group *group, struct group_request *request)
 {
     struct offset_fetch_response_groups *out = &request->out.fetch;
     if (group && !take_answer_room(request, group->offsets.count * sizeof(struct uuid))) return;
@@ -184,11 +192,14 @@ static void fetch_all(const struct group *group, struct group_request *request)
     MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) {
         if (hidden_name_is(group_topic_name(topic))) continue;
         to->name = arena_copy(&request->arena, group_topic_name(topic));
+        struct known_topic known;
+        bool has_losses = find_topic_with_losses(shard, to->name, &known);
         uint32_t count = group_topic_count(topic);
         to->partitions_count = (int32_t)count;
         to->partitions = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics_partitions, count);
         for (uint32_t k = 0; k < count; k++) {
             struct committed_offset offset = group_topic_at(topic, k);
+            if (has_losses) (void)lower_to_losses(shard, &known, &offset);
             fill_fetched(request, &offset, offset.partition, &to->partitions[k]);
             *ids++ = offset.topic_id;
         }
@@ -222,7 +233,7 @@ void answer_offset_fetch(struct group_shard *shard, struct group_request *reques
     if (request->in.fetch->topics_count >= 0)
         fetch_asked(shard, group, request);
     else
-        fetch_all(group, request);
+        fetch_all(shard, group, request);
     if (group && group->staged_count > 0 && request->require_stable) withhold_unstable(group, request);
     request_complete(shard, request);
 }

@@ -30,6 +30,16 @@ void snapshot_on_refused(struct group_shard *shard, const struct group_batch *ba
 /* Writes the next lot if the last one is committed. */
 void snapshot_go_on(struct group_shard *shard);
 
+/* ---- logs that a crash has shortened (group_losses.c) ---- */
+
+bool find_topic_with_losses(const struct group_shard *shard, struct slice name, struct known_topic *topic);
+/* These two take such a topic. The first returns whether it has changed the offset. */
+bool lower_to_losses(const struct group_shard *shard, const struct known_topic *topic, struct committed_offset *offset);
+int64_t commit_time_after_losses(const struct group_shard *shard, const struct known_topic *topic, int32_t partition);
+/* Stores the lowered offsets of all groups. The second also waits for the commits that are under way. */
+void lower_lost_offsets(struct group_shard *shard);
+void lower_lost_offsets_soon(struct group_shard *shard);
+
 /* ---- deleted topics that are kept (group_deleted.c) ---- */
 
 /* Moves offsets to where the metadata wants them. `just_deleted` may be NULL. */

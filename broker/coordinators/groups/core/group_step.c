@@ -20,6 +20,7 @@
  *   TICK            -                        sessions, rebalances, expiry        -                   on_tick
  *   TOPIC_DELETED   -                        tombstones, or offsets move         -                   on_topic_deleted
  *   DELETED_CHANGED -                        offsets move                        -                   move_deleted_offsets
+ *   LOG_LOSS        -                        offsets are lowered                 -                   lower_lost_offsets
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
 #include "broker/coordinators/groups/core/group_internal.h"
@@ -127,10 +128,17 @@ static void on_moves_timer(struct group_shard *shard, struct group_timer *timer)
     move_deleted_offsets(shard, NULL);
 }
 
+static void on_losses_timer(struct group_shard *shard, struct group_timer *timer)
+{
+    (void)timer;
+    lower_lost_offsets(shard);
+}
+
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed)
 {
     *shard = (struct group_shard){.config = config, .seed = seed, .expiry.on_timeout = on_expiry};
     shard->moves.timer.on_timeout = on_moves_timer;
+    shard->losses.timer.on_timeout = on_losses_timer;
     shard->scans.timer.on_timeout = on_regex_timer;
     map_init(&shard->groups, seed);
     map_init(&shard->transactions, seed);
@@ -151,6 +159,7 @@ static void on_loaded(struct group_shard *shard)
     timer_set(shard, &shard->expiry, shard->config->offsets_retention_check_interval_ms);
     MAP_FOR_EACH (&shard->groups, struct group, group) group->type->resume(shard, group);
     move_deleted_offsets(shard, NULL);
+    lower_lost_offsets(shard);
 }
 
 static void unload_batch(struct group_shard *shard, struct group_batch *batch)
@@ -178,6 +187,7 @@ static void on_unloaded(struct group_shard *shard)
     MAP_FOR_EACH (&shard->groups, struct group, group) unload_group(shard, group);
     timer_cancel(shard, &shard->expiry);
     timer_cancel(shard, &shard->moves.timer);
+    timer_cancel(shard, &shard->losses.timer);
     shard->waiting_count = 0;
     shard->snapshot.pending = 0;
     shard->snapshot.state = GROUP_SNAPSHOT_NONE;
@@ -239,6 +249,9 @@ static void dispatch_shard(struct group_shard *shard, const struct group_event *
         break;
     case GROUP_EVENT_DELETED_CHANGED:
         if (is_active && map_count(&shard->groups) > 0) timer_set(shard, &shard->moves.timer, 0);
+        break;
+    case GROUP_EVENT_LOG_LOSS:
+        if (is_active) lower_lost_offsets_soon(shard);
         break;
     case GROUP_EVENT_SNAPSHOT: on_snapshot(shard); break;
     case GROUP_EVENT_UNLOADED:

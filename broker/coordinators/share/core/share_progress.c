@@ -87,3 +87,15 @@ void share_progress_merge(struct share_progress *progress, const struct share_pr
     share_progress_deinit(progress);
     *progress = merged;
 }
+
+void share_progress_cut(struct share_progress *progress, int64_t end)
+{
+    int64_t over_count = 0;
+    progress->start = min_i64(progress->start, end);
+    while (progress->count > 0 && progress->ranges[progress->count - 1].first_offset >= end) progress->count--;
+    for (struct share_range *range = progress->ranges; progress->count > 0 && range < progress->ranges + progress->count; range++) {
+        range->last_offset = min_i64(range->last_offset, end - 1);
+        if (delivery_is_over(range->delivery_state)) over_count += range->last_offset - range->first_offset + 1;
+    }
+    progress->over_count = (int32_t)min_i64(progress->over_count, over_count);
+}

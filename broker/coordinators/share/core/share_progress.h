@@ -39,6 +39,8 @@ bool share_progress_is_sound(const struct share_progress *progress);
 /* Adds a write. Nothing goes back, in whichever order writes come: the start only rises, a record that is over stays so, and otherwise the
  * higher count of deliveries wins. */
 void share_progress_merge(struct share_progress *progress, const struct share_progress *write);
+/* Forgets the records from `end` on, because the log has lost them. */
+void share_progress_cut(struct share_progress *progress, int64_t end);
 
 /* Between the ranges and the list `state_batches` of one of Kafka's messages, each of which has a struct of its own for them. */
 #define SHARE_RANGES_FROM(progress, message)                                                                                               \

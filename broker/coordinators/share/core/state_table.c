@@ -176,6 +176,34 @@ static void write_state_update(const struct share_state *state, const struct sta
     write_state_value(KMSG_SHARE_UPDATE_VALUE, &update, value);
 }
 
+bool share_state_precedes_loss(const struct share_state *state, const struct log_losses *losses)
+{
+    return losses && state->leader_epoch < losses->items[losses->count - 1].leader_epoch && !MUTANT("share_ignores_loss");
+}
+
+static int32_t epoch_after_losses(int32_t leader_epoch, const struct log_losses *losses)
+{
+    return losses ? max_i32(leader_epoch, losses->items[losses->count - 1].leader_epoch) : leader_epoch;
+}
+
+/* The caller frees the result. */
+static struct share_progress progress_after_losses(const struct share_state *state, const struct log_losses *losses)
+{
+    struct share_progress progress = share_progress_copy(&state->progress);
+    for (uint32_t i = 0; share_state_precedes_loss(state, losses) && i < losses->count; i++)
+        if (losses->items[i].leader_epoch > state->leader_epoch) share_progress_cut(&progress, losses->items[i].end_offset);
+    return progress;
+}
+
+static void write_state_again(const struct share_state *state, int32_t leader_epoch, const struct log_losses *losses, int64_t wall_ms,
+                              struct arena *arena, struct writer *value)
+{
+    struct share_state now = *state;
+    now.progress = progress_after_losses(state, losses);
+    write_state_snapshot(&now, epoch_after_losses(leader_epoch, losses), wall_ms, arena, value);
+    share_progress_deinit(&now.progress);
+}
+
 static bool has_room_for_write(const struct share_state *state, const struct share_progress *write)
 {
     if (state->progress.count + 2 * (size_t)write->count <= STORED_RANGES_MAX) return true;
@@ -212,12 +240,13 @@ static enum kafka_error check_state_request(const struct state_table *table, con
 }
 
 /* An INITIALIZE of the state's own epoch is a repeat, and must not undo what the group has done since. */
-enum kafka_error state_table_decide(const struct state_table *table, const struct state_request *request, int64_t wall_ms,
-                                    struct writer *key, struct writer *value)
+enum kafka_error state_table_decide(const struct state_table *table, const struct state_request *request, const struct log_losses *losses,
+                                    int64_t wall_ms, struct writer *key, struct writer *value)
 {
     const struct share_state *state = find_share_state(table, &request->key);
     enum kafka_error error = check_state_request(table, state, request);
     if (error) return error;
+    if (request->op == STATE_WRITE && share_state_precedes_loss(state, losses)) return KAFKA_FENCED_LEADER_EPOCH;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     writer_i16(key, request->op == STATE_WRITE ? TYPE_UPDATE : TYPE_SNAPSHOT);
@@ -228,19 +257,19 @@ enum kafka_error state_table_decide(const struct state_table *table, const struc
                                           .state_epoch = request->state_epoch,
                                           .created_ms = max_i64(wall_ms, saturating_add_i64(table->newest_ms, 1)),
                                           .progress = {.start = start, .over_count = start == SHARE_UNKNOWN ? SHARE_UNKNOWN : 0}};
-        write_state_snapshot(&fresh, state ? state->leader_epoch : 0, wall_ms, &arena, value);
+        write_state_snapshot(&fresh, epoch_after_losses(state ? state->leader_epoch : 0, losses), wall_ms, &arena, value);
     } else if (request->op != STATE_DELETE) {
         ASSERT(state != NULL);
         if (request->op == STATE_WRITE)
             write_state_update(state, request, &arena, value);
         else
-            write_state_snapshot(state, request->op == STATE_READ ? request->leader_epoch : -1, wall_ms, &arena, value);
+            write_state_again(state, request->op == STATE_READ ? request->leader_epoch : -1, losses, wall_ms, &arena, value);
     }
     arena_deinit(&arena);
     return KAFKA_NONE;
 }
 
-void state_table_answer(const struct state_table *table, struct state_request *request)
+void state_table_answer(const struct state_table *table, struct state_request *request, const struct log_losses *losses)
 {
     static const struct share_state none = {.progress = {.start = SHARE_UNKNOWN, .over_count = SHARE_UNKNOWN}};
     const struct share_state *state = find_share_state(table, &request->key);
@@ -248,12 +277,14 @@ void state_table_answer(const struct state_table *table, struct state_request *r
     request->state_epoch = state->state_epoch;
     request->created_ms = state->created_ms;
     share_progress_deinit(&request->progress);
+    struct share_progress progress = progress_after_losses(state, losses);
     if (request->op == STATE_READ) {
-        request->progress = share_progress_copy(&state->progress);
+        request->progress = progress;
         return;
     }
     request->leader_epoch = state->leader_epoch;
-    request->progress = (struct share_progress){.start = state->progress.start, .over_count = state->progress.over_count};
+    request->progress = (struct share_progress){.start = progress.start, .over_count = progress.over_count};
+    share_progress_deinit(&progress);
 }
 
 /* ---- life ---- */

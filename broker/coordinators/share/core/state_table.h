@@ -5,6 +5,9 @@
  * one record of a key be on its way. Even a read writes one. It has the reader's leader epoch, and so turns away all later writes of the
  * leaders before it. And a coordinator that was replaced cannot commit it, so it gives no old answer.
  *
+ * A state with a leader epoch from before a loss of its partition (struct log_losses) counts only up to the end that the log had then. Its
+ * next snapshot stores that, with the epoch of the loss (G-LOSS). `losses` is NULL if there are none.
+ *
  * One owner thread. */
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
@@ -16,6 +19,7 @@
 #include "common/uuid.h"
 #include "common/writer.h"
 #include "proto/errors.h"
+#include "proto/partition_ids.h"
 
 struct state_key {
     struct slice group;
@@ -72,9 +76,10 @@ void state_table_deinit(struct state_table *table);
 /* Lets a committed record take effect; a null value is a tombstone. Returns false if it is malformed, or of an unknown kind. */
 bool state_table_apply(struct state_table *table, struct slice key, struct slice value);
 /* Writes the record for a request other than STATE_SUMMARY, or returns why there is none. An empty value is a tombstone. */
-enum kafka_error state_table_decide(const struct state_table *table, const struct state_request *request, int64_t wall_ms,
-                                    struct writer *key, struct writer *value);
+enum kafka_error state_table_decide(const struct state_table *table, const struct state_request *request, const struct log_losses *losses,
+                                    int64_t wall_ms, struct writer *key, struct writer *value);
 /* Fills in the answer of a STATE_SUMMARY, or of a STATE_READ whose record has just taken effect. */
-void state_table_answer(const struct state_table *table, struct state_request *request);
+void state_table_answer(const struct state_table *table, struct state_request *request, const struct log_losses *losses);
+bool share_state_precedes_loss(const struct share_state *state, const struct log_losses *losses);
 
 #endif

@@ -217,6 +217,7 @@ struct alter {
     int32_t isr[8];
     size_t isr_count;
     int64_t member_epoch; /* 0: the current one of each member */
+    enum flush_rule flush_rule;
 };
 
 static inline enum kafka_error meta_alter(struct meta *meta, const char *name, int32_t partition, const struct alter *alter)
@@ -243,6 +244,7 @@ static inline enum kafka_error meta_alter(struct meta *meta, const char *name, i
     item.partition = partition;
     item.leader_epoch = alter->leader_epoch == -1 ? now->leader_epoch : alter->leader_epoch;
     item.partition_epoch = alter->partition_epoch == -1 ? now->partition_epoch : alter->partition_epoch;
+    item.flush_rule = alter->flush_rule;
     item.n_isr = alter->isr_count, item.isr = member_pointers;
     request.broker_id = alter->broker_id;
     const struct image_broker *broker = image_broker_get(&meta->image, alter->broker_id);

@@ -1,6 +1,7 @@
 /* ISR, ELR and leaders: the rules of partition_edit.h and KIP-497/841/903/966. */
 #include "common/config/config.h"
 #include "controller/control/told_replicas.h"
+#include "controller/metadata/features.h"
 #include "tests/support/suite.h"
 #include "tests/unit/controller/control/metadata_fixture.h"
 
@@ -32,6 +33,34 @@ START_TEST(p_isr_fenced_broker_leaves_the_isr_and_another_leads)
     ck_assert(!has(image_isr(p), leader));
     ck_assert_msg(p->elr_count == 0, "two are in sync: nobody needs to be eligible besides");
     ck_assert_int_eq(p->leader_epoch, 1);
+}
+END_TEST
+
+static enum kafka_error propose_rule(const struct image_partition *p, enum flush_rule rule)
+{
+    struct alter alter = {.broker_id = p->leader, .leader_epoch = -1, .partition_epoch = -1, .isr_count = p->isr_count, .flush_rule = rule};
+    memcpy(alter.isr, image_isr(p).ids, p->isr_count * sizeof *alter.isr);
+    return meta_alter(&meta, "t", 0, &alter);
+}
+
+START_TEST(q_policy_the_rule_os_ends_only_through_pending_and_without_an_elr)
+{
+    int32_t leader = 0;
+    const struct image_partition *p = one_partition(3, &leader);
+    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_FLUSH_POLICY - 1);
+    meta_commit(&meta);
+    ck_assert_int_eq(propose_rule(p, FLUSH_OS), KAFKA_INVALID_REQUEST);
+    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_FLUSH_POLICY);
+    meta_commit(&meta);
+    ck_assert_int_eq(propose_rule(p, FLUSH_PENDING), KAFKA_NONE);
+    ck_assert_msg(p->flush_rule == FLUSH_FSYNC && p->leader_epoch == 0, "these nodes have flushed everything");
+    ck_assert(propose_rule(p, FLUSH_OS) == KAFKA_NONE && p->leader_epoch == 1);
+    ck_assert(propose_rule(p, FLUSH_FSYNC) == KAFKA_INVALID_REQUEST && propose_rule(p, FLUSH_BY_NODE) == KAFKA_INVALID_REQUEST);
+    ck_assert(propose_rule(p, FLUSH_PENDING) == KAFKA_NONE && p->leader_epoch == 2);
+    if (_i) meta_fence(&meta, image_replicas(p).ids[2]);
+    int32_t partition_epoch = p->partition_epoch;
+    ck_assert(propose_rule(p, FLUSH_FSYNC) == KAFKA_NONE && p->partition_epoch > partition_epoch && p->leader_epoch == 2);
+    ck_assert_int_eq(p->flush_rule, _i ? FLUSH_PENDING : FLUSH_FSYNC);
 }
 END_TEST
 
@@ -352,6 +381,7 @@ int main(void)
         TEST(p_isr_below_min_isr_those_who_leave_stay_eligible),
         TEST(q_leader_never_out_of_isr_and_elr_unless_allowed),
         TEST_LOOP(q_leader_unclean_elections_follow_the_file_unless_metadata_says_otherwise, 0, 6),
+        TEST_LOOP(q_policy_the_rule_os_ends_only_through_pending_and_without_an_elr, 0, 2),
         TEST(p_pe_alter_partition_is_compare_and_set),
         TEST(p_isr_only_live_incarnations_join),
         TEST(p_pe_a_copy_of_a_refused_proposal_is_stale),

@@ -33,6 +33,8 @@ static void draw_state(struct prng *prng, bool is_any, struct partition_state *s
     pb->elr_epoch = s->elr_epoch = draw_number(prng, is_any);
     pb->recovering = s->recovering = prng_chance(prng, 1, 2);
     pb->leader_acks = s->leader_acks = (enum leader_acks)prng_below(prng, LEADER_ACKS_ENDING + 1);
+    pb->flush_rule = s->flush_rule = (enum flush_rule)prng_below(prng, FLUSH_FSYNC + 1);
+    pb->has_crashed_elr = s->has_crashed_elr = prng_chance(prng, 1, 2);
     pb->n_isr = s->isr_count = draw_ids(prng, is_any, pb->isr = s->isr);
     pb->n_elr = s->elr_count = draw_ids(prng, is_any, pb->elr = s->elr);
     pb->n_adding = s->adding_count = draw_ids(prng, is_any, pb->adding = s->adding);

@@ -480,7 +480,7 @@ END_TEST
 static bool kept_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
 {
     (void)cluster;
-    *out = (struct known_topic){T("t0"), topic_id(0), 4, NULL};
+    *out = (struct known_topic){T("t0"), topic_id(0), 4, NULL, false};
     return world.topics[0].partitions == 0 && slice_equal(name, out->name);
 }
 

@@ -28,7 +28,7 @@ static inline uint32_t topic_number(struct uuid id) { return (uint32_t)id.bytes[
 static inline bool world_topic(uint32_t n, struct known_topic *out)
 {
     if (n >= world.count || world.topics[n].partitions == 0) return false;
-    *out = (struct known_topic){slice_str(world.topics[n].name), topic_id(n), world.topics[n].partitions, NULL};
+    *out = (struct known_topic){slice_str(world.topics[n].name), topic_id(n), world.topics[n].partitions, NULL, false};
     return true;
 }
 
@@ -91,7 +91,7 @@ static inline bool world_may_see(const struct group_cluster *cluster, struct sli
 static inline void world_init(struct group_config *config)
 {
     world.cluster =
-        (struct group_cluster){0, 0, world_by_name, world_by_id, world_next, world_may_see, world_rack, world_setting, NULL, NULL};
+        (struct group_cluster){0, 0, world_by_name, world_by_id, world_next, world_may_see, world_rack, NULL, world_setting, NULL, NULL};
     world.count = 0;
     world.settings[CONSUMER_SESSION_TIMEOUT_MS] = 45000;
     world.settings[CONSUMER_HEARTBEAT_INTERVAL_MS] = 5000;

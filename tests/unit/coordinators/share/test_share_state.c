@@ -28,7 +28,7 @@ static enum kafka_error commit_request(struct state_request request)
     writer_init(&records[record_count].key, 64);
     writer_init(&records[record_count].value, 64);
     if (slice_is_null(request.key.group)) request.key = key_of(0);
-    enum kafka_error error = state_table_decide(&table, &request, 1000, &records[record_count].key, &records[record_count].value);
+    enum kafka_error error = state_table_decide(&table, &request, NULL, 1000, &records[record_count].key, &records[record_count].value);
     share_progress_deinit(&request.progress);
     if (!error) {
         ck_assert(apply_record(&table, record_count++));
@@ -46,7 +46,7 @@ static const struct share_progress *state_of(int32_t partition)
 {
     answer.op = STATE_READ;
     answer.key = key_of(partition);
-    state_table_answer(&table, &answer);
+    state_table_answer(&table, &answer, NULL);
     return &answer.progress;
 }
 

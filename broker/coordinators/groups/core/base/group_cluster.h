@@ -4,12 +4,14 @@
 #define SKIFF_BROKER_COORDINATORS_GROUPS_CORE_BASE_GROUP_CLUSTER_H
 
 #include "common/uuid.h"
+#include "proto/partition_ids.h"
 
 struct known_topic {
     struct slice name;
     struct uuid id;
     int32_t partition_count;
-    const void *source; /* for replica_rack() */
+    const void *source; /* for replica_rack() and losses() */
+    bool has_losses;
 };
 
 /* The groups whose members only send heartbeats (consumer_group.h). */
@@ -37,6 +39,8 @@ struct group_cluster {
     bool (*may_see)(const struct group_cluster *cluster, struct slice subscriber, struct slice topic);
     /* Empty for a broker without a rack; SLICE_NULL behind the last replica. */
     struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
+    /* Only called for a topic that has_losses. NULL: this partition has none. */
+    const struct log_losses *(*losses)(const struct known_topic *topic, int32_t partition);
     int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind, enum consumer_setting setting);
     /* Optional: deleted topics that are kept, under the name that they had. The second finds the one that had it last. */
     bool (*deleted_by_id)(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);

@@ -120,7 +120,7 @@ struct group_shard {
     struct {
         struct group_timer timer;
         uint64_t last_token; /* passes go on until the batches up to this one have ended */
-    } moves;                 /* group_deleted.c */
+    } moves, losses;         /* group_deleted.c, group_losses.c */
     struct group_counters counters;
     /* Of the step under way. */
     int64_t now_ms, wall_ms;
@@ -140,6 +140,7 @@ enum group_event_type {
     GROUP_EVENT_SNAPSHOT, /* asserts group_shard_can_snapshot() */
     GROUP_EVENT_UNLOADED, /* all waiting requests get NOT_COORDINATOR; batches on their way are forgotten */
 
+    GROUP_EVENT_LOG_LOSS,        /* a crash may have shortened the log of some partition */
     GROUP_EVENT_DELETED_CHANGED, /* a deleted topic that was kept may have been brought back, or purged */
 };
 
