@@ -10,7 +10,7 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 
-enum { FETCH_HURRIED = 1, FETCH_ABANDONED = 2 };
+enum { FETCH_HURRIED = 1, FETCH_ABANDONED = 2, FETCH_HAS_BACKLOG = 4 };
 
 struct fetch_leg {
     struct errand_leg leg;
@@ -67,26 +67,28 @@ static void signal_fetch_leg(struct errand_leg *base, uint32_t signals)
         replica_manager_abandon_fetch(&leg->fetch);
         errand_return(base);
     } else {
-        replica_manager_hurry_fetch(&leg->fetch);
+        replica_manager_hurry_fetch(&leg->fetch, signals & FETCH_HAS_BACKLOG);
     }
 }
 
 /* ---- the answer ---- */
 
-static bool has_fetched_records(const struct replica_fetch *fetch)
+static int64_t fetched_bytes(const struct replica_fetch *fetch)
 {
-    for (size_t i = 0; i < fetch->result_count; i++)
-        if (fetch->results[i].bytes > 0) return true;
-    return false;
+    int64_t bytes = 0;
+    for (size_t i = 0; i < fetch->result_count; i++) bytes += fetch->results[i].bytes;
+    return bytes;
 }
 
 /* A leg that has only run out of time lets the others finish their reads from the disk. */
 static void on_fetch_leg_back(struct errand_leg *leg, int64_t now_us)
 {
     struct shard_fetch *f = shard_fetch_of(leg->errand);
-    if (f->is_hurried || (now_us >= f->deadline_us && !has_fetched_records(&fetch_leg_of(leg)->fetch))) return;
+    int64_t bytes = fetched_bytes(&fetch_leg_of(leg)->fetch);
+    bool has_backlog = bytes >= FETCH_BACKLOG_BYTES;
+    if ((f->is_hurried && !has_backlog) || (now_us >= f->deadline_us && bytes == 0)) return;
     f->is_hurried = true;
-    errand_signal(&f->errand, FETCH_HURRIED);
+    errand_signal(&f->errand, FETCH_HURRIED | (has_backlog ? FETCH_HAS_BACKLOG : 0));
 }
 
 static void take_fetch_result(struct replica_fetch *whole, struct fetch_leg *leg)

@@ -9,6 +9,7 @@
 #include "common/mem.h"
 
 #define AWAIT_FLUSH_US 1000
+#define AWAIT_FLUSH_MIN_MS 1000 /* a timeout of 0 only means that the client does not wait for followers */
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */
 
@@ -92,12 +93,11 @@ static bool begins_flush_for_deletion(struct replica_delete_records *request)
 {
     const struct replica *replica = request->replica;
     const struct partition *p = &replica->partition;
-    const struct replica_manager *m = request->manager;
     if (!flush_rule_risks_records(p->flush_rule) || !partition_is_leader(p)) return false;
     if (request->offset == DELETE_RECORDS_TO_WATERMARK) request->offset = p->high_watermark;
     if (request->offset <= replica_deletable_end(replica) || request->offset > p->high_watermark) return false;
     disk_log_flush(replica->disk);
-    return (env_now_us(m->env) - request->arrived_us) / 1000 < m->options.flush_stall_ms;
+    return true;
 }
 
 static void begin_deletion(struct replica_delete_records *request)
@@ -105,6 +105,10 @@ static void begin_deletion(struct replica_delete_records *request)
     struct replica_manager *m = request->manager;
     const struct replica *replica = request->replica;
     if (replica_unflushed_hides(replica, request->arrived_us) || begins_flush_for_deletion(request)) {
+        if ((env_now_us(m->env) - request->arrived_us) / 1000 >= max_i64(request->timeout_ms, AWAIT_FLUSH_MIN_MS)) {
+            finish_deletion(request, KAFKA_REQUEST_TIMED_OUT);
+            return;
+        }
         list_push_back(&admin_part(replica)->deletions, &request->node);
         env_timer_set(m->env, &request->timer, env_now_us(m->env) + AWAIT_FLUSH_US);
         return;

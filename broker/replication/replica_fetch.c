@@ -15,6 +15,7 @@
 #include "common/mutant.h"
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
+#define OTHERS_WAIT_US 100000 /* the longest that records of other partitions wait for the flush of one */
 
 static struct fetch_part *fetch_part(const struct replica *replica) { return REPLICA_PART(replica, fetch); }
 
@@ -270,7 +271,9 @@ struct prospect {
     int64_t bytes;
     int64_t held_back_us; /* the longest time that a partition must wait for its throttle; 0: none must wait */
     bool is_urgent, is_news;
-    bool awaits_store, awaits_flush;
+    bool awaits_store;
+    bool awaits_flush, has_others;             /* some partitions await theirs, and some that do not have records */
+    int64_t flush_since_us, flush_deadline_us; /* the latest ones */
 };
 
 static void look_at_entry(struct replica_fetch *request, struct fetch_entry *entry, struct prospect *prospect)
@@ -282,7 +285,13 @@ static void look_at_entry(struct replica_fetch *request, struct fetch_entry *ent
     int64_t bytes = replica && !held_us ? measure_fetch(request, replica, &entry->position) : 0;
     prospect->bytes += bytes;
     prospect->held_back_us = max_i64(prospect->held_back_us, held_us);
-    prospect->awaits_flush = prospect->awaits_flush || (replica && awaits_flush(request, replica, &entry->position));
+    if (replica && awaits_flush(request, replica, &entry->position)) {
+        prospect->awaits_flush = true;
+        prospect->flush_since_us = max_i64(prospect->flush_since_us, replica_unflushed_since_us(replica));
+        prospect->flush_deadline_us = max_i64(prospect->flush_deadline_us, replica_unflushed_deadline_us(replica));
+    } else {
+        prospect->has_others |= bytes > 0;
+    }
     if (!replica)
         prospect->is_urgent = true;
     else if (bytes == 0 && is_in_store(replica, &entry->position))
@@ -295,9 +304,38 @@ static void look_at_entry(struct replica_fetch *request, struct fetch_entry *ent
 
 static struct prospect look(struct replica_fetch *request)
 {
-    struct prospect prospect = {0};
+    struct prospect prospect = {.flush_since_us = INT64_MIN, .flush_deadline_us = INT64_MIN};
     LIST_FOR_EACH (&request->session->dirty, node) look_at_entry(request, entry_of_dirty(node), &prospect);
     return prospect;
+}
+
+static bool do_others_have_backlog(struct replica_fetch *request)
+{
+    int64_t bytes = 0;
+    LIST_FOR_EACH (&request->session->dirty, node) {
+        const struct fetch_entry *entry = entry_of_dirty(node);
+        struct fetch_result unused;
+        const struct replica *replica = begin_result(request, entry, &unused);
+        if (!replica || fetch_limit(request, replica) <= entry->position.offset || awaits_flush(request, replica, &entry->position))
+            continue;
+        if (is_in_store(replica, &entry->position)) return true;
+        struct plog_read read = read_of(request, replica, &entry->position);
+        read.is_first_whole = true;
+        bool reaches_end = plog_read(replica_use_log(replica), &read) == ERR_OK && read.next_offset >= read.limit;
+        bytes += read.bytes;
+        plog_read_release(&read);
+        if (!reaches_end || bytes >= FETCH_BACKLOG_BYTES) return true;
+    }
+    return false;
+}
+
+/* Q-READ1, but one partition's disk must not slow a client down that has other records to read. */
+static int64_t end_of_wait_for_flush(struct replica_fetch *request, const struct prospect *prospect)
+{
+    if (!prospect->awaits_flush || request->has_backlog_elsewhere || (prospect->has_others && do_others_have_backlog(request)))
+        return INT64_MIN;
+    bool holds_others = prospect->has_others || request->is_hurried;
+    return holds_others ? min_i64(prospect->flush_deadline_us, prospect->flush_since_us + OTHERS_WAIT_US) : prospect->flush_deadline_us;
 }
 
 /* ---- the answer ---- */
@@ -448,6 +486,11 @@ static void draft_entry(struct replica_fetch *request, struct draft *draft, int6
 {
     const struct replica *replica = begin_result(request, draft->entry, &draft->result);
     draft->finding = replica ? read_records(request, replica, draft, left) : FINDING_GIVEN;
+    if (!replica || draft->result.error || is_follower(request) || !replica_unflushed_hides(replica, request->arrived_us)) return;
+    /* The client must not take the flushed records for all. To it the others look like records that did not fit into the response. */
+    struct fetch_result *result = &draft->result;
+    if (result->last_stable_offset == result->high_watermark) result->last_stable_offset = replica_unflushed_end(replica);
+    result->high_watermark = replica_unflushed_end(replica);
 }
 
 /* Makes a draft for each of the `count` dirty entries. Returns whether one of them is worth an answer. */
@@ -604,10 +647,11 @@ static void run_request(struct replica_fetch *request, int64_t now_us)
     prospect.bytes = add_bytes_of_others(request, prospect.bytes);
     if (prospect.awaits_store && prospect.bytes == 0) request->deadline_us = max_i64(request->deadline_us, request->store_deadline_us);
     bool is_due = prospect.is_urgent || prospect.bytes >= max_i64(request->min_bytes, 1) || now_us >= request->deadline_us;
+    int64_t flush_until_us = is_due ? end_of_wait_for_flush(request, &prospect) : INT64_MIN;
     if (!is_due)
         park(request, prospect.held_back_us ? min_i64(request->deadline_us, now_us + prospect.held_back_us) : request->deadline_us);
-    else if (prospect.awaits_flush)
-        park(request, saturating_add_i64(request->arrived_us, request->manager->options.flush_stall_ms * 1000));
+    else if (now_us < flush_until_us)
+        park(request, flush_until_us);
     else if (!try_answer(request, now_us))
         park(request, request->disk_deadline_us);
 }
@@ -638,9 +682,11 @@ static void on_fetch_timeout(struct env_timer *timer, int64_t now_us)
     wake(request);
 }
 
-void replica_manager_hurry_fetch(struct replica_fetch *request)
+void replica_manager_hurry_fetch(struct replica_fetch *request, bool has_backlog)
 {
     if (!request->session) return; /* done() is due */
+    request->is_hurried = true;
+    request->has_backlog_elsewhere = has_backlog;
     request->deadline_us = request->disk_deadline_us = request->store_deadline_us = INT64_MIN;
     on_fetch_timeout(&request->timer, env_now_us(request->manager->env));
 }
@@ -691,6 +737,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     request->result_count = 0;
     request->cold = NULL;
     request->told_bytes = 0;
+    request->is_hurried = request->has_backlog_elsewhere = false;
     request->session = NULL;
     list_node_init(&request->node);
     env_timer_init(&request->timer, on_fetch_timeout);

@@ -192,8 +192,10 @@ void replica_feed(const struct replica *replica, const struct partition_event *e
         replica_produce_complete(CONTAINER_OF(node, struct produce_waiter, node));
     }
     log_changes(replica, actions.changed);
-    if ((actions.changed & (PARTITION_WATERMARK_MOVED | PARTITION_ROLE_CHANGED)) && replica_unflushed_on_change(replica))
+    if (replica_unflushed_on_change(replica)) {
         replica_offsets_wake(replica->manager);
+        replica_fetch_wake(replica);
+    }
     if (actions.changed & PARTITION_ISR_CHANGED) replica_count_isr(replica, isr_count(old_isr));
     if (actions.changed & PARTITION_WATERMARK_MOVED && event->type == PARTITION_FETCHED_BY) replica->manager->counters.replicated_commits++;
     if (actions.propose) send_proposal(replica, &actions.proposal);

@@ -259,11 +259,14 @@ struct replica_fetch {
     struct list_node node;
     int64_t arrived_us, deadline_us, disk_deadline_us, store_deadline_us;
     int64_t told_bytes; /* its part of *found_bytes */
+    bool is_hurried, has_backlog_elsewhere;
     struct fetch_cold_read *cold;
 };
 void replica_manager_fetch(struct replica_manager *manager, struct replica_fetch *request);
-/* Ends the wait: done() comes with the records that are in memory now. */
-void replica_manager_hurry_fetch(struct replica_fetch *request);
+/* A client that gets so many bytes is behind, and its Fetch waits for no flush. */
+#define FETCH_BACKLOG_BYTES (256 << 10)
+/* Ends the wait: done() comes with the records that are in memory now. `has_backlog`: another part of the request has that many bytes. */
+void replica_manager_hurry_fetch(struct replica_fetch *request, bool has_backlog);
 /* To be called after done(). Frees the results and their references to pieces. The caller must take a reference of its own for each piece
  * that it still needs. */
 void replica_manager_release_fetch(struct replica_fetch *request);

@@ -201,7 +201,10 @@ static void search(struct replica_list_offset *request)
     ASSERT(replica != NULL);
     bool shows_end = request->timestamp >= LIST_OFFSETS_LATEST || request->timestamp == LIST_OFFSETS_MAX_TIMESTAMP;
     if (shows_end && !request->is_replica && replica_unflushed_hides(replica, request->arrived_us)) {
-        search_again_later(request);
+        if (env_now_us(request->manager->env) < replica_unflushed_deadline_us(replica))
+            search_again_later(request);
+        else
+            finish_list_offset(request, KAFKA_OFFSET_NOT_AVAILABLE);
         return;
     }
     switch (request->timestamp) {

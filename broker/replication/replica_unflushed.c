@@ -9,9 +9,9 @@
 
 /* A log has one flush at a time. So when one ends, all is durable that was acknowledged before the end of the previous one. */
 struct unflushed_acks {
-    int64_t end, high_watermark;
+    int64_t end, durable_end;
     int64_t since_us, bytes;            /* all that was acknowledged earlier can be read */
-    int64_t last_move_us, newest_bytes; /* of the high watermark, and since then */
+    int64_t last_move_us, newest_bytes; /* of the durable end, and since then */
 };
 
 static struct unflushed_part *unflushed_part(const struct replica *replica) { return REPLICA_PART(replica, unflushed); }
@@ -20,10 +20,10 @@ bool replica_unflushed_admit(const struct replica *replica, int64_t end, int64_t
 {
     const struct partition *p = &replica->partition;
     struct unflushed_acks *acks = unflushed_part(replica)->acks;
-    if (!partition_may_ack_unflushed(p, end) || (acks && acks->bytes + bytes > UNFLUSHED_BYTES_MAX)) return false;
+    if (!partition_may_ack_unflushed(p, end) || (acks ? acks->bytes : 0) + bytes > UNFLUSHED_BYTES_MAX) return false;
     if (!acks) {
         acks = unflushed_part(replica)->acks = mem_alloc(sizeof *acks);
-        acks->high_watermark = p->high_watermark;
+        acks->durable_end = p->durable_end;
         acks->since_us = acks->last_move_us = env_now_us(replica->manager->env);
     }
     acks->end = max_i64(acks->end, end);
@@ -42,12 +42,13 @@ bool replica_unflushed_on_change(const struct replica *replica)
 {
     struct unflushed_acks *acks = unflushed_part(replica)->acks;
     if (!acks) return false;
-    if (!partition_is_leader(&replica->partition) || replica->partition.high_watermark >= acks->end) {
+    /* The high watermark follows at once, unless it has begun to wait for other replicas. Readers then fare as in Kafka. */
+    if (!partition_is_leader(&replica->partition) || replica->partition.durable_end >= acks->end) {
         replica_unflushed_forget(replica);
         return true;
     }
-    if (replica->partition.high_watermark == acks->high_watermark) return true;
-    acks->high_watermark = replica->partition.high_watermark;
+    if (replica->partition.durable_end == acks->durable_end) return false;
+    acks->durable_end = replica->partition.durable_end;
     acks->since_us = acks->last_move_us;
     acks->bytes = acks->newest_bytes;
     acks->last_move_us = env_now_us(replica->manager->env);
@@ -58,7 +59,13 @@ bool replica_unflushed_on_change(const struct replica *replica)
 bool replica_unflushed_hides(const struct replica *replica, int64_t arrived_us)
 {
     const struct unflushed_acks *acks = unflushed_part(replica)->acks;
-    const struct replica_manager *m = replica->manager;
-    if (!acks || acks->since_us > arrived_us || MUTANT("reader_misses_acks_one")) return false;
-    return (env_now_us(m->env) - arrived_us) / 1000 < m->options.flush_stall_ms;
+    return acks && acks->since_us <= arrived_us && replica->partition.high_watermark < acks->end && !MUTANT("reader_misses_acks_one");
+}
+
+int64_t replica_unflushed_end(const struct replica *replica) { return unflushed_part(replica)->acks->end; }
+int64_t replica_unflushed_since_us(const struct replica *replica) { return unflushed_part(replica)->acks->since_us; }
+
+int64_t replica_unflushed_deadline_us(const struct replica *replica)
+{
+    return saturating_add_i64(unflushed_part(replica)->acks->last_move_us, replica->manager->options.flush_stall_ms * 1000);
 }

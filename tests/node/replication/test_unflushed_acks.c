@@ -2,6 +2,7 @@
 #include "tests/node/fixture/one_partition.h"
 
 #include "common/mem.h"
+#include "proto/codec.h"
 
 #define STALL_US (500L * SIM_MS)
 
@@ -47,11 +48,64 @@ START_TEST(a_reader_waits_for_a_hung_disk_only_until_it_counts_as_stalled)
 {
     begin_stalled("log.flush.stall.ms=200");
     fixture_fill(f, TOPIC, 1, 1, fixture_batch("unflushed"));
-    ck_assert_int_eq(_i ? list_offset(LIST_OFFSETS_LATEST) : fixture_fetch(f, 11, TOPIC, 0, 0, "")->responses->partitions->high_watermark,
-                     1);
+    for (int round = 0; round < 3; round++) {
+        if (_i) ck_assert_int_eq(list_offset(LIST_OFFSETS_LATEST), -1);
+        if (!_i) ck_assert_int_eq(fixture_fetch(f, 11, TOPIC, 1, 0, "")->responses->partitions->high_watermark, 2);
+    }
     ck_assert(is_stalled());
     fixture_fill(f, TOPIC, 1, 1, fixture_batch("waits"));
     ck_assert(!is_stalled());
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(no_reader_waits_for_a_high_watermark_that_waits_for_followers)
+{
+    begin_with("num.shards=1", 2);
+    set_topic("min.insync.replicas", "1");
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    AWAIT(replica_on(0).isr_count == 1);
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("alone"));
+    stall_end_us = sim_now_us(f->sim) + STALL_US;
+    sim_env_stall_commits(f->nodes[0].host.env, stall_end_us);
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("unflushed"));
+    ck_assert(is_stalled());
+    set_topic("min.insync.replicas", "2");
+    AWAIT(replica_on(0).durable_end == 2);
+    int64_t before_us = sim_now_us(f->sim);
+    ck_assert_int_eq(list_offset(LIST_OFFSETS_LATEST), replica_on(0).high_watermark);
+    ck_assert_int_lt(sim_now_us(f->sim) - before_us, 50L * SIM_MS);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(records_of_another_partition_wait_briefly_and_a_backlog_not_at_all)
+{
+    const bool has_backlog = _i % 2;
+    char *value = memset(mem_alloc(FETCH_BACKLOG_BYTES + 1), 'v', has_backlog ? FETCH_BACKLOG_BYTES : 10);
+    f = fixture_create(_i < 2 ? "num.shards=1" : "num.shards=4");
+    fixture_create_topic_on(f, "other", (int32_t[]){0}, 1);
+    fixture_fill(f, "other", -1, 1, fixture_batch(value));
+    fixture_create_topic_on(f, TOPIC, (int32_t[]){0}, 1);
+    sim_disk_stall_commits(host_of(0), sim_now_us(f->sim) + STALL_US);
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("unflushed"));
+    struct fetch_request_partitions partition = {.current_leader_epoch = -1, .last_fetched_epoch = -1, .partition_max_bytes = 1 << 20};
+    struct fetch_request_topics topics[] = {{.topic = SLICE_LITERAL(TOPIC), .partitions = &partition, .partitions_count = 1},
+                                            {.topic = SLICE_LITERAL("other"), .partitions = &partition, .partitions_count = 1}};
+    struct fetch_request request;
+    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
+    request.topics = topics;
+    request.topics_count = 2;
+    request.min_bytes = 1;
+    request.max_wait_ms = 500;
+    int64_t before_us = sim_now_us(f->sim);
+    const struct fetch_response *response = fixture_ask(f, API_FETCH, 11, &request);
+    int64_t waited_us = sim_now_us(f->sim) - before_us;
+    ck_assert_msg(has_backlog ? waited_us < 50L * SIM_MS : waited_us > 50L * SIM_MS && waited_us < 150L * SIM_MS, "%lld",
+                  (long long)waited_us);
+    ck_assert(response->responses[0].partitions->records.n == 0 && response->responses[0].partitions->high_watermark == 1);
+    ck_assert(response->responses[1].partitions->records.n > 0);
+    mem_free(value);
     fixture_end(f);
 }
 END_TEST
@@ -88,6 +142,8 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(q_read1_each_reader_finds_what_was_acknowledged, 0, 5),
         TEST_LOOP(a_reader_waits_for_a_hung_disk_only_until_it_counts_as_stalled, 0, 2),
+        TEST(no_reader_waits_for_a_high_watermark_that_waits_for_followers),
+        TEST_LOOP(records_of_another_partition_wait_briefly_and_a_backlog_not_at_all, 0, 4),
         TEST(flush_messages_makes_acks_one_wait),
         TEST(acks_one_waits_beyond_32_mib_that_are_not_flushed),
     };
