@@ -45,6 +45,7 @@ struct tier_options {
     int64_t look_up_timeout_ms; /* remote.list.offsets.request.timeout.ms */
     int64_t cache_bytes;        /* remote.log.cache.bytes */
     int64_t chunk_bytes;
+    bool always_downloads; /* remote.log.storage.verify=download */
     int64_t copy_rate, fetch_rate; /* remote.log.manager.copy., fetch.max.bytes.per.second */
 };
 

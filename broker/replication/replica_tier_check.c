@@ -2,7 +2,7 @@
  * told so by its own store, which may be another place, or may have lost or damaged them since.
  *
  * If the store has verified a segment's checksum and still has the right one, a chunk counts when the local batches have the chunk's
- * checksum. Every other chunk is downloaded. */
+ * checksum. Every other chunk is downloaded, and with remote.log.storage.verify=download every chunk is. */
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/tier_internal.h"
 #include "broker/storage/tier/tier_sum.h"
@@ -217,7 +217,7 @@ static void on_checked_index(struct store_call *call, enum err err, int64_t now_
     check->chunk = 0;
     while (check->chunk + 1 < check->index->n_chunks && check->index->chunks[check->chunk]->end <= check->found_end) check->chunk++;
     check->has_right_checksum = false;
-    if (check->index->is_verified)
+    if (check->index->is_verified && !check->tier->tiers->manager->options.tier.always_downloads)
         read_stored_checksum(check);
     else
         download_chunk(check);

@@ -135,6 +135,7 @@ static struct tier_options tier_options_of(const struct config *config)
                   .storage_class = text_if_set(config, CONFIG_REMOTE_LOG_STORAGE_S3_STORAGE_CLASS),
                   .awaited_max = (uint32_t)config_number(config, CONFIG_REMOTE_LOG_READER_THREADS),
                   .background_max = (uint32_t)config_number(config, CONFIG_REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)},
+        .always_downloads = strcmp(config_text(config, CONFIG_REMOTE_LOG_STORAGE_VERIFY), "download") == 0,
         .interval_ms = min_i64(config_number(config, CONFIG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), INT32_MAX),
         .fetch_wait_ms = config_number(config, CONFIG_REMOTE_FETCH_MAX_WAIT_MS),
         .look_up_timeout_ms = min_i64(config_number(config, CONFIG_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS), INT32_MAX),

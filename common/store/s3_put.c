@@ -18,6 +18,7 @@
 #define MD5_PIECE_BYTES ((size_t)256 << 10)
 #define FALSE_ETAG      "\"00000000000000000000000000000000\""
 #define UPLOADS_MAX     2 /* a damaged object is replaced at once, since others may read it */
+#define DIALECT_UPLOADS 100
 
 struct s3_upload {
     struct s3_store *store;
@@ -247,10 +248,20 @@ static enum err send_put_as_supported(struct s3_upload *upload)
     }
 }
 
+/* A store may have been upgraded, or have refused a single request for another reason. */
+static void forget_old_dialect(struct s3_store *store)
+{
+    if (++store->upload_count % DIALECT_UPLOADS != 0) return;
+    store->ignores_crc = false;
+    store->conditions = S3_QUOTED_ETAG;
+    store->probed = S3_NO_CONDITIONS;
+}
+
 enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session)
 {
     struct s3_upload upload = {.store = store, .task = task, .session = session};
     if (task->call.is_probe) return store->ignores_crc ? ERR_OK : send_put(&upload, "");
+    forget_old_dialect(store);
     for (int count = 1;; count++) {
         enum err err = send_put_as_supported(&upload);
         if (err || upload.is_proven) return err;

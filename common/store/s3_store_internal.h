@@ -16,6 +16,7 @@ struct s3_store {
     _Atomic bool ignores_crc; /* it has refused that checksum, confirmed an object without it, or taken a wrong one */
     _Atomic enum s3_conditions conditions;
     _Atomic enum s3_conditions probed; /* the form in which it was sent a false condition; at first none */
+    _Atomic uint32_t upload_count;
     _Atomic bool ignores_conditions;   /* it has taken that */
 };
 

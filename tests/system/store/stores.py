@@ -242,6 +242,22 @@ def test_a_store_that_only_repeats_the_crc_takes_a_probe_and_then_gets_md5(kit):
     store.expect("put k 0123456789", "IO .*BadDigest")
 
 
+def test_a_store_that_was_upgraded_is_noticed_within_a_hundred_uploads(kit):
+    s3 = kit.s3()
+    s3.checks_crc, s3.repeats_crc, s3.conditions = False, True, "ignored"
+    store = kit.store_at(s3.endpoint)
+    for call in ("probe p x", "put k old", "get k", "replace k new"):
+        store.expect(call)
+    store.expect("facts", "OK .*conditions")
+    s3.checks_crc, s3.conditions = True, "obeyed"
+    for _ in range(100):
+        store.expect("put other x")
+    store.expect("probe p x", "CORRUPT")
+    for call in ("get k", "replace k newer"):
+        store.expect(call)
+    store.expect("facts", "OK$")
+
+
 def test_a_read_tells_whether_the_bucket_keeps_versions(kit):
     s3 = kit.s3()
     store = kit.store_at(s3.endpoint)

@@ -55,6 +55,16 @@ START_TEST(o_seen_only_a_store_that_verifies_checksums_saves_the_downloads)
 }
 END_TEST
 
+START_TEST(a_store_without_redundancy_can_be_read_back_all_the_same)
+{
+    begin_with_checksums(SIM_CHECKSUMS_VERIFIED, 3, "remote.log.storage.verify=download");
+    produce_and_keep(30);
+    drop_everywhere();
+    ck_assert_uint_eq(downloads_of(0), 3);
+    fixture_end(f);
+}
+END_TEST
+
 /* Older nodes refuse an index with a field that they do not know. */
 START_TEST(below_level_9_no_segment_counts_as_verified)
 {
@@ -142,6 +152,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(o_seen_only_a_store_that_verifies_checksums_saves_the_downloads, 0, SIM_CHECKSUMS_KINDS),
+        TEST(a_store_without_redundancy_can_be_read_back_all_the_same),
         TEST(below_level_9_no_segment_counts_as_verified),
         TEST(a_follower_whose_segments_end_inside_chunks_downloads_nothing),
         TEST(o_seen_a_replica_with_other_bytes_than_the_store_downloads_them),
