@@ -254,6 +254,7 @@ struct disks *replica_create_disks(struct replica_manager *m)
         .direct_bytes_min = options->counts_unflushed ? 0 : options->direct_bytes_min,
         .journal_append_max = options->journal_append_max,
         .adapts_journal = options->adapts_journal,
+        .keeps_direct_min = options->keeps_direct_min,
         .open_files_max = options->open_files_max,
         .recovery_threads = options->recovery_threads,
         .recovery_progress = options->recovery_progress,

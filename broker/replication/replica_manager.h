@@ -81,6 +81,7 @@ struct replica_manager_options {
     int64_t journal_bytes;                   /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;              /* log.journal.append.max.bytes */
     bool adapts_journal;                     /* that is not set, and grows on a disk with slow flushes */
+    bool keeps_direct_min;                   /* log.flush.direct.min.bytes is set, and does not grow with it */
     int64_t direct_bytes_min;                /* log.flush.direct.min.bytes */
     int64_t scrub_bytes_per_second;          /* log.scrub.bytes.per.second; 0: no scrubber */
     int64_t scrub_interval_ms;               /* log.scrub.interval.ms */

@@ -171,6 +171,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.journal_bytes = config_number(config, CONFIG_LOG_JOURNAL_BYTES);
     options.direct_bytes_min = config_number(config, CONFIG_LOG_FLUSH_DIRECT_MIN_BYTES);
     options.journal_append_max = config_number(config, CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES);
+    options.keeps_direct_min = config_is_set(config, CONFIG_LOG_FLUSH_DIRECT_MIN_BYTES);
     options.adapts_journal = !config_is_set(config, CONFIG_LOG_JOURNAL_APPEND_MAX_BYTES);
     options.scrub_bytes_per_second = config_number(config, CONFIG_LOG_SCRUB_BYTES_PER_SECOND);
     options.scrub_interval_ms = config_number(config, CONFIG_LOG_SCRUB_INTERVAL_MS);

@@ -36,7 +36,8 @@ void disks_adapt_journals(struct disks *disks)
     if (bytes == INT64_MAX || !options->adapts_journal) return;
     bool has_grown = bytes > options->journal_append_max;
     disks->logs.journal_append_max = (size_t)(has_grown ? bytes : options->journal_append_max);
-    if (options->direct_bytes_min > 0) disks->logs.direct.flush_bytes_min = max_i64(options->direct_bytes_min, has_grown ? bytes : 0);
+    if (options->direct_bytes_min > 0 && !options->keeps_direct_min)
+        disks->logs.direct.flush_bytes_min = max_i64(options->direct_bytes_min, has_grown ? bytes : 0);
 }
 
 static void begin_journal_write(struct log_dir *dir, void (*done)(struct env_op *op, enum err err, int64_t now_us))

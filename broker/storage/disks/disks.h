@@ -93,6 +93,7 @@ struct disks_options {
     int64_t journal_bytes;                  /* log.journal.bytes; -1: by the size of the file system; 0: no journal */
     int64_t journal_append_max;             /* log.journal.append.max.bytes */
     bool adapts_journal;                    /* that grows on disks with slow flushes */
+    bool keeps_direct_min;                  /* direct_bytes_min does not grow with it */
     int64_t direct_bytes_min;               /* log.flush.direct.min.bytes */
     uint32_t open_files_max;
     uint32_t recovery_threads;                   /* num.recovery.threads.per.data.dir */
