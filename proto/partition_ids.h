@@ -27,7 +27,7 @@ enum leader_acks {
  * (broker/replication/DESIGN.md). The numbers are stored. */
 enum flush_rule {
     FLUSH_BY_NODE = 0, /* each follows its own log.flush.policy */
-    FLUSH_OS = 1,      /* only transactions, and for a replica outside the ISR also the records of earlier leader epochs */
+    FLUSH_OS = 1,      /* only transactions, and what a replica has copied before it joins the ISR */
     FLUSH_PENDING = 2, /* everything, but records from before may still be only in the page cache */
     FLUSH_FSYNC = 3,   /* everything */
 };

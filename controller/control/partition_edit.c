@@ -218,7 +218,9 @@ static int32_t unclean_candidate(const struct partition_edit *edit)
     if (edit->is_unclean_allowed) {
         uint32_t count = 0;
         const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
-        return longest ? longest->broker_id : first_of(edit, state_replicas(&edit->after));
+        if (longest) return longest->broker_id;
+        bool needs_report = flush_rule_risks_records(edit->after.flush_rule) && !edit->elects_at_once; /* for record_loss() */
+        return needs_report && !MUTANT("unclean_election_records_no_loss") ? NO_LEADER : first_of(edit, state_replicas(&edit->after));
     }
     if (edit->after.isr_count || edit->after.elr_count || edit->after.flush_rule != FLUSH_BY_NODE) return NO_LEADER;
     if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
@@ -243,6 +245,16 @@ static bool has_waited_for_whole_elr(const struct partition_edit *edit)
     return edit->logs->waited_us >= edit->unclean_recovery_us;
 }
 
+/* Under E11 the records at stake are acknowledged ones. They count for more than deleted ones, which may come back with an earlier start.
+ */
+static bool has_more_than_elr(const struct partition_edit *edit, const struct log_report *log, struct log_report best)
+{
+    if (edit->after.has_crashed_elr && !MUTANT("earlier_start_bars_longest_log"))
+        best.start_offset = min_i64(best.start_offset, log->start_offset);
+    if (log->end_offset <= best.end_offset) return false;
+    return salvage_awaits_first_leader(edit->image, edit->before) ? log_report_continues(log, &best) : log_report_contains(log, &best);
+}
+
 /* E10. NO_LEADER: not yet. */
 static int32_t longest_of_elr(const struct partition_edit *edit)
 {
@@ -260,8 +272,7 @@ static int32_t longest_of_elr(const struct partition_edit *edit)
         if (!log) continue;
         if (node_ids_contain(elr, log->broker_id))
             has_waited |= (!log->has_crashed && !awaits_running) || reported_us - log->first_us >= CRASHED_WAIT_US;
-        bool has_more = log->end_offset > best->end_offset && (follows_rollback ? log_report_continues : log_report_contains)(log, best);
-        if (has_more && log_report_is_ahead(log, longest)) longest = log;
+        if (has_more_than_elr(edit, log, *best) && log_report_is_ahead(log, longest)) longest = log;
     }
     bool needs_all = edit->after.has_crashed_elr && !edit->is_unclean_allowed && !MUTANT("crashed_elr_waits_for_nobody");
     if (follows_rollback || needs_all) has_waited = has_waited_for_whole_elr(edit);

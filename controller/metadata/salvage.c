@@ -28,6 +28,14 @@ static void put_survivors_first(struct image_partition *partition, struct node_i
     image_partition_set_replicas(partition, (struct node_ids){ordered, count});
 }
 
+static uint32_t keep_survivors(int32_t *ids, uint32_t count, struct node_ids lost)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!node_ids_contain(lost, ids[i])) ids[kept++] = ids[i];
+    return kept;
+}
+
 static void salvage_partition(struct image_partition *partition, int32_t jump, struct node_ids lost)
 {
     int32_t complete[REPLICAS_MAX] = {0};
@@ -40,6 +48,8 @@ static void salvage_partition(struct image_partition *partition, int32_t jump, s
     if (best == NO_BROKER) {
         best = first_survivor(replicas, lost);
         put_survivors_first(partition, lost);
+    } else if (flush_rule_risks_records((enum flush_rule)partition->flush_rule)) {
+        count = keep_survivors(complete, count, lost); /* after a crash the election would wait for the lost ones */
     }
     image_partition_set_isr(partition, (struct node_ids){complete, 0}, (struct node_ids){complete, count});
     if (partition->leader != NO_LEADER) partition->last_known_leader = partition->leader;

@@ -234,6 +234,10 @@ static void put_filling_settings(const struct topic_to_restore *topic, struct cr
 {
     for (size_t i = 0; i < FILLING_COUNT; i++)
         put_new_setting(wanted, slice_str(filling_settings[i][0]), slice_str(filling_settings[i][1]));
+    /* What is called restored must be on the disks. Only a topic that has this setting gets it, because older clusters refuse it. */
+    for (int32_t i = 0; i < wanted->configs_count; i++)
+        if (slice_equal_str(wanted->configs[i].name, "flush.policy") && slice_equal_str(wanted->configs[i].value, "os"))
+            wanted->configs[i].value = SLICE_LITERAL("node");
     if (!topic->local_retention_ms) {
         if (topic->is_tiered) put_new_setting(wanted, SLICE_LITERAL(TIERED_SETTING), SLICE_LITERAL("false"));
         return;

@@ -83,6 +83,14 @@ static const struct log_losses *tell_log_losses(const struct known_topic *topic,
     return image_losses_get(topic->source, partition);
 }
 
+static int32_t tell_epoch_at_risk(const struct known_topic *topic, int32_t partition, bool *has_crashed)
+{
+    const struct image_topic *source = topic->source;
+    const struct image_partition *now = partition >= 0 && partition < source->partition_count ? &source->partitions[partition] : NULL;
+    *has_crashed = now && now->has_crashed_elr && now->leader == NO_LEADER;
+    return now && flush_rule_risks_records((enum flush_rule)now->flush_rule) ? now->leader_epoch : -1;
+}
+
 static int32_t tell_group_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,
                                   enum consumer_setting setting)
 {
@@ -117,6 +125,7 @@ void group_image_init(struct group_image *view, const struct image *image, const
                     .may_see = tell_may_see,
                     .replica_rack = tell_replica_rack,
                     .losses = tell_log_losses,
+                    .epoch_at_risk = tell_epoch_at_risk,
                     .setting = tell_group_setting,
                     .deleted_by_id = tell_deleted_by_id,
                     .deleted_by_name = tell_deleted_by_name},

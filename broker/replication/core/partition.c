@@ -51,6 +51,7 @@
 #include "common/mutant.h"
 
 #define PROPOSE_AGAIN_US 500000 /* pause after a refusal: longer than our metadata needs to catch up, far shorter than lag_max_us */
+#define JOIN_WITHIN_US   1000000 /* after the flush that a follower makes for that under FLUSH_OS */
 #define ACKS_IDLE_LAGS   10     /* leader acks are given up after so many times lag_max_us without acks=1: five minutes by default */
 
 const char *partition_role_name(enum partition_role role)
@@ -416,6 +417,7 @@ static void become_follower(struct partition *p)
 {
     ASSERT(purgatory_is_empty(&p->produce));
     p->role = PARTITION_FOLLOWER;
+    p->joins_until_us = 0;
     p->epoch_start = 0;
 }
 
@@ -607,6 +609,7 @@ static void on_flushed(struct partition *p, const struct partition_event *event,
     if (event->log.truncations != p->truncations && !MUTANT("stale_flush_counts")) return;
     p->is_truncation_durable = true;
     p->durable_end = max_i64(p->durable_end, min_i64(event->log.offset, p->log_end));
+    if (p->joins_until_us == INT64_MAX && p->durable_end >= p->promised_end) p->joins_until_us = event->now_us + JOIN_WITHIN_US;
     move_allowed_end(p, actions);
     if (p->role != PARTITION_LEADER) return;
     advance_watermark(p, actions);
@@ -684,9 +687,23 @@ static void on_fetched_by(struct partition *p, const struct partition_event *eve
     propose_flush_rule(p, event->now_us, actions);
 }
 
+/* Under FLUSH_OS a follower that has caught up flushes once, because its next fetch may let it join the ISR, and replace a replica that has
+ * the old records on its disk. What comes meanwhile need not be flushed, or under load it would never reach the high watermark. */
+static void flush_before_joining(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
+{
+    bool has_caught_up = p->log_end >= event->fetched.leader_high_watermark;
+    if (p->flush_rule != FLUSH_OS || isr_has(p->isr, p->local) || !has_caught_up || event->now_us < p->joins_until_us) return;
+    if (p->durable_end == p->log_end || MUTANT("os_follower_joins_unflushed")) return;
+    p->joins_until_us = INT64_MAX;
+    p->promised_end = p->log_end;
+    p->cached_end = p->durable_end;
+    move_allowed_end(p, actions);
+}
+
 static void on_partition_fetched(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     if (p->role != PARTITION_FOLLOWER) return;
+    flush_before_joining(p, event, actions);
     int64_t watermark = min_i64(event->fetched.leader_high_watermark, p->log_end);
     if (watermark <= p->high_watermark) return;
     p->high_watermark = watermark;

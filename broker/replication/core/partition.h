@@ -127,6 +127,7 @@ struct partition {
     enum flush_rule flush_rule;        /* the committed one */
     enum flush_rule wanted_flush_rule; /* by the topic's setting */
     int64_t promised_end;              /* under FLUSH_OS, records below it count only when they are durable */
+    int64_t joins_until_us;            /* follower outside the ISR: it has caught up and flushed so recently; INT64_MAX: it is flushing */
     int64_t cached_end;                /* the log end when all those were last durable, and at least durable_end */
 
     struct purgatory produce; /* leader: produce requests that wait for the high watermark */

@@ -1,23 +1,36 @@
 /* Flushes that nobody waits for, of topics with flush.policy=os. They keep the unflushed tail short, so that a transaction, a change of the
- * policy or a stop has little to wait for. They may be large, so they stay out of the rounds that acknowledgements wait for. */
+ * policy or a stop has little to wait for. Each is small, because the flushes of other topics queue behind it in the device. When producers
+ * outrun the disk they grow all the same, and so they stay out of the rounds that acknowledgements wait for. */
 #include "broker/storage/disks/disks_internal.h"
 
-#define BACKGROUND_PAUSE_US 1000000
-#define BACKGROUND_LOGS_MAX 16 /* in one commit */
+#define BACKGROUND_BYTES    (1 << 20) /* so many make a log due, and end a commit */
+#define BACKGROUND_LOGS_MAX 16        /* in one commit */
+#define BACKGROUND_TURN_US  1000000
+
+static void on_background_due(struct env_timer *timer, int64_t now_us);
 
 static void plan_background_flush(struct log_dir *dir)
 {
     struct log_dir_background *background = &dir->background;
-    if (background->is_under_way || heap_is_linked(&background->timer.node) || list_is_empty(&background->waiting)) return;
-    env_timer_set(dir->env, &background->timer, env_now_us(dir->env) + BACKGROUND_PAUSE_US);
+    if (background->is_under_way || (list_is_empty(&background->large) && list_is_empty(&background->waiting))) return;
+    if (!heap_is_linked(&background->timer.node)) env_timer_init(&background->timer, on_background_due);
+    env_timer_set(dir->env, &background->timer, list_is_empty(&background->large) ? background->turn_us : env_now_us(dir->env));
 }
 
 void disk_log_flush_in_background(struct disk_log *log)
 {
     struct log_dir *dir = log->dir;
-    if (!log->log || !dir->is_online || dir->disks->is_stopped || list_is_linked(&log->to_sync)) return;
+    struct log_dir_background *background = &dir->background;
+    if (!log->log || !dir->is_online || dir->disks->is_stopped) return;
+    bool is_large = plog_unflushed_bytes(log->log) >= BACKGROUND_BYTES;
+    if (list_is_linked(&log->to_sync)) {
+        if (!log->is_in_background || log->is_large || !is_large) return;
+        list_remove(&log->to_sync);
+    }
+    if (!is_large && list_is_empty(&background->waiting)) background->turn_us = env_now_us(dir->env) + BACKGROUND_TURN_US;
     log->is_in_background = true;
-    list_push_back(&dir->background.waiting, &log->to_sync);
+    log->is_large = is_large;
+    list_push_back(is_large ? &background->large : &background->waiting, &log->to_sync);
     plan_background_flush(dir);
 }
 
@@ -48,31 +61,24 @@ static void on_background_due(struct env_timer *timer, int64_t now_us)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, background.timer);
     struct log_dir_background *background = &dir->background;
+    bool is_turn = !list_is_empty(&background->waiting) && now_us >= background->turn_us;
+    struct list *logs = is_turn ? &background->waiting : &background->large;
     struct file_set set;
-    (void)now_us;
+    int64_t bytes = 0;
     file_set_init(&set);
-    for (int i = 0; i < BACKGROUND_LOGS_MAX && !list_is_empty(&background->waiting); i++)
-        join_background_flush(disk_log_to_sync(list_first(&background->waiting)), &set);
+    for (int i = 0; i < BACKGROUND_LOGS_MAX && bytes < BACKGROUND_BYTES && !list_is_empty(logs); i++) {
+        struct disk_log *log = disk_log_to_sync(list_first(logs));
+        bytes += plog_unflushed_bytes(log->log);
+        join_background_flush(log, &set);
+    }
+    if (is_turn) background->turn_us = now_us + BACKGROUND_TURN_US / (bytes < BACKGROUND_BYTES ? 1 : BACKGROUND_LOGS_MAX);
     if (!list_is_empty(&background->flushing)) {
         env_mark(dir->env, "logs were flushed in the background");
         background->is_under_way = true;
         background->commit = (struct env_op){.done = on_background_commit};
-        flush_watch_begin(&background->watch, dir);
+        flush_watch_begin_large(&background->watch, dir, bytes);
         file_set_commit(&set, dir->env, &background->commit);
     }
     file_set_deinit(&set);
     plan_background_flush(dir);
-}
-
-void log_dir_init_background(struct log_dir *dir)
-{
-    list_init(&dir->background.waiting);
-    list_init(&dir->background.flushing);
-    env_timer_init(&dir->background.timer, on_background_due);
-}
-
-void log_dir_stop_background(struct log_dir *dir)
-{
-    env_timer_clear(dir->env, &dir->background.timer);
-    while (list_pop_front(&dir->background.waiting) != NULL) continue;
 }

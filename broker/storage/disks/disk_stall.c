@@ -5,6 +5,7 @@
 #include "broker/storage/disks/disks_internal.h"
 
 #define STALL_REMINDER_US 1000000
+#define SLOWEST_BYTES_PER_US 10
 
 bool log_dir_is_stalled(const struct log_dir *dir) { return dir->is_online && dir->stall_count > 0; }
 
@@ -41,11 +42,13 @@ static void on_flush_overdue(struct patience *patience, int64_t now_us)
     if (is_first && dir->disks->awaits_checkpoint && !dir->disks->is_stopped) env_timer_set(dir->env, &dir->disks->checkpoint, now_us);
 }
 
-void flush_watch_begin(struct flush_watch *watch, struct log_dir *dir)
+void flush_watch_begin(struct flush_watch *watch, struct log_dir *dir) { flush_watch_begin_large(watch, dir, 0); }
+
+void flush_watch_begin_large(struct flush_watch *watch, struct log_dir *dir, int64_t bytes)
 {
     ASSERT(!watch->is_overdue);
     watch->dir = dir;
-    patience_begin(&watch->patience, dir->env, dir->disks->options.flush_stall_ms * 1000, on_flush_overdue);
+    patience_begin(&watch->patience, dir->env, dir->disks->options.flush_stall_ms * 1000 + bytes / SLOWEST_BYTES_PER_US, on_flush_overdue);
 }
 
 void flush_watch_end(struct flush_watch *watch, bool has_succeeded)

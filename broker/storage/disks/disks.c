@@ -58,6 +58,12 @@ void log_dir_each_unclaimed(struct log_dir *dir, void (*each)(void *context, str
 
 /* ---- failure ---- */
 
+static void stop_background_flushes(struct log_dir *dir)
+{
+    env_timer_clear(dir->env, &dir->background.timer);
+    while (list_pop_front(&dir->background.large) || list_pop_front(&dir->background.waiting)) continue;
+}
+
 void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
 {
     const struct disks_options *options = &dir->disks->options;
@@ -70,7 +76,7 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err)
     flush_watch_end(&dir->watch, false);
     flush_watch_end(&dir->journal.watch, false);
     flush_watch_end(&dir->background.watch, false);
-    log_dir_stop_background(dir);
+    stop_background_flushes(dir);
     while (list_pop_front(&dir->to_flush) != NULL) continue;
     while (list_pop_front(&dir->journal.to_write) != NULL) continue;
     disks_schedule(dir->disks);
@@ -317,7 +323,7 @@ void disks_stop(struct disks *disks)
     env_timer_clear(disks->env, &disks->space);
     env_timer_clear(disks->env, &disks->kept.timer);
     env_timer_clear(disks->env, &disks->group_timer);
-    for (size_t i = 0; i < disks->dir_count; i++) log_dir_stop_background(disks->dirs[i]);
+    for (size_t i = 0; i < disks->dir_count; i++) stop_background_flushes(disks->dirs[i]);
 }
 
 /* Whether an operation on the directory is under way. */

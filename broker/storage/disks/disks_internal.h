@@ -27,7 +27,7 @@ struct disk_log {
     struct kept_log *kept;          /* disk_kept.c; NULL unless its topic is deleted */
     char *alias;                    /* during a rename: the other topic name, under which checkpoints list it, too */
     bool is_flushing, is_writing_back;
-    bool is_in_background;      /* to_sync was last put into dir->background.waiting */
+    bool is_in_background, is_large; /* to_sync was last put into dir->background.large or waiting */
     struct plog_flush flush;    /* under way */
     uint32_t flush_truncations; /* the value of `truncations` when the flush began */
     uint32_t truncations;
@@ -116,7 +116,9 @@ struct log_dir_journal {
 
 /* disk_background.c */
 struct log_dir_background {
-    struct list waiting, flushing;
+    struct list large, waiting; /* logs that are due, and those that wait for their turn */
+    struct list flushing;
+    int64_t turn_us; /* of those that wait */
     bool is_under_way;
     struct env_timer timer;
     struct env_op commit;
@@ -291,12 +293,6 @@ NODISCARD enum err log_dir_note_damage(struct log_dir *dir);
 void log_dir_write_history(struct log_dir *dir);
 void log_dir_write_history_wait(struct log_dir *dir);
 
-/* ---- disk_background.c ---- */
-
-void log_dir_init_background(struct log_dir *dir);
-/* No further flush begins. */
-void log_dir_stop_background(struct log_dir *dir);
-
 /* ---- disk_commit.c ---- */
 
 void log_dir_start_commit(struct log_dir *dir);
@@ -318,6 +314,8 @@ void disks_on_group_timer(struct env_timer *timer, int64_t now_us);
 /* ---- disk_stall.c ---- */
 
 void flush_watch_begin(struct flush_watch *watch, struct log_dir *dir);
+/* The same, but it allows the time that a very slow disk needs for so many bytes. */
+void flush_watch_begin_large(struct flush_watch *watch, struct log_dir *dir, int64_t bytes);
 /* Also takes a watch that has not begun. */
 void flush_watch_end(struct flush_watch *watch, bool has_succeeded);
 /* Such a directory may be unable to write its checkpoints, or to rename a log, for long. */

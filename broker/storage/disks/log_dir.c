@@ -248,7 +248,9 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
                             &dir->unused};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     list_init(&dir->saves.waiting);
-    log_dir_init_background(dir);
+    list_init(&dir->background.large);
+    list_init(&dir->background.waiting);
+    list_init(&dir->background.flushing);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
     if (err != ERR_OK && !reason[0]) (void)snprintf(reason, reason_size, "log directory %s: %s; log.dirs names it", path, err_text(err));
     if (err != ERR_OK) err = log_dir_leave_unread(dir, err, reason);

@@ -221,6 +221,8 @@ NODISCARD enum err plog_append_leader(struct plog *log, struct plog_batch *batch
 void plog_expect_late_flushes(struct plog *log, bool are_late);
 /* No transactional batch or marker that this process has appended lies behind this offset. */
 int64_t plog_transactional_end(const struct plog *log);
+/* What was appended since the last flush began. */
+int64_t plog_unflushed_bytes(const struct plog *log);
 
 /* Appends batches from a leader's answer as a follower. An unfinished batch at the end of the bytes is left out. Each batch must continue
  * the log: its CRC is right, its offset is the next one, and its epoch is neither lower than the one before nor above max_epoch. Otherwise

@@ -65,6 +65,7 @@ bool plog_may_flush(const struct plog *log)
     return !log->is_failed && !log->is_deleted && !log->is_flushing && log->truncation == TRUNCATION_NONE;
 }
 
+int64_t plog_unflushed_bytes(const struct plog *log) { return log->direct.unflushed_bytes; }
 uint32_t plog_unflushed_batches(const struct plog *log) { return log->unflushed_batches; }
 
 void plog_enter_flush(struct plog *log, struct plog_flush *flush)

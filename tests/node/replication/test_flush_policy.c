@@ -1,6 +1,8 @@
 /* Q-POLICY and G-LOSS on whole nodes: topics that choose their flush policy, and power cuts of all their replicas. */
 #include "tests/node/fixture/one_partition.h"
 
+#include "broker/replication/replica_internal.h"
+#include "common/mem.h"
 #include "proto/codec.h"
 
 #define GROUP "readers"
@@ -76,6 +78,24 @@ START_TEST(records_that_nobody_waits_for_are_flushed_soon)
 }
 END_TEST
 
+START_TEST(a_mebibyte_is_flushed_at_once_and_a_long_flush_of_many_is_no_hang)
+{
+    enum { VALUE_BYTES = 600000 };
+    char *value = memset(mem_alloc(VALUE_BYTES + 1), 'v', VALUE_BYTES);
+    begin_with(SETTINGS "log.flush.stall.ms=2000\nbroker.demotion.enable=false", 3);
+    set_policy("os", FLUSH_OS);
+    fixture_fill(f, TOPIC, -1, 2, fixture_batch(value));
+    sim_run_for(f->sim, 100L * SIM_MS);
+    ck_assert_int_eq(replica_on(0).durable_end, 2);
+    stall_logs(2050L * SIM_MS);
+    fixture_fill(f, TOPIC, -1, 2, fixture_batch(value));
+    AWAIT(replica_on(0).durable_end == 4);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a log directory stalled"), 0);
+    mem_free(value);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(q_policy_fsync_counts_when_the_whole_isr_has_flushed)
 {
     begin_with_tail();
@@ -91,13 +111,15 @@ START_TEST(q_policy_fsync_counts_when_the_whole_isr_has_flushed)
 }
 END_TEST
 
-START_TEST(q_policy_a_new_replica_flushes_the_older_records_before_it_joins)
+START_TEST(q_policy_a_new_replica_flushes_before_it_joins)
 {
-    begin_with_tail();
+    begin_with(SETTINGS, 3);
+    set_policy("os", FLUSH_OS);
+    fixture_fill(f, TOPIC, -1, 30, fixture_batch("cached"));
     sim_env_stall_commits(f->nodes[3].host.env, sim_now_us(f->sim) + 400L * SIM_MS);
     ck_assert_int_eq(fixture_reassign(f, TOPIC, (int32_t[]){0, 1, 3}, 3), KAFKA_NONE);
     AWAIT(node_ids_contain(image_isr(state()), 3));
-    ck_assert_int_ge(replica_on(3).durable_end, 10);
+    ck_assert_int_eq(replica_on(3).durable_end, 30);
     fixture_end(f);
 }
 END_TEST
@@ -140,6 +162,44 @@ START_TEST(q_policy_one_page_cache_is_enough_and_no_flushed_record_is_lost)
     restart_replicas();
     for (int32_t node = 0; node < 3; node++) AWAIT(replica_on(node).high_watermark == (_i > 0 ? 30 : 10));
     ck_assert(state()->unclean_epoch > 0 && rule() == FLUSH_OS && !state()->has_crashed_elr);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_policy_the_longest_log_leads_also_if_it_starts_earlier)
+{
+    begin_with(SETTINGS "log.retention.check.interval.ms=3600000", 3);
+    fixture_fill(f, TOPIC, -1, 10, fixture_batch("flushed"));
+    for (int32_t node = 1; node < 3; node++) {
+        const struct replica *replica = replica_find(first_replicas(f->nodes[node].broker), topic_id, 0);
+        AWAIT(replica->partition.high_watermark == 10);
+        ck_assert(plog_advance_start(replica_use_log(replica), 5));
+        replica_feed_log(replica, PARTITION_TRIMMED, 5);
+    }
+    sim_run_for(f->sim, SIM_SECOND);
+    set_policy("os", FLUSH_OS);
+    fixture_fill(f, TOPIC, -1, 20, fixture_batch("cached"));
+    crash_replicas(0);
+    restart_replicas();
+    ck_assert_int_eq(replica_on(state()->leader).log_end, 30);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(q_policy_a_survivor_does_not_wait_for_the_nodes_that_recovery_has_given_up)
+{
+    f = fixture_create_nodes(SETTINGS, 3);
+    fixture_create_topic_on(f, TOPIC, (int32_t[]){0, 1, 2}, 3);
+    topic_id = fixture_topic(f, 0, TOPIC)->id;
+    set_topic("min.insync.replicas", "3");
+    set_topic("flush.policy", "os");
+    AWAIT(fixture_topic(f, 0, TOPIC)->partitions->flush_rule == FLUSH_OS);
+    fixture_fill(f, TOPIC, -1, 20, fixture_batch("cached"));
+    for (int32_t node = 0; node < 3; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
+    f->nodes[0].before_start = fixture_recover_node;
+    sim_node_start(host_of(0));
+    AWAIT(f->nodes[0].broker && replica_on(0).role == PARTITION_LEADER);
+    ck_assert_int_eq(replica_on(0).log_end, 20);
     fixture_end(f);
 }
 END_TEST
@@ -252,6 +312,52 @@ START_TEST(g_loss_a_group_goes_back_to_where_the_log_went_on)
 }
 END_TEST
 
+static void lose_committed_tail(void)
+{
+    make_coordinator(0, SLICE_LITERAL(GROUP));
+    ck_assert_int_eq(fixture_reassign(f, "__consumer_offsets", (int32_t[]){3}, 1), KAFKA_NONE);
+    AWAIT(fixture_topic(f, 4, "__consumer_offsets") && fixture_topic(f, 4, "__consumer_offsets")->partitions->replica_count == 1);
+    fixture_fill(f, TOPIC, -1, 10, fixture_batch("flushed"));
+    set_policy("os", FLUSH_OS);
+    fixture_fill(f, TOPIC, -1, 20, fixture_batch("cached"));
+    commit(GROUP, 30);
+    crash_replicas(NO_BROKER);
+}
+
+START_TEST(g_loss_a_consumer_that_starts_before_the_election_gets_an_epoch_or_waits)
+{
+    struct offset_fetch_request_topics topic = {SLICE_LITERAL(TOPIC), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
+    struct offset_fetch_request request = {.group_id = SLICE_LITERAL(GROUP), .topics = &topic, .topics_count = 1};
+    const struct offset_fetch_response *response = NULL;
+    begin_with(SETTINGS, 3);
+    lose_committed_tail();
+    for (int32_t node = 1; node < 3; node++) sim_node_start(host_of(node));
+    AWAIT(state()->has_crashed_elr && state()->leader == NO_LEADER);
+    AWAIT((response = ask_coordinator("__consumer_offsets", API_OFFSET_FETCH, 5, &request))->error_code == KAFKA_NONE);
+    int32_t epoch = response->topics->partitions->committed_leader_epoch;
+    response = ask_coordinator("__consumer_offsets", API_OFFSET_FETCH, 4, &request);
+    ck_assert_int_eq(response->error_code, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    sim_node_start(host_of(0));
+    AWAIT(state()->isr_count == 3);
+    fixture_connect_to(f, state()->leader);
+    fixture_fill(f, TOPIC, -1, 40, fixture_batch("others at the same offsets"));
+    ck_assert_int_eq(replica_manager_epoch_end(first_replicas(f->nodes[state()->leader].broker), topic_id, 0, -1, epoch).end_offset, 10);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_be_unclean)
+{
+    begin_with(SETTINGS, 3);
+    set_topic("unclean.leader.election.enable", "true");
+    lose_committed_tail();
+    sim_node_start(host_of(0));
+    AWAIT(state()->leader == 0 && state()->unclean_epoch > 0);
+    ck_assert_int_eq(committed(GROUP), 10);
+    fixture_end(f);
+}
+END_TEST
+
 static const struct read_share_group_state_response_partitions *read_share_state(void)
 {
     struct read_share_group_state_request_partitions partition = {.leader_epoch = state()->leader_epoch};
@@ -325,14 +431,19 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(only_a_topic_with_fsync_waits_for_the_disks, 0, 2),
         TEST(records_that_nobody_waits_for_are_flushed_soon),
+        TEST(a_mebibyte_is_flushed_at_once_and_a_long_flush_of_many_is_no_hang),
         TEST_LOOP(q_policy_fsync_counts_when_the_whole_isr_has_flushed, 0, 2),
-        TEST(q_policy_a_new_replica_flushes_the_older_records_before_it_joins),
+        TEST(q_policy_a_new_replica_flushes_before_it_joins),
         TEST_LOOP(records_are_flushed_before_they_are_deleted, 0, 2),
         TEST_LOOP(q_policy_retention_and_compaction_wait_for_the_flush, 0, 2),
         TEST_LOOP(q_policy_one_page_cache_is_enough_and_no_flushed_record_is_lost, 0, 4),
+        TEST(q_policy_the_longest_log_leads_also_if_it_starts_earlier),
+        TEST(q_policy_a_survivor_does_not_wait_for_the_nodes_that_recovery_has_given_up),
         TEST_LOOP(q_policy_the_election_waits_for_the_whole_elr_and_a_while_for_the_others, 0, 2),
         TEST(q_policy_fsync_on_nodes_that_do_not_flush_survives_with_a_clean_election),
         TEST(g_loss_a_group_goes_back_to_where_the_log_went_on),
+        TEST(g_loss_a_consumer_that_starts_before_the_election_gets_an_epoch_or_waits),
+        TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_be_unclean),
         TEST_LOOP(g_loss_a_share_group_forgets_the_records_that_are_gone, 0, 2),
         TEST_LOOP(internal_topics_and_older_clusters_refuse_the_setting, 0, 2),
     };

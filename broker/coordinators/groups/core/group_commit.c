@@ -154,8 +154,10 @@ static bool is_of_topic(const struct group_shard *shard, const struct committed_
     return !cluster || cluster->topic_by_id(cluster, offset->topic_id, &topic); /* it may have been undeleted while the request waited */
 }
 
-static void fetch_asked(const struct group_shard *shard, const struct group *group, struct group_request *request)
+/* False: the client must ask again. */
+static bool fetch_asked(const struct group_shard *shard, const struct group *group, struct group_request *request)
 {
+    const struct group_cluster *cluster = shard->config->cluster;
     const struct offset_fetch_request_groups *in = request->in.fetch;
     struct offset_fetch_response_groups *out = &request->out.fetch;
     out->topics = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics, (size_t)in->topics_count);
@@ -165,7 +167,7 @@ static void fetch_asked(const struct group_shard *shard, const struct group *gro
         struct offset_fetch_response_groups_topics *to = &out->topics[i];
         const struct group_topic *topic = group && !hidden_name_is(asked->name) ? group_offsets_topic(&group->offsets, asked->name) : NULL;
         struct known_topic known;
-        bool has_losses = topic && find_topic_with_losses(shard, asked->name, &known);
+        bool is_guarded = topic && cluster && cluster->epoch_at_risk && cluster->topic_by_name(cluster, asked->name, &known);
         to->name = asked->name;
         to->topic_id = asked->topic_id;
         to->partitions_count = asked->partition_indexes_count;
@@ -173,10 +175,11 @@ static void fetch_asked(const struct group_shard *shard, const struct group *gro
         for (int32_t k = 0; k < to->partitions_count; k++) {
             struct committed_offset offset;
             bool is_known = group_offsets_find(topic, asked->partition_indexes[k], &offset) && is_of_topic(shard, &offset, asked->topic_id);
-            if (is_known && has_losses) (void)lower_to_losses(shard, &known, &offset);
+            if (is_known && is_guarded && !guard_against_loss(shard, &known, request->version, &offset)) return false;
             fill_fetched(request, is_known ? &offset : NULL, asked->partition_indexes[k], &to->partitions[k]);
         }
     }
+    return true;
 }
 
 static void fetch_all(const struct group_shard *shard, const struct group *group, struct group_request *request)
@@ -230,10 +233,12 @@ void answer_offset_fetch(struct group_shard *shard, struct group_request *reques
         return;
     }
     request->out.fetch.group_id = request->group_id;
-    if (request->in.fetch->topics_count >= 0)
-        fetch_asked(shard, group, request);
-    else
+    if (request->in.fetch->topics_count < 0) {
         fetch_all(shard, group, request);
+    } else if (!fetch_asked(shard, group, request)) {
+        request_fail(shard, request, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        return;
+    }
     if (group && group->staged_count > 0 && request->require_stable) withhold_unstable(group, request);
     request_complete(shard, request);
 }

@@ -36,6 +36,8 @@ bool find_topic_with_losses(const struct group_shard *shard, struct slice name, 
 /* These two take such a topic. The first returns whether it has changed the offset. */
 bool lower_to_losses(const struct group_shard *shard, const struct known_topic *topic, struct committed_offset *offset);
 int64_t commit_time_after_losses(const struct group_shard *shard, const struct known_topic *topic, int32_t partition);
+/* For an offset that a consumer is about to start from, in any topic. False: it must ask again. */
+bool guard_against_loss(const struct group_shard *shard, const struct known_topic *topic, int16_t version, struct committed_offset *offset);
 /* Stores the lowered offsets of all groups. The second also waits for the commits that are under way. */
 void lower_lost_offsets(struct group_shard *shard);
 void lower_lost_offsets_soon(struct group_shard *shard);

@@ -10,6 +10,7 @@
 #include "common/mutant.h"
 
 #define LOWER_AGAIN_MS 100
+#define FETCH_VERSION_WITH_EPOCH 5
 
 bool find_topic_with_losses(const struct group_shard *shard, struct slice name, struct known_topic *topic)
 {
@@ -28,6 +29,17 @@ bool lower_to_losses(const struct group_shard *shard, const struct known_topic *
         return true;
     }
     return false;
+}
+
+/* The consumer may get its offset before the election that shortens the log. With a leader epoch it finds that out by itself (KIP-320). */
+bool guard_against_loss(const struct group_shard *shard, const struct known_topic *topic, int16_t version, struct committed_offset *offset)
+{
+    bool has_crashed = false;
+    if (topic->has_losses) (void)lower_to_losses(shard, topic, offset);
+    int32_t epoch = shard->config->cluster->epoch_at_risk(topic, offset->partition, &has_crashed);
+    if (epoch < 0 || MUTANT("offset_precedes_election")) return true;
+    if (offset->leader_epoch < 0) offset->leader_epoch = epoch;
+    return version >= FETCH_VERSION_WITH_EPOCH || !has_crashed;
 }
 
 int64_t commit_time_after_losses(const struct group_shard *shard, const struct known_topic *topic, int32_t partition)

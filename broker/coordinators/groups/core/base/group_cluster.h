@@ -41,6 +41,8 @@ struct group_cluster {
     struct slice (*replica_rack)(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition, uint32_t replica);
     /* Only called for a topic that has_losses. NULL: this partition has none. */
     const struct log_losses *(*losses)(const struct known_topic *topic, int32_t partition);
+    /* Optional. The leader epoch of a partition whose log a crash can shorten; otherwise -1. *has_crashed: its next election may do so. */
+    int32_t (*epoch_at_risk)(const struct known_topic *topic, int32_t partition, bool *has_crashed);
     int32_t (*setting)(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind, enum consumer_setting setting);
     /* Optional: deleted topics that are kept, under the name that they had. The second finds the one that had it last. */
     bool (*deleted_by_id)(const struct group_cluster *cluster, struct uuid id, struct known_topic *out);
