@@ -4,17 +4,7 @@
 static const struct image_partition *state(void) { return &fixture_topic(f, 4, TOPIC)->partitions[0]; }
 static void produce_all(void) { fixture_fill(f, TOPIC, -1, 1, fixture_batch("value")); }
 
-static void send_all_with(struct caller *caller)
-{
-    struct buf *batch = fixture_batch("value");
-    struct produce_request_partition_data data = {.records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
-    caller_send(caller, API_PRODUCE, 9,
-                &(struct produce_request){.acks = -1, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1});
-    buf_unref(batch);
-}
-
-static void send_all(void) { send_all_with(&f->caller); }
+static void send_all(void) { fixture_send_record(&f->caller, TOPIC, 0); }
 
 /* The cases: the follower or the leader, stopped or cut off. */
 START_TEST(no_hiccup_leaves_one_replica_in_sync)
@@ -131,7 +121,7 @@ START_TEST(a_demoted_leader_refuses_what_its_successor_never_had)
     for (size_t i = 0; i < COUNT_OF(waiting); i++) caller_connect(&waiting[i], &f->client, &f->nodes[0].host, BROKER_PORT);
     sim_run_for(f->sim, 2L * SIM_SECOND);
     sim_node_pause(host_of(0));
-    for (size_t i = 0; i < COUNT_OF(waiting); i++) send_all_with(&waiting[i]);
+    for (size_t i = 0; i < COUNT_OF(waiting); i++) fixture_send_record(&waiting[i], TOPIC, 0);
     AWAIT(state()->leader > 0 && replica_on(state()->leader).role == PARTITION_LEADER);
     fixture_connect_to(f, state()->leader);
     produce_all();

@@ -33,16 +33,6 @@ START_TEST(j_reuse_the_zeros_of_a_new_journal_replace_no_frame)
 }
 END_TEST
 
-static void send_one(struct caller *caller)
-{
-    struct buf *batch = fixture_batch("value");
-    struct produce_request_partition_data data = {.records = buf_slice(batch)};
-    struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
-    caller_send(caller, API_PRODUCE, 9,
-                &(struct produce_request){.acks = -1, .timeout_ms = 30000, .topic_data = &topic, .topic_data_count = 1});
-    buf_unref(batch);
-}
-
 /* Without the wait they form two groups that take turns, and each batch takes two flushes. */
 START_TEST(producers_that_wait_for_their_answers_share_one_flush)
 {
@@ -50,12 +40,12 @@ START_TEST(producers_that_wait_for_their_answers_share_one_flush)
     begin_on_slow_disk();
     for (size_t i = 0; i < PRODUCERS; i++) {
         caller_connect(&callers[i], &f->client, &f->nodes[0].host, BROKER_PORT);
-        send_one(&callers[i]);
+        fixture_send_record(&callers[i], TOPIC, 0);
         sim_run_for(f->sim, SIM_MS);
     }
     for (int64_t end_us = sim_now_us(f->sim) + SIM_SECOND; sim_now_us(f->sim) < end_us; sim_run_for(f->sim, 100))
         for (size_t i = 0; i < PRODUCERS; i++)
-            if (callers[i].is_answered) send_one(&callers[i]);
+            if (callers[i].is_answered) fixture_send_record(&callers[i], TOPIC, 0);
     ck_assert_int_gt(replica_on(0).log_end, PRODUCERS * (SIM_SECOND / FLUSH_US) * 7 / 10);
     for (size_t i = 0; i < PRODUCERS; i++) caller_end(&callers[i]);
     fixture_end(f);
