@@ -443,13 +443,15 @@ START_TEST(the_delay_of_each_broker_counts_for_its_logs)
 {
     begin(THREE_NODES, 3, 3);
     CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "", BROKER_DELAY, 0, "50000"), KAFKA_NONE);
-    fixture_connect_to(f, 1);
-    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "1", BROKER_DELAY, 0, "0"), KAFKA_NONE);
+    /* The value of the active controller's own broker would count for the topic. */
+    int32_t at_once = controller_node_is_leader(f->nodes[1].controller) ? 0 : 1;
+    fixture_connect_to(f, at_once);
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, at_once ? "1" : "0", BROKER_DELAY, 0, "0"), KAFKA_NONE);
     fixture_connect_to(f, 2);
     CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "2", BROKER_DELAY, 0, "900000"), KAFKA_NONE);
     delete_events();
-    EVENTUALLY(f, count_logs(1) == 0 && oldest_kept().left_ms > 800000);
-    CHECK(count_logs(0) == 1 && count_logs(2) == 1);
+    EVENTUALLY(f, count_logs(at_once) == 0 && oldest_kept().left_ms > 800000);
+    CHECK(count_logs(1 - at_once) == 1 && count_logs(2) == 1);
     fixture_end(f);
 }
 END_TEST
