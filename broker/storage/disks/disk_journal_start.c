@@ -18,6 +18,7 @@
 
 #define JOURNAL_DEFAULT_BYTES ((int64_t)32 << 20)
 #define JOURNAL_DEFAULT_SHARE 64 /* on a small file system the default is this part of it */
+#define SLOW_DISK_CHECKS      3
 #define NEW_JOURNAL_FLUSHES   3  /* the first frame of a new file takes about as long as so many later ones */
 
 struct journal_identity log_dir_journal_identity(const struct log_dir *dir)
@@ -107,6 +108,19 @@ static int64_t wanted_journal_bytes(const struct log_dir *dir)
     return max_i64(bytes, JOURNAL_BYTES_MIN);
 }
 
+/* A fast disk may have been busy for a moment. Until its next frame it would be treated as a slow one. */
+static enum err confirm_slow_disk(struct log_dir *dir)
+{
+    struct log_dir_journal *journal = &dir->journal;
+    enum err err = ERR_OK;
+    for (int i = 0; err == ERR_OK && i < SLOW_DISK_CHECKS && disk_speed_is_slow(&journal->speed); i++) {
+        int64_t began_ns = env_clock_ns(dir->env);
+        err = journal_repeat_first_frame(journal->ring);
+        journal->speed = disk_speed_guess(min_i64(journal->speed.flush_us, (env_clock_ns(dir->env) - began_ns) / 1000));
+    }
+    return err;
+}
+
 static enum err create_dir_journal(struct log_dir *dir, int64_t bytes)
 {
     struct journal_identity identity = {.directory_id = dir->meta.directory_id, .journal_id = env_random_uuid(dir->env)};
@@ -115,9 +129,14 @@ static enum err create_dir_journal(struct log_dir *dir, int64_t bytes)
     if (err == ERR_OK) {
         int64_t took_us = (env_clock_ns(dir->env) - began_ns) / 1000;
         dir->journal.speed = disk_speed_guess(journal_is_unprepared(dir->journal.ring) ? took_us / NEW_JOURNAL_FLUSHES : took_us);
+        err = confirm_slow_disk(dir);
+    }
+    if (err == ERR_OK) {
         dir->journal.id = identity.journal_id;
         return ERR_OK;
     }
+    journal_destroy(dir->journal.ring);
+    dir->journal.ring = NULL;
     enum err removed = journal_remove(dir->env, dir->path); /* it may have taken the last free bytes */
     return removed != ERR_OK ? removed : err;
 }

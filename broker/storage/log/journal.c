@@ -183,12 +183,19 @@ static enum err reserve_journal_file(struct journal *journal, const char *direct
     return err || size == bytes ? err : env_truncate(journal->env, journal->file, bytes);
 }
 
+enum err journal_repeat_first_frame(struct journal *journal)
+{
+    struct slice bytes = slice_make(env_first_block(journal->buf), ENV_BLOCK);
+    ASSERT(journal->frame.position <= (int64_t)ENV_BLOCK && journal->frame.size == JOURNAL_FRAME_HEAD);
+    enum err err = env_pwritev(journal->env, journal->file, &bytes, 1, 0);
+    return err ? err : env_commit_wait(journal->env, &journal->file, 1, NULL, 0);
+}
+
 /* From now on the file always has a frame of this journal. Recovery knows by that when it was lost or replaced. */
 static enum err write_first_frame(struct journal *journal)
 {
-    struct slice bytes = slice_make(env_first_block(journal->buf), seal_next_frame(journal));
-    enum err err = env_pwritev(journal->env, journal->file, &bytes, 1, 0);
-    if (!err) err = env_commit_wait(journal->env, &journal->file, 1, NULL, 0);
+    (void)seal_next_frame(journal);
+    enum err err = journal_repeat_first_frame(journal);
     if (!err) journal_written(journal);
     return err;
 }

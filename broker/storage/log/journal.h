@@ -20,6 +20,8 @@ struct journal;
  * new file is durable with the next commit of the directory. */
 NODISCARD enum err journal_create(struct env *env, const char *directory, struct journal_identity identity, int64_t bytes,
                                   struct journal **out);
+/* Writes and flushes that frame once more, so that the caller can time a durable write. No other frame may have been written. */
+NODISCARD enum err journal_repeat_first_frame(struct journal *journal);
 void journal_destroy(struct journal *journal);
 /* A missing file is no error. */
 NODISCARD enum err journal_remove(struct env *env, const char *directory);
