@@ -103,10 +103,16 @@ void direct_write_cancel(struct env_file *file)
     uv_mutex_unlock(&write->running);
 }
 
+bool direct_write_is_due(struct env_file *file)
+{
+    const struct direct_write *write = CONTAINER_OF(file, struct io_file, file)->write;
+    return write && !write->is_taken;
+}
+
 struct direct_write *direct_write_take(struct env_file *file)
 {
     struct direct_write *write = CONTAINER_OF(file, struct io_file, file)->write;
-    if (!write || write->is_taken) return NULL;
+    if (!direct_write_is_due(file)) return NULL;
     write->is_taken = true;
     return write;
 }

@@ -130,6 +130,9 @@ enum err io_file_lock(struct env *env, const char *path);
 void io_file_release_locks(struct io *io);
 /* Waits for the disk. */
 enum err io_sync_file(int fd);
+/* The same with a thread for each file, so that the kernel can merge their flushes. Tries all files, also after an error. */
+enum err io_sync_files_at_once(struct env_file *const *files, size_t count);
+enum err io_sync_directories_at_once(const char *const *directories, size_t count);
 enum err io_sync_directory(const char *path);
 /* Whether the medium, not the page cache, has these bytes. False also where the file system cannot be asked. */
 bool io_medium_has(int fd, struct slice bytes, int64_t position);

@@ -6,6 +6,9 @@
 #include <pthread.h>
 #include <signal.h>
 
+#define THREAD_PAUSE_MS   5
+#define THREAD_PAUSES_MAX 1000
+
 static void lane_thread(void *arg)
 {
     struct lane *lane = arg;
@@ -42,6 +45,17 @@ void lane_init(struct lane *lane, struct io *io, const char *name, unsigned thre
     list_init(&lane->jobs);
 }
 
+/* A large commit may have taken the last threads that the system allows, for a moment. Only a lane's first thread must wait for one. */
+static bool start_lane_thread(struct lane *lane, unsigned place)
+{
+    for (int pauses = 0; uv_thread_create(&lane->threads[place], lane_thread, lane) != 0; pauses++) {
+        if (place > 0) return false;
+        ASSERT(pauses < THREAD_PAUSES_MAX);
+        uv_sleep(THREAD_PAUSE_MS);
+    }
+    return true;
+}
+
 void lane_submit(struct lane *lane, struct lane_job *job)
 {
     uv_mutex_lock(&lane->mutex);
@@ -57,8 +71,12 @@ void lane_submit(struct lane *lane, struct lane_job *job)
         uv_cond_signal(&lane->wake);
         return;
     }
-    int failed = uv_thread_create(&lane->threads[place], lane_thread, lane);
-    ASSERT(!failed);
+    if (!start_lane_thread(lane, place)) {
+        uv_mutex_lock(&lane->mutex);
+        lane->thread_count--;
+        uv_mutex_unlock(&lane->mutex);
+        uv_cond_signal(&lane->wake);
+    }
 }
 
 void lane_drain(struct lane *lane)

@@ -79,23 +79,30 @@ struct commit_job {
     struct commit *commit;
     struct env_file *file; /* counted, or NULL: the directory */
     struct direct_write *write; /* to run first, or NULL */
+    struct env_file **files;    /* counted; in place of `file`, if the job is for all files without such a write */
+    size_t file_count;
+    char **directories; /* in place of `directory`, if the job is for all of them */
+    size_t directory_count;
     bool is_written;
     enum err err;
     char directory[];
 };
 
 /* The second call waits for what the first has begun. Either may take the file's error away from the flush that follows. */
-static enum err write_back_wait(int fd)
+static enum err write_back_wait(struct env_file *const *files, size_t count)
 {
+    enum err err = ERR_OK;
     for (int call = 0; call < 2; call++)
-        if (os_write_back(fd) != 0 && errno != ENOSYS && errno != EOPNOTSUPP) return ERR_IO;
-    return ERR_OK;
+        for (size_t i = 0; i < count; i++)
+            if (os_write_back(io_fd(files[i])) != 0 && errno != ENOSYS && errno != EOPNOTSUPP) err = ERR_IO;
+    return err;
 }
 
 static void run_commit_write(struct lane_job *job)
 {
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
-    if (part->file) part->err = part->write ? direct_write_run(part->write) : write_back_wait(io_fd(part->file));
+    if (part->file) part->err = part->write ? direct_write_run(part->write) : write_back_wait(&part->file, 1);
+    if (part->files) part->err = write_back_wait(part->files, part->file_count);
     part->is_written = true;
 }
 
@@ -103,7 +110,13 @@ static void run_commit(struct lane_job *job)
 {
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
     if (part->write && !part->is_written) part->err = direct_write_run(part->write);
-    if (!part->err) part->err = part->file ? io_sync_file(io_fd(part->file)) : io_sync_directory(part->directory);
+    if (part->err) return;
+    if (part->files)
+        part->err = io_sync_files_at_once(part->files, part->file_count);
+    else if (part->directories)
+        part->err = io_sync_directories_at_once((const char *const *)part->directories, part->directory_count);
+    else
+        part->err = part->file ? io_sync_file(io_fd(part->file)) : io_sync_directory(part->directory);
 }
 
 static void finish_commit(struct lane_job *job, bool tells)
@@ -113,6 +126,10 @@ static void finish_commit(struct lane_job *job, bool tells)
     if (part->err != ERR_OK) commit->err = part->err;
     if (part->write) direct_write_destroy(part->write);
     env_file_unref(part->file);
+    for (size_t i = 0; i < part->file_count; i++) env_file_unref(part->files[i]);
+    mem_free(part->files);
+    for (size_t i = 0; i < part->directory_count; i++) mem_free(part->directories[i]);
+    mem_free(part->directories);
     mem_free(part);
     if (--commit->unfinished > 0) return;
     struct env_op *op = commit->op;
@@ -144,7 +161,7 @@ static void finish_commit_write(struct lane_job *job, bool tells)
     }
 }
 
-static void add_commit_job(struct commit *commit, struct env_file *file, const char *directory)
+static struct commit_job *create_commit_job(struct commit *commit, struct env_file *file, const char *directory)
 {
     size_t size = directory ? strlen(directory) + 1 : 0;
     struct commit_job *part = mem_alloc(sizeof *part + size);
@@ -155,6 +172,34 @@ static void add_commit_job(struct commit *commit, struct env_file *file, const c
     if (file) part->write = direct_write_take(file);
     if (size) memcpy(part->directory, directory, size);
     commit->unfinished++;
+    return part;
+}
+
+static void add_commit_job(struct commit *commit, struct env_file *file, const char *directory)
+{
+    lane_submit(&commit->io->commit_lane, &create_commit_job(commit, file, directory)->job);
+}
+
+/* The lane would take the files in several waves, and each wave would cost flushes of the device. */
+static void add_job_for_many_files(struct commit *commit, struct env_file *const *files, size_t count)
+{
+    struct commit_job *part = create_commit_job(commit, NULL, NULL);
+    part->files = mem_calloc(count, sizeof(struct env_file *));
+    for (size_t i = 0; i < count; i++) {
+        if (direct_write_is_due(files[i]))
+            add_commit_job(commit, files[i], NULL);
+        else
+            part->files[part->file_count++] = env_file_ref(files[i]);
+    }
+    lane_submit(&commit->io->commit_lane, &part->job);
+}
+
+/* Each takes a descriptor, so this is only for a process whose limit has allowed the lane all its threads. */
+static void add_job_for_many_directories(struct commit *commit, const char *const *directories, size_t count)
+{
+    struct commit_job *part = create_commit_job(commit, NULL, NULL);
+    part->directories = mem_calloc(count, sizeof(char *));
+    for (size_t i = 0; i < count; i++) part->directories[part->directory_count++] = mem_strdup(directories[i]);
     lane_submit(&commit->io->commit_lane, &part->job);
 }
 
@@ -171,8 +216,12 @@ void io_later_commit(struct env *env, struct env_op *op, struct env_file *const 
     *commit = (struct commit){.io = io_of(env), .op = op, .err = ERR_OK};
     commit->is_writing = file_count > 1 && env->has_slow_disk && !io_skips_flushes();
     list_init(&commit->written);
-    for (size_t i = 0; i < file_count; i++) add_commit_job(commit, files[i], NULL);
-    for (size_t i = 0; i < directory_count; i++) add_commit_job(commit, NULL, directories[i]);
+    bool has_many = commit->is_writing && file_count > commit->io->commit_lane.thread_max;
+    if (has_many) add_job_for_many_files(commit, files, file_count);
+    for (size_t i = 0; !has_many && i < file_count; i++) add_commit_job(commit, files[i], NULL);
+    has_many = env->has_slow_disk && commit->io->commit_lane.thread_max == LANE_THREADS_MAX && directory_count > LANE_THREADS_MAX;
+    if (has_many) add_job_for_many_directories(commit, directories, directory_count);
+    for (size_t i = 0; !has_many && i < directory_count; i++) add_commit_job(commit, NULL, directories[i]);
 }
 
 /* ---- writes that are durable when they end ------------------------------------------------------------------------- */
