@@ -9,6 +9,10 @@
 
 /* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
 #define RESERVE_OPENS_SHARE 64
+/* Each log with files costs blocks, and time at each start and stop. So a directory with more logs leaves the further ones blank. */
+#define AHEAD_LOGS_MAX     1000
+#define AHEAD_LOGS_A_ROUND 128
+#define AHEAD_FILES_SHARE  16 /* a new log holds three descriptors until its flush */
 
 static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
 
@@ -16,6 +20,47 @@ void disk_log_free_when_over(struct disk_log *log)
 {
     bool is_deleted = !log->is_deleting && log->deletion.done;
     if (is_deleted && !log->is_flushing && !log->is_truncating && !list_is_linked(&log->to_write_back)) disk_log_free(log);
+}
+
+/* ---- files for new logs ---- */
+
+static bool is_every_dir_online(const struct disks *disks)
+{
+    for (size_t i = 0; i < disks->dir_count; i++)
+        if (!disks->dirs[i]->is_online) return false;
+    return true;
+}
+
+/* Nobody needs these files yet, so they must not take the last space or the last descriptors. */
+static bool can_spare_files(const struct log_dir *dir)
+{
+    const struct disks *disks = dir->disks;
+    return !disks->is_stopped && !dir->space.is_full && !dir->space.is_short && disks->logs.reserve_opens == 0;
+}
+
+/* A replica that seems new may have its records in a directory that is offline. */
+bool log_dir_creates_ahead(const struct log_dir *dir)
+{
+    return log_dir_is_slow(dir) && dir->log_count <= AHEAD_LOGS_MAX && can_spare_files(dir) && is_every_dir_online(dir->disks);
+}
+
+/* The first flush of a log takes several of the device. A producer with five requests in flight would wait for those once for every five
+ * partitions, whereas the logs of a new topic can share them. */
+static void create_logs_ahead(struct log_dir *dir)
+{
+    size_t left = min_size(AHEAD_LOGS_A_ROUND, 1 + dir->disks->options.open_files_max / AHEAD_FILES_SHARE / dir->disks->dir_count);
+    for (struct list_node *node; left > 0 && (node = list_pop_front(&dir->to_create));) {
+        struct disk_log *log = CONTAINER_OF(node, struct disk_log, to_save);
+        if (!dir->is_online || !can_spare_files(dir) || log->move) continue;
+        if (!plog_is_blank(log->log) || plog_is_busy(log->log) || plog_is_failed(log->log)) continue;
+        env_mark(dir->env, "a log got its files before its first append");
+        enum err err = plog_create_files(log->log);
+        if (err == ERR_OK)
+            disk_log_flush(log);
+        else
+            disk_log_on_error(log, "creating a log", err);
+        left--;
+    }
 }
 
 /* ---- commit rounds ---- */
@@ -80,6 +125,7 @@ static void join_round(struct disk_log *log, struct file_set *set)
 
 void log_dir_start_commit(struct log_dir *dir)
 {
+    if (!dir->is_committing) create_logs_ahead(dir);
     if (dir->is_committing || !dir->is_online || flush_group_waits(&dir->round_group, dir, &dir->to_flush)) return;
     if (list_is_empty(&dir->to_flush) && list_is_empty(&dir->journal.due)) return;
     struct file_set set;

@@ -243,6 +243,7 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
 {
     struct disk_log *log = disks_find_kept(disks, topic_id, partition);
     if (!log) log = find_unclaimed(disks, topic, partition, topic_id);
+    bool is_new = !log && !disks_find_home(disks, (struct topic_id_partition){topic_id, partition});
     if (log) {
         if (!log->kept) map_remove(&disks->unclaimed, slice_str(plog_name(log->log)));
         disk_log_end_keeping(log);
@@ -258,6 +259,11 @@ struct disk_log *disks_attach(struct disks *disks, const char *topic, int32_t pa
     list_push_back(log->log ? &log->dir->attached : &log->dir->unused, &log->in_dir);
     log->dir->arrivals++;
     if (map_count(&disks->wishes) > 0) (void)disk_log_use(log, topic, config); /* wishes go by name */
+    if (is_new && log_dir_creates_ahead(log->dir)) {
+        (void)disk_log_use(log, topic, config);
+        list_push_back(&log->dir->to_create, &log->to_save);
+        disks_schedule(disks);
+    }
     disk_log_note_present(log);
     if (log->log) disk_log_follow_wish(log);
     return log;

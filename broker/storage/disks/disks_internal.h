@@ -19,7 +19,7 @@ struct disk_log {
     void *owner;                    /* the replica that gets the events; NULL: none */
     int64_t high_watermark;         /* the last known one; only used while there is no owner to ask */
     struct list_node in_dir;        /* in dir->attached, unused, unclaimed or deleted */
-    struct list_node to_save;       /* in dir->saves.waiting */
+    struct list_node to_save;       /* in dir->saves.waiting; before it has files, in dir->to_create */
     struct list_node to_sync;       /* in dir->to_flush or flushing, or in dir->journal.to_write or writing */
     struct list_node to_write_back; /* while the log is journaled: in dir->journal.journaled, due or writing_back */
     struct disk_move *move;         /* to another directory, or NULL */
@@ -178,6 +178,7 @@ struct log_dir {
     struct map held_names;   /* names that kept logs have, or are about to get (disk_kept.c) */
     uint64_t wanted_listing; /* the value of `dropped` that their renames wait for */
 
+    struct list to_create; /* blank logs whose files are to be made before their first append */
     struct list to_flush; /* logs that wait for the next round */
     struct list flushing; /* logs in the round that is under way */
     struct commit_group round_group;
@@ -249,6 +250,7 @@ struct disks {
 };
 
 static inline void disks_schedule(struct disks *disks) { env_at_turn_end(disks->env, disks->options.turn_end); }
+static inline bool log_dir_is_slow(const struct log_dir *dir) { return dir->journal.is_in_use && disk_speed_is_slow(&dir->journal.speed); }
 static inline struct disk_log *disk_log_in_dir(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, in_dir); }
 static inline struct disk_log *disk_log_to_sync(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, to_sync); }
 static inline struct disk_log *disk_log_to_write_back(struct list_node *node) { return CONTAINER_OF(node, struct disk_log, to_write_back); }
@@ -295,6 +297,8 @@ void log_dir_write_history_wait(struct log_dir *dir);
 
 /* ---- disk_commit.c ---- */
 
+/* Whether a new log should get its files before its first append. */
+bool log_dir_creates_ahead(const struct log_dir *dir);
 void log_dir_start_commit(struct log_dir *dir);
 void log_dir_end_round(struct log_dir *dir, enum err err, int64_t now_us);
 /* To be called when the log has begun a flush. `under_way` is the list of its round or frame. */

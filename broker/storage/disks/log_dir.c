@@ -239,12 +239,19 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
     dir->is_online = true;
     map_init(&dir->absent, 0);
     map_init(&dir->held_names, 0);
-    struct list *lists[] = {&dir->attached,        &dir->unclaimed,
-                            &dir->deleted,         &dir->to_flush,
-                            &dir->flushing,        &dir->journal.to_write,
-                            &dir->journal.writing, &dir->journal.journaled,
-                            &dir->journal.due,     &dir->journal.writing_back,
-                            &dir->moves,           &dir->arriving,
+    struct list *lists[] = {&dir->attached,
+                            &dir->unclaimed,
+                            &dir->deleted,
+                            &dir->to_create,
+                            &dir->to_flush,
+                            &dir->flushing,
+                            &dir->journal.to_write,
+                            &dir->journal.writing,
+                            &dir->journal.journaled,
+                            &dir->journal.due,
+                            &dir->journal.writing_back,
+                            &dir->moves,
+                            &dir->arriving,
                             &dir->unused};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_init(lists[i]);
     list_init(&dir->saves.waiting);

@@ -343,6 +343,13 @@ enum err plog_open_active(struct plog *log, struct env_file **file)
     return plog_check(log, err);
 }
 
+enum err plog_create_files(struct plog *log)
+{
+    struct env_file *file = NULL;
+    ASSERT(plog_is_blank(log) && !plog_is_busy(log));
+    return plog_open_active(log, &file);
+}
+
 enum err plog_roll(struct plog *log)
 {
     struct segment *active = plog_active(log);

@@ -151,6 +151,8 @@ struct slice plog_topic(const struct plog *log);
 int32_t plog_partition(const struct plog *log);
 /* Whether the log has never been used: it has no files, and nothing that a checkpoint would keep. */
 bool plog_is_blank(const struct plog *log);
+/* Creates the directory and the empty segment of a blank log, as its first append would. Its next flush makes them durable. */
+NODISCARD enum err plog_create_files(struct plog *log);
 struct uuid plog_topic_id(const struct plog *log);
 int64_t plog_start(const struct plog *log);       /* log start offset */
 int64_t plog_end(const struct plog *log);         /* log end offset */
