@@ -164,12 +164,12 @@ static void note_starts(struct log_dir *dir)
     }
 }
 
-static void start_checkpoint(struct log_dir *dir, size_t which, struct slice text, uint64_t hash)
+static void start_checkpoint(struct log_dir *dir, size_t which, struct slice text, uint64_t hash, struct file_replace_group *group)
 {
     struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
     checkpoint->dir = dir;
     checkpoint->covers = dir->dropped;
-    checkpoint->replace = (struct file_replace){.done = on_checkpoint_written};
+    checkpoint->replace = (struct file_replace){.done = on_checkpoint_written, .group = group};
     enum err err = file_replace_start(&checkpoint->replace, dir->env, dir->path, checkpoint_names[which], text);
     if (err == ERR_OK) {
         checkpoint->hash = hash;
@@ -180,7 +180,7 @@ static void start_checkpoint(struct log_dir *dir, size_t which, struct slice tex
     }
 }
 
-static void write_checkpoint_with(struct log_dir *dir, size_t which, struct used_logs used)
+static void write_checkpoint_with(struct log_dir *dir, size_t which, struct used_logs used, struct file_replace_group *group)
 {
     struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
     bool is_inventory = which == CHECKPOINT_OF_LOGS;
@@ -192,7 +192,7 @@ static void write_checkpoint_with(struct log_dir *dir, size_t which, struct used
     if (hash == checkpoint->hash)
         checkpoint->covered = dir->dropped;
     else
-        start_checkpoint(dir, which, writer_slice(&w), hash);
+        start_checkpoint(dir, which, writer_slice(&w), hash, group);
     writer_deinit(&w);
 }
 
@@ -200,7 +200,7 @@ static void write_checkpoint(struct log_dir *dir, size_t which)
 {
     if (dir->checkpoints[which].is_under_way) return;
     struct used_logs used = find_used_logs(dir);
-    write_checkpoint_with(dir, which, used);
+    write_checkpoint_with(dir, which, used, NULL);
     mem_free(used.logs);
 }
 
@@ -302,9 +302,11 @@ static void take_checkpoint(struct log_dir *dir)
         if (plog_end_idle_direct(used.logs[i]->log)) disk_log_flush(used.logs[i]);
     notice_failed_logs(used);
     log_dir_want_sweep(dir);
-    for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint_with(dir, which, used);
+    struct file_replace_group *group = log_dir_is_slow(dir) ? file_replace_group_open(&dir->replaces, dir->env) : NULL;
+    for (size_t which = 0; dir->is_online && which < LOG_DIR_CHECKPOINTS; which++) write_checkpoint_with(dir, which, used, group);
     log_dir_write_history(dir);
-    log_dir_save_logs(dir, used);
+    log_dir_save_logs(dir, used, group);
+    if (group) file_replace_group_commit(group);
     mem_free(used.logs);
 }
 

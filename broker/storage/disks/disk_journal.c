@@ -4,7 +4,8 @@
  *
  *   1. It begins between two rounds, and notes the end of the journal. Every journaled log becomes due.
  *
- *   2. Each round writes back a few of the due logs, so that flushes of large appends do not wait for all of them.
+ *   2. Each round writes back a few of the due logs, so that flushes of large appends do not wait for all of them. On a slow disk
+ *      it takes many, because each round delays the frames by several flushes.
  *
  *   3. When none is due, the journal is released up to the noted end (J-REUSE).
  *
@@ -14,6 +15,7 @@
 #include "common/mutant.h"
 
 #define WRITE_BACKS_A_ROUND 16
+#define WRITE_BACKS_A_SLOW_ROUND 256
 
 /* ---- the disk's speed ---- */
 
@@ -238,7 +240,8 @@ void log_dir_end_write_backs(struct log_dir *dir)
 void log_dir_begin_due_write_backs(struct log_dir *dir, struct file_set *set)
 {
     if (dir->disks->is_stopped) return; /* log_dir_write_back_wait() takes them all */
-    for (int i = 0; i < WRITE_BACKS_A_ROUND && !list_is_empty(&dir->journal.due); i++)
+    int count = log_dir_is_slow(dir) ? WRITE_BACKS_A_SLOW_ROUND : WRITE_BACKS_A_ROUND;
+    for (int i = 0; i < count && !list_is_empty(&dir->journal.due); i++)
         disk_log_begin_write_back(disk_log_to_write_back(list_first(&dir->journal.due)), set);
 }
 

@@ -337,6 +337,7 @@ static bool is_busy(const struct log_dir *dir)
 {
     bool is_busy = dir->is_committing || dir->background.is_under_way || dir->journal.is_writing || dir->is_writing_meta ||
                    dir->history.is_under_way || dir->operations > 0;
+    is_busy |= dir->replaces.is_under_way;
     for (size_t i = 0; i < LOG_DIR_CHECKPOINTS; i++) is_busy |= dir->checkpoints[i].is_under_way;
     return is_busy;
 }

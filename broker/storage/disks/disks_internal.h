@@ -194,6 +194,7 @@ struct log_dir {
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
     uint64_t dropped;     /* counts changes that checkpoints must cover: mostly deleted logs, which they name until then */
     bool is_start_wanted; /* an owner waits for a durable log start: write that checkpoint as soon as possible */
+    struct file_replace_group replaces; /* on a slow disk: the files of a periodic checkpoint */
     struct file_replace meta_replace;
     bool is_writing_meta;
     bool is_meta_due; /* there was no space for meta.properties: write it again when there may be some */
@@ -380,7 +381,7 @@ void disks_open_logs(struct disks *disks, struct dir_openings *dirs, size_t dir_
 /* ---- disk_save.c ---- */
 
 /* To be called with each checkpoint. */
-void log_dir_save_logs(struct log_dir *dir, struct used_logs used);
+void log_dir_save_logs(struct log_dir *dir, struct used_logs used, struct file_replace_group *group);
 /* Calls plog_close_together() for all logs of the directory. ERR_AGAIN: one may not close yet. */
 NODISCARD enum err log_dir_close_logs(struct log_dir *dir);
 

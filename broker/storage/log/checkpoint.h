@@ -6,6 +6,7 @@
 #ifndef SKIFF_BROKER_STORAGE_LOG_CHECKPOINT_H
 #define SKIFF_BROKER_STORAGE_LOG_CHECKPOINT_H
 
+#include "broker/storage/log/file_set.h"
 #include "common/env.h"
 #include "common/limits.h"
 #include "common/uuid.h"
@@ -86,6 +87,8 @@ NODISCARD enum err file_remove_wait(struct env *env, const char *directory, cons
  * time. */
 struct file_replace {
     void (*done)(struct file_replace *replace, enum err err, int64_t now_us); /* the caller's */
+    struct file_replace_group *group;                                         /* the caller's; NULL: it has commits of its own */
+    struct list_node in_group;
     struct env *env;
     struct env_op op;
     char *directory, *path, *temporary;
@@ -98,5 +101,18 @@ NODISCARD enum err file_replace_start(struct file_replace *replace, struct env *
                                       struct slice bytes);
 /* Frees the memory of one that is under way and will never complete (see plog_abandon()). */
 void file_replace_abandon(struct file_replace *replace);
+
+/* Files of one disk that are replaced with the same two commits. An error of a commit is the error of all. Begins as zeros. */
+struct file_replace_group {
+    struct env *env;
+    struct list members;
+    struct file_set files; /* until the first commit */
+    struct env_op op;
+    bool is_under_way;
+};
+/* Returns the group, for file_replace.group, or NULL if its last files are still under way. file_replace_group_commit() must follow in the
+ * same turn of the loop. */
+struct file_replace_group *file_replace_group_open(struct file_replace_group *group, struct env *env);
+void file_replace_group_commit(struct file_replace_group *group);
 
 #endif

@@ -142,7 +142,61 @@ enum err file_replace_start(struct file_replace *replace, struct env *env, const
     replace->temporary = temporary;
     replace->is_renamed = replace->is_cancelled = false;
     replace->is_from_reserve = file->is_from_reserve;
-    env_commit(env, &replace->op, &file, 1, NULL, 0);
+    if (replace->group) {
+        list_push_back(&replace->group->members, &replace->in_group);
+        file_set_add_file(&replace->group->files, file);
+    } else {
+        env_commit(env, &replace->op, &file, 1, NULL, 0);
+    }
     env_file_unref(file);
     return ERR_OK;
+}
+
+static void end_group_member(struct list_node *node, enum err err, int64_t now_us)
+{
+    list_remove(node);
+    replace_end(CONTAINER_OF(node, struct file_replace, in_group), err, now_us);
+}
+
+static void on_group_directories_committed(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct file_replace_group *group = CONTAINER_OF(op, struct file_replace_group, op);
+    while (!list_is_empty(&group->members)) end_group_member(list_first(&group->members), err, now_us);
+    group->is_under_way = false;
+}
+
+static void on_group_files_committed(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct file_replace_group *group = CONTAINER_OF(op, struct file_replace_group, op);
+    struct file_set directories;
+    file_set_init(&directories);
+    LIST_FOR_EACH (&group->members, node) {
+        struct file_replace *replace = CONTAINER_OF(node, struct file_replace, in_group);
+        enum err renamed = err || replace->is_cancelled ? err : removal_rename_other(group->env, replace->temporary, replace->path);
+        replace->is_renamed = !renamed && !replace->is_cancelled;
+        if (replace->is_renamed)
+            file_set_add_directory(&directories, replace->directory);
+        else
+            end_group_member(node, renamed, now_us);
+    }
+    group->op = (struct env_op){.done = on_group_directories_committed};
+    group->is_under_way = !list_is_empty(&group->members);
+    if (group->is_under_way) file_set_commit(&directories, group->env, &group->op);
+    file_set_deinit(&directories);
+}
+
+struct file_replace_group *file_replace_group_open(struct file_replace_group *group, struct env *env)
+{
+    if (group->is_under_way) return NULL;
+    group->env = env;
+    list_init(&group->members);
+    return group;
+}
+
+void file_replace_group_commit(struct file_replace_group *group)
+{
+    group->op = (struct env_op){.done = on_group_files_committed};
+    group->is_under_way = !list_is_empty(&group->members);
+    if (group->is_under_way) file_set_commit(&group->files, group->env, &group->op);
+    file_set_deinit(&group->files);
 }

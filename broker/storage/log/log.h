@@ -316,6 +316,9 @@ void plog_epoch_end(const struct plog *log, int32_t epoch, int32_t *found_epoch,
 /* Writes leader-epoch-checkpoint in the background, if an epoch is missing there. Call this some time before each recovery-point
  * checkpoint, because the recovery point never passes an epoch that is missing in the file. */
 void plog_write_epochs(struct plog *log);
+/* The same as a member of the group, unless that is NULL. */
+struct file_replace_group;
+void plog_write_epochs_in(struct plog *log, struct file_replace_group *group);
 bool plog_is_writing_epochs(const struct plog *log);
 /* True while that write holds one of the last file descriptors. */
 bool plog_epochs_use_reserve(const struct plog *log);

@@ -211,7 +211,9 @@ static void on_epochs_written(struct file_replace *replace, enum err err, int64_
 bool plog_is_writing_epochs(const struct plog *log) { return log->epochs_write != NULL; }
 bool plog_epochs_use_reserve(const struct plog *log) { return log->epochs_write && log->epochs_write->replace.is_from_reserve; }
 
-void plog_write_epochs(struct plog *log)
+void plog_write_epochs(struct plog *log) { plog_write_epochs_in(log, NULL); }
+
+void plog_write_epochs_in(struct plog *log, struct file_replace_group *group)
 {
     if (log->is_failed || log->is_deleted || log->epochs_write || plog_is_busy(log)) return;
     if (log->epochs_missing == INT64_MAX || !log->has_directory) return;
@@ -219,7 +221,7 @@ void plog_write_epochs(struct plog *log)
     writer_init(&w, 64);
     epoch_cache_write(&log->epochs, &w);
     struct epochs_write *write = mem_alloc(sizeof *write);
-    *write = (struct epochs_write){.replace.done = on_epochs_written, .log = log, .missing = log->epochs_missing};
+    *write = (struct epochs_write){.replace = {.done = on_epochs_written, .group = group}, .log = log, .missing = log->epochs_missing};
     enum err err = file_replace_start(&write->replace, log->shared->env, log->directory, LEADER_EPOCH_FILE, writer_slice(&w));
     writer_deinit(&w);
     if (err) mem_free(write);

@@ -102,6 +102,51 @@ START_TEST(j_ack_the_power_fails_at_every_operation)
 }
 END_TEST
 
+/* ---- the same on a slow disk ---- */
+
+/* New logs get their files ahead, so the first record of each is only in the journal. Checkpoints and saves share their commits. */
+static bool run_slow_script(struct rig *rig)
+{
+    return rig_start(rig) && rig_pass(rig, 15 * SIM_MS) && append_to_all(rig, 8, 400) && rig_pass(rig, 60 * SIM_MS) &&
+           rig_truncate(rig, 2, 3) && rig_recreate(rig, 1, BENCH_TOPIC_ID) && rig_pass(rig, 15 * SIM_MS) && append_to_all(rig, 2, 60) &&
+           rig_recreate(rig, 2, (struct uuid){{9}}) && rig_pass(rig, RIG_TURN_US) && append_to_all(rig, 2, 70) &&
+           rig_recreate(rig, 0, (struct uuid){{8}}) && rig_pass(rig, 15 * SIM_MS) && rig_stop_clean(rig) && rig_start(rig) &&
+           append_to_all(rig, 2, 70);
+}
+
+static struct rig *create_for_slow_script(enum sim_disk_outcome outcome)
+{
+    struct rig *rig = create_for_script(outcome);
+    rig->config.index_interval_bytes = 100;
+    rig->options.checkpoint_interval_ms = 40;
+    rig->options.open_files_max = 256;
+    sim_disk_keep_reservations(rig->host.node);
+    sim_disk_set_commit_latency(rig->host.node, 2000, 100);
+    sim_set_work(rig->sim, 3000000); /* the start measures the disk, but a rig's waits take no time */
+    return rig;
+}
+
+START_TEST(j_ack_the_power_fails_at_every_operation_of_a_slow_disk)
+{
+    enum sim_disk_outcome outcome = (enum sim_disk_outcome)_i;
+    struct rig *rig = create_for_slow_script(outcome);
+    CHECK_THAT(run_slow_script(rig), "%s", rig->reason);
+    CHECK(sim_mark_count(rig->sim, "a log got its files before its first append") >= RIG_LOGS + 2);
+    CHECK(sim_mark_count(rig->sim, "several logs saved with one commit") > 0);
+    uint64_t operations = sim_disk_operations(rig->host.node);
+    rig_destroy(rig);
+    for (uint64_t at = 1; at <= operations; at++) {
+        rig = create_for_slow_script(outcome);
+        sim_disk_crash_at(rig->host.node, at);
+        CHECK(!run_slow_script(rig));
+        recover_and_check(rig, outcome);
+        CHECK(append_to_all(rig, 2, 80));
+        recover_and_check(rig, outcome);
+        rig_destroy(rig);
+    }
+}
+END_TEST
+
 /* ---- every subset of sectors ---- */
 
 static const char *const torn_paths[] = {RIG_JOURNAL, RIG_SEGMENT(0), RIG_SEGMENT(1)};
@@ -228,6 +273,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(j_ack_the_power_fails_at_every_operation, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST_LOOP(j_ack_the_power_fails_at_every_operation_of_a_slow_disk, 0, SIM_DISK_OUTCOME_COUNT),
         TEST(j_ack_every_subset_of_unflushed_sectors_is_lost),
         TEST(j_reuse_a_torn_frame_destroys_none_that_recovery_needs),
     };
