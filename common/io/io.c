@@ -25,6 +25,9 @@
  * after a suspension a deadline is noticed at most so much later. */
 #define LOOK_AT_CLOCK_US 1000000
 
+/* libuv's timers count whole milliseconds. A flush that waits for more batches would often wait longer than it takes. */
+#define FINE_TIMER_US_MAX 5000
+
 #define MEM_FLUSH_US 1000000 /* cached blocks of a past load would keep their pages, and the room in the cache */
 
 #define LOAD_INTERVAL_US 10000000
@@ -119,6 +122,30 @@ static void on_io_timer(uv_timer_t *timer)
     mem_cache_flush();
 }
 
+static void on_fine_timer(uv_poll_t *poll, int status, int events)
+{
+    struct io *io = CONTAINER_OF(poll, struct io, fine_timer);
+    uint64_t expirations = 0;
+    (void)status, (void)events;
+    if (read(io->fine_timer_fd, &expirations, sizeof expirations) > 0) on_io_timer(&io->timer);
+}
+
+/* The timer of libuv runs beside this one, so a failure only makes the deadline less exact. */
+static void arm_fine_timer(struct io *io, int64_t left_us)
+{
+    if (io->fine_timer_fd < 0) {
+        int fd = os_create_timer();
+        if (fd < 0) return;
+        if (io_is_reserved_descriptor(fd) || uv_poll_init(&io->loop, &io->fine_timer, fd) != 0) {
+            close(fd);
+            return;
+        }
+        io->fine_timer_fd = fd;
+        (void)uv_poll_start(&io->fine_timer, UV_READABLE, on_fine_timer);
+    }
+    (void)os_set_timer(io->fine_timer_fd, left_us);
+}
+
 /* Most deadlines are those of requests, and are cleared long before they are due. So the timer is left to fire too early, which is cheaper
  * than to move it for each request. */
 static void arm_timer(struct io *io)
@@ -126,6 +153,7 @@ static void arm_timer(struct io *io)
     if (io->deadline_us >= io->armed_us) return;
     io->armed_us = io->deadline_us;
     int64_t left_us = io->deadline_us - clock_us();
+    if (io->env.has_slow_disk && left_us > 0 && left_us <= FINE_TIMER_US_MAX) arm_fine_timer(io, left_us);
     if (left_us > LOOK_AT_CLOCK_US) left_us = LOOK_AT_CLOCK_US;
     uint64_t at_ms = left_us > 0 ? (uv_hrtime() / 1000 + (uint64_t)left_us + 999) / 1000 : 0;
     uv_update_time(&io->loop);
@@ -367,7 +395,7 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->resolve_lane, io, "resolve", RESOLVE_THREADS);
     lane_init(&io->handshake_lane, io, "handshake", HANDSHAKE_THREADS);
     lane_init(&io->download_lane, io, "download", 2);
-    io->spare_fd = -1;
+    io->spare_fd = io->fine_timer_fd = -1;
     return io;
 }
 
@@ -446,6 +474,7 @@ void io_destroy(struct io *io)
     uv_mutex_destroy(&io->mailbox);
     io_file_release_locks(io);
     if (io->spare_fd >= 0) close(io->spare_fd);
+    if (io->fine_timer_fd >= 0) close(io->fine_timer_fd);
     env_deinit(&io->env);
     mem_free(io);
 }

@@ -53,6 +53,8 @@ struct io {
     uv_idle_t idle;
     uv_timer_t timer;
     int64_t deadline_us, armed_us;
+    uv_poll_t fine_timer;
+    int fine_timer_fd; /* -1: none was needed yet, or the system has none */
     int64_t mem_flush_us;
     bool is_now_fresh;
     struct {

@@ -14,6 +14,7 @@
 #include <sys/sendfile.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <sys/timerfd.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -96,6 +97,16 @@ void os_prefer_cubic(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_TCP, T
 void os_acknowledge_now(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int)); }
 void os_defer_port(int socket_fd) { (void)setsockopt(socket_fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){1}, sizeof(int)); }
 int os_share_port(int socket_fd) { return setsockopt(socket_fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)); }
+
+/* ---- timers ---- */
+
+int os_create_timer(void) { return timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC); }
+
+int os_set_timer(int fd, int64_t after_us)
+{
+    const struct itimerspec once = {.it_value = {.tv_sec = after_us / 1000000, .tv_nsec = after_us % 1000000 * 1000}};
+    return timerfd_settime(fd, 0, &once, NULL);
+}
 
 /* ---- processes ---- */
 

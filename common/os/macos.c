@@ -128,6 +128,16 @@ int os_share_port(int socket_fd)
     return replaced < 0 ? -1 : 0;
 }
 
+/* ---- timers ---- */
+
+int os_create_timer(void) { return fail_as_unsupported(); }
+
+int os_set_timer(int fd, int64_t after_us)
+{
+    (void)fd, (void)after_us;
+    return fail_as_unsupported();
+}
+
 /* ---- processes ---- */
 
 const char *os_program_path(void)

@@ -89,6 +89,12 @@ void os_defer_port(int socket_fd);
 /* Lets a listener bind the port of this socket, which was bound only to reserve it. */
 int os_share_port(int socket_fd);
 
+/* ---- timers ---- */
+
+/* A descriptor that becomes readable some microseconds after os_set_timer(), and stays so until the next such call or a read of 8 bytes. */
+int os_create_timer(void);
+int os_set_timer(int fd, int64_t after_us);
+
 /* ---- processes ---- */
 
 /* What to execute to run this program again. */

@@ -447,6 +447,40 @@ START_TEST(file_commit_read_and_work_complete_later)
 }
 END_TEST
 
+/* More files and directories than the lane has threads. One file has a direct write. In the second case, one cannot be flushed. */
+START_TEST(file_commit_of_many_on_a_slow_disk_misses_no_write_and_no_error)
+{
+    enum { COUNT = 300 };
+    struct place place;
+    struct completion c = {.op = {.done = on_done}};
+    struct env_file *files[COUNT];
+    const char *directories[COUNT];
+    struct env_piece piece = env_piece_buf(buf_copy(SLICE_LITERAL("direct")));
+    int64_t size = 0;
+    place_init(&place);
+    loop_init(&c.loop);
+    c.loop.env->has_slow_disk = true;
+    for (size_t i = 0; i < COUNT; i++) {
+        const char *path = _i == 1 && i == COUNT - 2 ? "/dev/null" : place.file;
+        ck_assert_int_eq(env_open(c.loop.env, path, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE, &files[i]), ERR_OK);
+        directories[i] = place.directory;
+    }
+    env_write_at_commit(c.loop.env, files[COUNT / 2], &piece, 1, 0);
+    env_commit(c.loop.env, &c.op, files, COUNT, directories, COUNT);
+    loop_run(&c.loop);
+    ck_assert_int_eq(c.err, _i == 1 ? ERR_IO : ERR_OK);
+    ck_assert(env_file_size(files[0], &size) == ERR_OK && size == ENV_BLOCK);
+    directories[COUNT - 1] = place.file;
+    env_commit(c.loop.env, &c.op, NULL, 0, directories, COUNT);
+    loop_run(&c.loop);
+    ck_assert(c.err != ERR_OK && c.done == 2);
+    for (size_t i = 0; i < COUNT; i++) env_file_unref(files[i]);
+    buf_unref(piece.buf);
+    io_destroy(c.loop.io);
+    place_deinit(&place);
+}
+END_TEST
+
 #define NAMES_SIZE 128
 
 struct shortage {
@@ -765,6 +799,7 @@ START_TEST(timers_fire_no_earlier_and_turn_ends_run)
 {
     struct ticks ticks = {.turn_end = {.run = on_turn_end}};
     loop_init(&ticks.loop);
+    ticks.loop.env->has_slow_disk = _i == 1;
     env_timer_init(&ticks.timer, on_tick);
     ticks.due_us = env_now_us(ticks.loop.env) + 5000;
     env_timer_set(ticks.loop.env, &ticks.timer, ticks.due_us);
@@ -866,6 +901,7 @@ int main(void)
         TEST(stream_close_of_the_peer_is_a_reset),
         TEST(listener_survives_running_out_of_descriptors),
         TEST(file_commit_read_and_work_complete_later),
+        TEST_LOOP(file_commit_of_many_on_a_slow_disk_misses_no_write_and_no_error, 0, 2),
         TEST(file_commit_waits_for_a_descriptor),
         TEST(file_operations_that_the_loop_does_not_live_to_see_are_dropped),
         TEST(file_calls_that_answer_at_once),
@@ -873,7 +909,7 @@ int main(void)
         TEST_LOOP(file_durable_write_arrives_or_is_dropped, 0, 2),
         TEST_LOOP(file_write_at_commit_is_padded_or_cancelled, 0, 3),
         TEST(file_drop_cache_lets_the_medium_speak),
-        TEST(timers_fire_no_earlier_and_turn_ends_run),
+        TEST_LOOP(timers_fire_no_earlier_and_turn_ends_run, 0, 2),
         TEST(messages_cross_between_two_loops),
         TEST(slow_messages_get_a_turn_each_and_keep_their_order),
     };
