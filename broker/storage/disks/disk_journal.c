@@ -187,8 +187,9 @@ static void write_frame(struct log_dir *dir)
 
 void log_dir_start_frame(struct log_dir *dir)
 {
+    bool awaits_burst = log_dir_awaits_burst(dir);
     if (!may_write_frame(dir) || dir->journal.lacks_space || start_preparing(dir)) return;
-    if (flush_group_waits(&dir->journal.group, dir, &dir->journal.to_write)) return;
+    if (flush_group_waits(&dir->journal.group, dir, &dir->journal.to_write) || awaits_burst) return;
     fill_frame(dir);
     if (!journal_has_news(dir->journal.ring)) return;
     write_frame(dir);

@@ -2,6 +2,7 @@
 #ifndef SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
 #define SKIFF_BROKER_STORAGE_DISKS_DISKS_INTERNAL_H
 
+#include "broker/storage/disks/burst.h"
 #include "broker/storage/disks/disk_speed.h"
 #include "broker/storage/disks/disks.h"
 #include "broker/storage/disks/fill_forecast_internal.h"
@@ -102,6 +103,9 @@ struct log_dir_journal {
     bool has_just_prepared; /* the last write was no frame */
     struct disk_speed speed;
     struct commit_group group;
+    struct bursts bursts;
+    uint32_t burst_in_frame; /* batches of the open burst that are being written */
+    bool was_idle;           /* at the end of the last turn */
 
     struct list journaled;    /* logs whose write-back can wait for the next sweep */
     struct list due;          /* logs that the next rounds write back */
@@ -314,6 +318,8 @@ void disk_log_free_when_over(struct disk_log *log);
 void flush_group_add(struct commit_group *commit, const struct log_dir *dir, uint32_t batches);
 /* Whether the flush of these logs should wait. Call it at the end of each turn in which it could begin. */
 bool flush_group_waits(struct commit_group *commit, struct log_dir *dir, const struct list *logs);
+/* Whether the next frame should wait for the rest of a burst. Call it at the end of each turn, also while a frame is under way. */
+bool log_dir_awaits_burst(struct log_dir *dir);
 void disks_on_group_timer(struct env_timer *timer, int64_t now_us);
 
 /* ---- disk_stall.c ---- */
