@@ -9,9 +9,9 @@ bounds='
 acks-1          50     60    35
 acks-all        50     95    80
 commit          50     95    80
-transaction     15    140   115
-small         1500    500   250
-large        10000    200   120
+transaction     60    320   295
+small         1500    250    80
+large        10000    150    80
 '
 
 reason=$("$tools/slow-disk" desktop "$work/trial" -- true 2>&1)
