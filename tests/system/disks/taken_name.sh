@@ -9,9 +9,10 @@ write() { seq -f "$1-%g" 100 | kcat -q -b "$bootstrap" -P -t "$1" "${@:2}"; } # 
 data=$work/cluster/0/data
 
 start_cluster 1
-for topic in orders Orders; do must "topic $topic" "$tools/admin" "$bootstrap" create "$topic" 1 1; done
+must "topic orders" "$tools/admin" "$bootstrap" create orders 1 1
 must "the first takes records" write orders
 must "its directory gets the name of the second, too" ln -sT orders-0 "$data/Orders-0"
+must "topic Orders" "$tools/admin" "$bootstrap" create Orders 1 1
 check "the second takes none" eval '! write Orders -X message.timeout.ms=1000'
 check "the log says why" await 10 shows 'Orders-0 exists already, and does not belong to this topic' node_log 0
 cluster stop 0
