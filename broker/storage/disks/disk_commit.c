@@ -9,6 +9,7 @@
 
 /* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
 #define RESERVE_OPENS_SHARE 64
+#define RECOVERED_FILES_SHARE 2 /* the part that journaled logs may have later */
 /* Each log with files costs blocks, and time at each start and stop. So a directory with more logs leaves the further ones blank. */
 #define AHEAD_LOGS_MAX     1000
 #define AHEAD_LOGS_A_ROUND 128
@@ -123,6 +124,19 @@ static void join_round(struct disk_log *log, struct file_set *set)
     disk_log_enter_flush(log, &log->dir->flushing);
 }
 
+/* After a crash all logs may ask for a flush at once, and their files are not open. Those that find no room wait for the next round. */
+static void fill_round(struct log_dir *dir, struct file_set *set)
+{
+    size_t opened = 0, opened_max = dir->disks->options.open_files_max / RECOVERED_FILES_SHARE / dir->disks->dir_count;
+    LIST_FOR_EACH (&dir->to_flush, node) {
+        struct disk_log *log = disk_log_to_sync(node);
+        uint32_t opens = plog_flush_opens(log->log);
+        if (opens > 0 && opened > opened_max && !list_is_empty(&dir->flushing)) continue;
+        opened += opens;
+        join_round(log, set);
+    }
+}
+
 void log_dir_start_commit(struct log_dir *dir)
 {
     if (!dir->is_committing) create_logs_ahead(dir);
@@ -130,7 +144,7 @@ void log_dir_start_commit(struct log_dir *dir)
     if (list_is_empty(&dir->to_flush) && list_is_empty(&dir->journal.due)) return;
     struct file_set set;
     file_set_init(&set);
-    while (!list_is_empty(&dir->to_flush)) join_round(disk_log_to_sync(list_first(&dir->to_flush)), &set);
+    fill_round(dir, &set);
     log_dir_begin_due_write_backs(dir, &set);
     if (!list_is_empty(&dir->flushing) || !list_is_empty(&dir->journal.writing_back)) {
         dir->is_committing = true;

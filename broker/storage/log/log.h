@@ -356,6 +356,8 @@ NODISCARD enum err plog_save(struct plog *log, struct file_set *set);
 
 /* The bytes of batches that a flush through the journal would put there. 0: there is nothing to do, or it takes plog_flush_begin(). */
 size_t plog_journal_bytes(const struct plog *log);
+/* How many descriptors the next flush takes for files that an earlier process has left unflushed. */
+uint32_t plog_flush_opens(const struct plog *log);
 /* Those that were appended since the last flush began. */
 uint32_t plog_unflushed_batches(const struct plog *log);
 /* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */

@@ -66,6 +66,14 @@ bool plog_may_flush(const struct plog *log)
 }
 
 int64_t plog_unflushed_bytes(const struct plog *log) { return log->direct.unflushed_bytes; }
+
+uint32_t plog_flush_opens(const struct plog *log)
+{
+    uint32_t count = log->is_metadata_dirty;
+    for (uint32_t i = log->settled_count; i < log->segment_count; i++) count += log->segments[i]->is_only_scanned;
+    return count;
+}
+
 uint32_t plog_unflushed_batches(const struct plog *log) { return log->unflushed_batches; }
 
 void plog_enter_flush(struct plog *log, struct plog_flush *flush)

@@ -4,6 +4,8 @@
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 count_records() { timeout 60 kcat -q -b "$bootstrap" -C -e -t many -X fetch.wait.max.ms=10 -f '\n' | wc -l; }
+# After a crash, records can be read once their log is flushed again.
+has_records() { [[ $(count_records) == "$1" ]]; } # COUNT
 has_no_padding() { [[ -z $(find "$work/cluster/0/data" -path '*/many-*/*.log' -size 4096c) ]]; }
 produce_rounds() {
   local _
@@ -18,6 +20,16 @@ check "idle logs lose their padding" await 60 has_no_padding
 same "all records can be read" 24000 "$(count_records)"
 cluster kill 0
 must "the node starts again" cluster restart 0 --wait
-same "and all can be read again" 24000 "$(count_records)"
+check "and all can be read again" await 60 has_records 24000
 check "no directory went offline" lacks 'taking it offline' node_log 0
+
+# Without a checkpoint, the next start must flush every log.
+cluster stop 0
+sed -i '/^log.flush.direct.min.bytes=/d; s/^\(replica.high.watermark.checkpoint.interval.ms\)=.*/\1=3600000/' "$work/cluster/0/server.properties"
+must "the node starts with rare checkpoints" cluster restart 0 --wait
+must "each partition takes more records" produce_rounds
+cluster kill 0
+must "the node starts after a crash before the checkpoint" cluster restart 0 --wait
+check "and has all records" await 60 has_records 48000
+check "still no directory went offline" lacks 'taking it offline' node_log 0
 ((failures == 0))
