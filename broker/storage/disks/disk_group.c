@@ -41,11 +41,13 @@ bool flush_group_waits(struct commit_group *commit, struct log_dir *dir, const s
 bool log_dir_awaits_burst(struct log_dir *dir)
 {
     struct log_dir_journal *journal = &dir->journal;
-    struct list_node *first = list_first(&journal->to_write);
+    bool has_batches = !list_is_empty(&journal->to_write);
     int64_t now_us = env_now_us(dir->env);
-    if (first && journal->was_idle && log_dir_is_slow(dir))
-        burst_begin(&journal->bursts, map_hash(0, MAP_KEY(&disk_log_to_sync(first)->target)), journal->speed.flush_us, now_us);
-    journal->was_idle = !first && !journal->is_writing;
+    if (has_batches && journal->was_idle && log_dir_is_slow(dir)) {
+        const struct disk_log *first = disk_log_to_sync(list_first(&journal->to_write));
+        burst_begin(&journal->bursts, map_hash(0, MAP_KEY(&first->target)), journal->speed.flush_us, now_us);
+    }
+    journal->was_idle = !has_batches && !journal->is_writing;
     if (!burst_is_open(&journal->bursts, now_us)) return false;
     uint32_t queued = count_unflushed_batches(&journal->to_write);
     if (journal->is_writing) {
@@ -53,7 +55,7 @@ bool log_dir_awaits_burst(struct log_dir *dir)
         return false;
     }
     journal->burst_in_frame = queued;
-    if (!first || !burst_count(&journal->bursts, queued)) return false;
+    if (!has_batches || !burst_count(&journal->bursts, queued)) return false;
     env_mark(dir->env, "a frame waited for the rest of a burst");
     end_group_wait_at(dir, journal->bursts.until_us);
     return true;

@@ -899,9 +899,9 @@ int main(void)
         TEST(stream_resets_when_a_file_is_shorter_than_promised),
         TEST(stream_refused_is_told_exactly),
         TEST(stream_close_of_the_peer_is_a_reset),
-        TEST(listener_survives_running_out_of_descriptors),
-        TEST(file_commit_read_and_work_complete_later),
         TEST_LOOP(file_commit_of_many_on_a_slow_disk_misses_no_write_and_no_error, 0, 2),
+        TEST(listener_survives_running_out_of_descriptors), /* without a fork, the later tests keep its limit */
+        TEST(file_commit_read_and_work_complete_later),
         TEST(file_commit_waits_for_a_descriptor),
         TEST(file_operations_that_the_loop_does_not_live_to_see_are_dropped),
         TEST(file_calls_that_answer_at_once),
