@@ -98,7 +98,9 @@ struct buf *tier_edit_manifest(const Skiff__TierManifest *manifest, const struct
     next.segments = mem_calloc(manifest->n_segments + 1, sizeof(void *));
     next.epochs = mem_calloc(manifest->n_epochs + added_epochs + 1, sizeof(void *));
     edit_tier_segments(manifest, edit->segment, &next, &rest);
-    edit_tier_epochs(manifest, edit->epochs, &next, room);
+    /* The last epoch counts up to the manifest's end. A rebuilt manifest has none, and must not get one from an earlier segment. */
+    bool is_last = (edit->segment && edit->segment->end >= next.end) || MUTANT("earlier_segment_names_last_epoch");
+    edit_tier_epochs(manifest, is_last ? edit->epochs : NULL, &next, room);
     struct buf *encoded = tier_encode(&next.base);
     mem_free(next.segments);
     mem_free(next.epochs);

@@ -127,6 +127,22 @@ START_TEST(a_manifest_keeps_the_epochs_from_its_start_on)
 }
 END_TEST
 
+/* A leader that finds another epoch at the store's end than in its log gives that log up. */
+START_TEST(a_rebuilt_manifest_takes_no_epoch_from_a_segment_that_is_copied_again)
+{
+    Skiff__TierSegment early = segment_of_range(0, 10, 1), late = segment_of_range(10, 20, 2), *segments[] = {&early, &late};
+    Skiff__TierSegment again = segment_of_range(0, 10, 3);
+    Skiff__TierManifest rebuilt = SKIFF__TIER_MANIFEST__INIT;
+    struct epoch_cache epochs = {0};
+    struct arena arena;
+    rebuilt.end = 20, rebuilt.segments = segments, rebuilt.n_segments = 2;
+    (void)epoch_cache_assign(&epochs, 6, 0);
+    ck_assert_int_eq(tier_epoch_at(edited(&rebuilt, (struct tier_edit){0, 10, &again, &epochs}, &arena), 19), -1);
+    epoch_cache_deinit(&epochs);
+    arena_deinit(&arena);
+}
+END_TEST
+
 START_TEST(o_whole_a_sweep_spares_what_is_named_and_what_later_leaders_wrote)
 {
     static const struct tier_object others[] = {{{0, 4, 8}, TIER_LOG},      {{7, 4, 9}, TIER_MANIFEST}, {{6, 4, 2}, TIER_MANIFEST},
@@ -301,6 +317,7 @@ int main(void)
         TEST(a_key_is_read_back_and_a_strangers_is_not),
         TEST_LOOP(o_whole_each_offset_belongs_to_its_newest_copy, 0, 30),
         TEST(a_manifest_keeps_the_epochs_from_its_start_on),
+        TEST(a_rebuilt_manifest_takes_no_epoch_from_a_segment_that_is_copied_again),
         TEST(o_whole_a_sweep_spares_what_is_named_and_what_later_leaders_wrote),
         TEST(o_whole_only_the_leader_of_the_current_epoch_commits),
         TEST(a_late_or_senseless_request_takes_nothing_back),
