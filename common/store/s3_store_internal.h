@@ -17,7 +17,7 @@ struct s3_store {
     _Atomic enum s3_conditions conditions;
     _Atomic enum s3_conditions probed; /* the form in which it was sent a false condition; at first none */
     _Atomic uint32_t upload_count;
-    _Atomic bool ignores_conditions;   /* it has taken that */
+    _Atomic bool ignores_conditions; /* it has taken that */
 };
 
 /* ---- store_s3.c ---- */

@@ -4,7 +4,7 @@
  * replicas give way to others meanwhile, and return when that same flush has succeeded. */
 #include "broker/storage/disks/disks_internal.h"
 
-#define STALL_REMINDER_US 1000000
+#define STALL_REMINDER_US    1000000
 #define SLOWEST_BYTES_PER_US 10
 
 bool log_dir_is_stalled(const struct log_dir *dir) { return dir->is_online && dir->stall_count > 0; }

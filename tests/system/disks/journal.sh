@@ -11,7 +11,7 @@ count=0
 
 produce() { seq $((count + 1)) $((count + $1)) | kcat -q -b "$bootstrap" -P -t kept -p 0 -X acks=all && count=$((count + $1)); }
 has_all() { cmp <(seq "$count") <(kcat -q -b "$bootstrap" -C -e -t kept -p 0 -X fetch.wait.max.ms=10); }
-# The first flush after a start commits the file.
+# The first flush after a start commits the file, unless the disk is so slow that the file was committed ahead.
 fill_journal() { produce 1 && flushed=$(stat -c %s "$segment") && produce 100; }
 # A deletion is followed by checkpoints, and with them by a sweep.
 cause_sweep() { "$tools/admin" "$bootstrap" create passing 1 1 && "$tools/admin" "$bootstrap" delete passing; }
@@ -30,7 +30,7 @@ must "the node is killed" cluster kill 0
 lost=$(($(stat -c %s "$segment") - flushed))
 truncate -s "$flushed" "$segment"
 must "the file has lost all that was not flushed; the node starts" cluster restart 0 --wait
-check "it says what it took from the journal" shows "the journal had $lost bytes of records, of which the logs lacked $lost\$" node_log 0
+check "it says what it took from the journal" shows "the journal had [0-9]* bytes of records, of which the logs lacked $lost\$" node_log 0
 check "every record is there" has_all
 
 must "more are acknowledged" fill_journal

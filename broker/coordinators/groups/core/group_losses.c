@@ -9,7 +9,7 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 
-#define LOWER_AGAIN_MS 100
+#define LOWER_AGAIN_MS           100
 #define FETCH_VERSION_WITH_EPOCH 5
 
 bool find_topic_with_losses(const struct group_shard *shard, struct slice name, struct known_topic *topic)
