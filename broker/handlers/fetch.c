@@ -292,6 +292,7 @@ static void take_fetch_positions(struct fetch_call *f, const struct fetch_reques
                                         .offset = from->fetch_offset,
                                         .last_fetched_epoch = from->last_fetched_epoch,
                                         .log_start = from->log_start_offset,
+                                        .kept_offsets = from->skiff_kept_offsets,
                                         .bytes_max = from->partition_max_bytes};
         }
     }

@@ -123,6 +123,7 @@ static void begin_deletion(struct replica_delete_records *request)
     if (!replica_tier_raise_start(replica, request->offset) && plog_advance_start(replica_use_log(replica), request->offset))
         replica_feed_log(replica, PARTITION_TRIMMED, plog_start(replica->log));
     if (replica->durable_start < request->offset) disk_log_want_durable_start(replica->disk);
+    replica_fetch_wake(replica); /* If only missing segments were deleted, the start has not moved, but the followers must know. */
     list_push_back(&admin_part(replica)->deletions, &request->node);
     env_timer_set(m->env, &request->timer, saturating_add_i64(env_now_us(m->env), max_i64(request->timeout_ms, 0) * 1000));
     check_one(request);

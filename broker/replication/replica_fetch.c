@@ -210,9 +210,15 @@ static struct plog_read read_of(const struct replica_fetch *request, const struc
     };
 }
 
+/* Where a follower's log should start, which is below the leader's start if segments are missing there. */
+static int64_t wanted_start(const struct fetch_result *result)
+{
+    return result->missing_from >= 0 ? result->missing_from : result->log_start_offset;
+}
+
 static bool is_news(const struct fetch_entry *entry, const struct fetch_result *result)
 {
-    return entry->sent_watermark != result->high_watermark || entry->sent_log_start != result->log_start_offset;
+    return entry->sent_watermark != result->high_watermark || entry->sent_log_start != wanted_start(result);
 }
 
 /* ---- is there enough? ---- */
@@ -535,7 +541,7 @@ static bool commit_draft(struct draft *draft, bool is_full)
         /* A follower that must cut its log ignores the offsets in the answer, so they must be sent again. */
         bool is_taken = !draft->result.is_diverging;
         entry->sent_watermark = is_taken ? draft->result.high_watermark : -1;
-        entry->sent_log_start = is_taken ? draft->result.log_start_offset : -1;
+        entry->sent_log_start = is_taken ? wanted_start(&draft->result) : -1;
     }
     return is_included;
 }
@@ -609,6 +615,7 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .broker_epoch = request->replica_epoch,
                        .offset = position->offset,
                        .log_start = position->log_start,
+                       .kept_offsets = position->kept_offsets,
                        .is_full = is_without_space(request, position),
                        .is_matching = !find_divergence(request, replica, position, &unused)},
     };

@@ -235,12 +235,14 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
     int32_t bytes_max = replica->manager->options.fetch_partition_bytes;
     if (throttle) bytes_max = rate_limit_cut(throttle, bytes_max);
     ASSERT(partition_can_fetch(p));
+    struct told_start start = replica_missing_told_start(replica, replica_tier_told_start(replica, fetcher_part(replica)->leader_start));
     *out = (struct fetch_request_partitions){
         .partition = replica->target.partition,
         .current_leader_epoch = p->leader_epoch,
         .fetch_offset = p->log_end,
         .last_fetched_epoch = plog_last_epoch(replica->log),
-        .log_start_offset = replica_missing_told_start(replica, replica_tier_told_start(replica, fetcher_part(replica)->leader_start)),
+        .log_start_offset = start.offset,
+        .skiff_kept_offsets = start.kept_offsets,
         .partition_max_bytes = takes_no_records(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
@@ -383,12 +385,10 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
         return;
     }
     /* Our log has nothing in common with what the leader still has. The cut cannot end at the leader's start: that may lie within a batch,
-     * which can only be the first one of a log. But a replica that may be elected shares what the object store has, which ends with a whole
-     * batch. It only truncates, because starting over would have to wait for the store. */
-    const struct image_tier *stored = replica_tier_state(replica);
-    bool shares_store = stored->is_on && target == leader_start && target == stored->end && stored->start < target &&
-                        target <= p->high_watermark && partition_is_vouched_for(p);
-    if (target <= leader_start && !shares_store) {
+     * which can only be the first one of a log. But a replica that may be elected has all committed batches, so one of them ends there.
+     * It only truncates: a crash while it starts over would leave it with an earlier end, and it would use committed offsets again. */
+    bool keeps_end = target == leader_start && partition_is_vouched_for(p) && !MUTANT("electable_replica_starts_over");
+    if (target <= leader_start && !keeps_end) {
         start_over(replica, leader_start);
         return;
     }

@@ -276,8 +276,12 @@ void replica_missing_on_assignment(const struct replica *replica);
 NODISCARD bool replica_may_drop_missing(const struct replica *replica);
 /* To be called when a follower has started over. It then lacks what its leader lacks. */
 void replica_missing_on_restart(const struct replica *replica);
+struct told_start {
+    int64_t offset;
+    int64_t kept_offsets; /* how many below it are still here. DeleteRecords must wait for them. */
+};
 /* To be called for each fetch: the log start that it names in place of `start`. */
-int64_t replica_missing_told_start(const struct replica *replica, int64_t start);
+struct told_start replica_missing_told_start(const struct replica *replica, int64_t start);
 enum start_answer { START_KEPT, START_ASK_AGAIN, START_OVER };
 /* To be called with each answer that shows that the leader has this follower's history. */
 NODISCARD enum start_answer replica_on_leader_start(const struct replica *replica, int64_t missing_from, int64_t leader_start);

@@ -326,7 +326,7 @@ const struct replica *replica_create(struct replica_manager *m, const struct ima
     replica->traffic = topic_traffic_ref(&m->counters, topic->id, topic->name);
     attach_log(replica, topic);
     const struct plog *log = replica->log;
-    replica->durable_start = plog_start(log);
+    replica->durable_start = plog_recorded_start(log);
     partition_init(&replica->partition, &m->set->settings, topic->id, partition, plog_start(log), plog_end(log), plog_flushed_end(log),
                    max_i64(disk_log_high_watermark(replica->disk), plog_committed_end(log)));
     replica_table_add(m->table, replica);

@@ -71,15 +71,16 @@ void replica_missing_on_restart(const struct replica *replica)
 
 /* No leader takes a follower into the ISR whose start is below its own. Where segments are missing, the name of the first file makes the
  * start durable, not the checkpoint. */
-int64_t replica_missing_told_start(const struct replica *replica, int64_t start)
+struct told_start replica_missing_told_start(const struct replica *replica, int64_t start)
 {
     struct missing_part *part = missing_part(replica);
     int64_t from = 0, end = 0;
     part->is_only_looking = !part->has_tried_isr && replica_missing_from(replica) >= 0 && !partition_is_vouched_for(&replica->partition);
     part->has_tried_isr = !part->is_only_looking;
-    if (part->is_only_looking) return -1;
+    if (part->is_only_looking) return (struct told_start){.offset = -1};
     if (replica_missing_from(replica) >= 0) start = max_i64(start, replica->partition.log_start);
-    return find_what_leader_lacks(replica, &from, &end) && start >= part->from ? max_i64(start, end) : start;
+    int64_t told = find_what_leader_lacks(replica, &from, &end) && start >= part->from ? max_i64(start, end) : start;
+    return (struct told_start){.offset = told, .kept_offsets = told - start};
 }
 
 /* ---- this follower lacks segments ---- */
@@ -90,7 +91,10 @@ enum start_answer replica_on_leader_start(const struct replica *replica, int64_t
     struct missing_part *part = missing_part(replica);
     bool was_only_looking = part->is_only_looking;
     part->is_only_looking = false;
-    if (replica_missing_from(replica) >= 0 && missing_from < 0 && leader_start >= p->log_start) plog_accept_start(replica_use_log(replica));
+    if (replica_missing_from(replica) >= 0 && missing_from < 0 && leader_start >= p->log_start) {
+        plog_accept_start(replica_use_log(replica));
+        disk_log_want_durable_start(replica->disk);
+    }
     if (!was_only_looking) return missing_from >= 0 ? START_ASK_AGAIN : START_KEPT;
     part->has_tried_isr = true;
     if (leader_start >= p->log_start || partition_is_vouched_for(p) || disk_log_is_truncating(replica->disk)) return START_ASK_AGAIN;

@@ -39,6 +39,7 @@ struct fetch_position {
     int64_t offset;
     int32_t last_fetched_epoch; /* -1: no divergence check */
     int64_t log_start;          /* of the follower's log; -1 for consumers */
+    int64_t kept_offsets;       /* how many offsets below `log_start` the follower keeps, because the leader lacks them */
     int32_t bytes_max;
 };
 

@@ -154,7 +154,8 @@ int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
     int64_t low = own_start;
     for (size_t i = 0; i < p->replica_count; i++) {
         const struct partition_replica *replica = &p->replicas[i];
-        if (i != p->local && (replica->is_eligible || replica->is_electable)) low = min_i64(low, replica->log_start);
+        int64_t kept = MUTANT("deletion_overlooks_kept_offsets") ? 0 : replica->kept_offsets;
+        if (i != p->local && (replica->is_eligible || replica->is_electable)) low = min_i64(low, replica->log_start - kept);
     }
     return low;
 }
@@ -401,6 +402,7 @@ static void forget_progress(struct partition *p, int64_t now_us)
         replica->caught_up_us = replica->fetched_us = now_us;
         replica->leader_end_then = INT64_MAX;
         replica->log_start = -1;
+        replica->kept_offsets = 0;
     }
 }
 
@@ -669,6 +671,7 @@ static void note_partition_progress(struct partition *p, struct partition_replic
     replica->fetched_us = event->now_us;
     replica->leader_end_then = p->log_end;
     replica->log_start = event->fetched_by.log_start;
+    replica->kept_offsets = max_i64(min_i64(event->fetched_by.kept_offsets, replica->log_start), 0);
 }
 
 static void on_fetched_by(struct partition *p, const struct partition_event *event, struct partition_actions *actions)

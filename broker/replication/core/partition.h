@@ -73,6 +73,7 @@ struct partition_replica {
     int64_t fetched_us;      /* when the fetch came ... */
     int64_t leader_end_then; /* ... and where the leader's log ended then */
     int64_t log_start;       /* the replica's log starts here, durably; -1 before the first fetch */
+    int64_t kept_offsets;    /* Q-MISSING: it still has so many offsets below that */
 };
 
 /* When leader acks are safe in this cluster. */
@@ -190,6 +191,7 @@ struct partition_event {
             int64_t broker_epoch;
             int64_t offset;
             int64_t log_start; /* the follower's log starts here, durably; -1: the request does not say */
+            int64_t kept_offsets; /* Q-MISSING: it still has so many offsets below that */
             bool is_full;      /* the follower's log directory takes no records */
             bool is_matching;  /* the leader's log holds the follower's last epoch up to `offset` (Q-MATCH) */
         } fetched_by;

@@ -263,6 +263,35 @@ START_TEST(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_ref
 }
 END_TEST
 
+/* The leader has deleted all that was committed, and node 0 has one more record. Power fails in operation `_i` of removing that. */
+START_TEST(q_lost_an_electable_follower_keeps_its_end_through_a_power_cut_while_it_truncates)
+{
+    begin("num.shards=1\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=0");
+    produce_segments(4);
+    sim_run_for(f->sim, 6L * SIM_SECOND);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    fixture_fill(f, TOPIC, 1, 1, fixture_batch("uncommitted"));
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    fixture_connect_to(f, 1);
+    set_topic("retention.ms", "1");
+    AWAIT(replica_on(1).log_start == 4);
+    sim_node_start(host_of(0));
+    while (replica_on(0).log_end != 4) ck_assert(sim_step(f->sim));
+    sim_disk_crash_at(host_of(0), sim_disk_operations(host_of(0)) + 1 + (uint64_t)_i);
+    sim_run_for(f->sim, SIM_SECOND);
+    if (sim_node_is_running(host_of(0))) sim_node_crash(host_of(0), SIM_CRASH_POWER);
+    sim_disk_crash_at(host_of(0), 0);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(0));
+    AWAIT(replica_on(0).log_end > 0);
+    ck_assert_int_ge(replica_on(0).log_end, 4);
+    fixture_end(f);
+}
+END_TEST
+
 static void remove_log_directory(struct fixture_node *node)
 {
     struct removal removal = {node->host.env, "/data/kept-0", ""};
@@ -433,6 +462,28 @@ START_TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment)
     fixture_fill(f, TOPIC, -1, 1, fixture_batch("later"));
     sim_run_for(f->sim, 10L * SIM_SECOND);
     ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(1).log_start == 0 && asides_on(1) == 0);
+    fixture_end(f);
+}
+END_TEST
+
+/* The follower cannot take over, so it goes on keeping the segment. With `_i` the leader loses power after its answer. */
+START_TEST(q_trim_a_deletion_of_missing_segments_is_answered_when_no_replica_has_them)
+{
+    let_node_without_oldest_segment_lead(WITHOUT_REFUSALS, "2");
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(0).isr_count == 2);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    fixture_connect(f);
+    fixture_delete_records(f, TOPIC, 1);
+    ck_assert_int_eq(replica_on(1).log_start, 1);
+    if (_i) {
+        sim_node_crash(host_of(0), SIM_CRASH_POWER);
+        sim_node_crash(host_of(1), SIM_CRASH_POWER);
+        sim_node_start(host_of(1));
+        sim_node_start(host_of(0));
+    }
+    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
+    ck_assert(replica_on(0).log_start == 1 && replica_on(1).log_start == 1);
     fixture_end(f);
 }
 END_TEST
@@ -672,9 +723,11 @@ int main(void)
         TEST(d_claim_a_log_with_a_start_and_no_segment_is_damaged),
         TEST(q_aside_a_refill_with_another_history_removes_nothing),
         TEST_LOOP(q_aside_a_stray_log_raises_the_alert_if_it_may_be_the_last_copy, 0, 2),
+        TEST_LOOP(q_lost_an_electable_follower_keeps_its_end_through_a_power_cut_while_it_truncates, 0, 16),
         TEST(q_missing_a_refill_without_the_oldest_segments_removes_nothing),
         TEST_LOOP(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader, 0, 4),
         TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment),
+        TEST_LOOP(q_trim_a_deletion_of_missing_segments_is_answered_when_no_replica_has_them, 0, 2),
         TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside),
         TEST(q_missing_is_not_forgotten_with_meta_properties),
         TEST_LOOP(q_missing_passes_on_to_a_follower_that_copies_such_a_log, 0, 2),
