@@ -47,7 +47,7 @@ START_TEST(it_writes_the_bytes_of_protobuf_c)
 {
     struct prng prng;
     prng_init(&prng, 1);
-    ck_assert_msg(skiff__partition_state__descriptor.n_fields == 12 && skiff__partition_record__descriptor.n_fields == 4 &&
+    ck_assert_msg(skiff__partition_state__descriptor.n_fields == 14 && skiff__partition_record__descriptor.n_fields == 4 &&
                       skiff__partition_change_record__descriptor.n_fields == 4,
                   "partition_codec.c and this test must get the new field");
     for (int round = 0; round < ROUNDS; round++) {
