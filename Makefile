@@ -193,9 +193,9 @@ $(call folder, broker/cli/dashboard,                  system cold,  broker/http 
 $(call folder, broker/cli/backup,                     system cold,  broker/storage/tier broker/cli/command)
 $(call folder, broker/cli/offline,                    system cold,  broker/process broker/cli/command)
 $(call folder, broker/cli/migrate,                    system cold,  broker/cli/offline)
-$(call folder, broker/cli/console,                    system small, broker/cli/offline broker/cli/schemas)
+$(call folder, broker/cli/records,                    system small, broker/cli/offline broker/cli/schemas)
 $(call folder, broker/cli/verify/core,                pure,         common)
-$(call folder, broker/cli/verify,                     system cold,  broker/cli/console broker/cli/verify/core)
+$(call folder, broker/cli/verify,                     system cold,  broker/cli/records broker/cli/verify/core)
 $(call folder, broker/cli,                            system cold,  $(filter broker/cli/%,$(FOLDERS)))
 $(call folder, broker,                                system,       broker/cli)
 

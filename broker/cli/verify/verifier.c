@@ -1,7 +1,7 @@
 #include "broker/cli/verify/verifier.h"
 
-#include "broker/cli/console/java_login.h"
-#include "broker/cli/console/java_settings.h"
+#include "broker/cli/records/java_login.h"
+#include "broker/cli/records/java_settings.h"
 #include "common/array.h"
 #include "common/str.h"
 

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_VERIFY_VERIFIER_H
 #define SKIFF_BROKER_CLI_VERIFY_VERIFIER_H
 
-#include "broker/cli/console/console.h"
+#include "broker/cli/records/console.h"
 #include "broker/cli/verify/core/judge.h"
 
 #include <pthread.h>

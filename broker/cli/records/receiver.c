@@ -1,0 +1,357 @@
+#include "broker/cli/records/receiver.h"
+
+#include "broker/cli/command/progress.h"
+#include "broker/cli/records/java_settings.h"
+#include "common/array.h"
+#include "common/checked.h"
+#include "common/config/setting.h"
+#include "common/str.h"
+#include "common/writer.h"
+
+#include <signal.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LOOK_TIMEOUT_MS    2000
+#define SEEK_TIMEOUT_MS    30000
+#define RESOLVE_TIMEOUT_MS 500
+#define LOOK_PERIOD_US     5000000
+#define WAITING_PERIOD_US  300000 /* between looks while there is nothing to read */
+#define OWN_GROUP_AFTER_US 1000000
+#define SERVE_PERIOD_US    20000
+#define CLOSE_TIMEOUT_S    10
+#define NAME_SLIP_MAX      2
+
+struct received_topic {
+    struct received_topic *next;
+    rd_kafka_topic_t *handle; /* the scout's */
+    int32_t partition_count;
+};
+
+static void fail_receiver(struct receiver *receiver, const char *what, const char *why)
+{
+    cli_note(receiver->console->command, "%s: %s", what, why);
+    receiver->console->is_broken = true;
+}
+
+/* ---- which topics ---- */
+
+/* POSIX lacks Java's \d and (?: ). Before Kafka 2.0 a comma meant "or"; no topic has one in its name. */
+static bool compile_topic_pattern(struct receiver *receiver)
+{
+    struct writer posix = {0};
+    bool is_in_class = false, is_in_count = false;
+    for (const char *at = receiver->pattern; *at; at++) {
+        struct slice piece = slice_make(at, *at == '\\' && at[1] ? 2 : 1);
+        if (*at == '[' || *at == ']') is_in_class = *at == '[';
+        if (*at == '{' || *at == '}') is_in_count = *at == '{';
+        if (*at == ',' && !is_in_count) piece = SLICE_LITERAL("|");
+        at += strncmp(at, "(?:", 3) == 0 ? 2 : piece.n - 1;
+        if (slice_equal_str(piece, "\\d")) piece = slice_str(is_in_class ? "0-9" : "[0-9]");
+        if (slice_equal_str(piece, "\\w") && is_in_class) piece = SLICE_LITERAL("[:alnum:]_");
+        if (slice_equal_str(piece, "\\-") && is_in_class) piece = SLICE_LITERAL(",--"); /* a range: musl has no [.-.] */
+        writer_bytes(&posix, piece);
+    }
+    int error = regcomp(&receiver->expression, CONSOLE_TEXT(receiver->console, "^(%.*s)$", SLICE_ARG(writer_slice(&posix))),
+                        REG_EXTENDED | REG_NOSUB);
+    writer_deinit(&posix);
+    if (!error) return true;
+    char why[CONSOLE_ERROR_MAX];
+    (void)regerror(error, &receiver->expression, why, sizeof why);
+    cli_note(receiver->console->command, "'%s' is not a POSIX regular expression such as 'orders.*|users': %s", receiver->pattern, why);
+    return false;
+}
+
+static bool is_topic_wanted(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
+{
+    if (told->err || told->partition_cnt <= receiver->partition) return false;
+    if (receiver->topic) return strcmp(told->topic, receiver->topic) == 0;
+    bool is_internal = strcmp(told->topic, "__consumer_offsets") == 0 || strcmp(told->topic, "__transaction_state") == 0 ||
+                       strcmp(told->topic, "__share_group_state") == 0;
+    if (is_internal && pairs_flag(&receiver->console->settings, "exclude.internal.topics", true)) return false;
+    return regexec(&receiver->expression, told->topic, 0, NULL, 0) == (receiver->is_negated ? REG_NOMATCH : 0);
+}
+
+static void tell_missing_topic(const struct receiver *receiver, const rd_kafka_metadata_t *metadata)
+{
+    const struct cli_command *command = receiver->console->command;
+    const rd_kafka_metadata_topic_t *nearest = NULL;
+    unsigned least = NAME_SLIP_MAX + 1;
+    if (!receiver->topic) {
+        cli_note(command, receiver->is_negated ? "there is no topic besides %s; waiting for one" : "no topic matches %s; waiting for one",
+                 receiver->pattern);
+        return;
+    }
+    for (int i = 0; i < metadata->topic_cnt; i++) {
+        unsigned distance = str_distance(slice_str(receiver->topic), slice_str(metadata->topics[i].topic));
+        if (distance < least) least = distance, nearest = &metadata->topics[i];
+    }
+    if (!nearest)
+        cli_note(command, "topic %s is not there; waiting for it", receiver->topic);
+    else if (least)
+        cli_note(command, "topic %s is not there (did you mean %s?); waiting for it", receiver->topic, nearest->topic);
+    else
+        cli_note(command, "topic %s has the partitions 0 to %d; waiting for partition %lld", receiver->topic, nearest->partition_cnt - 1,
+                 (long long)receiver->partition);
+}
+
+/* ---- the scout ---- */
+
+static bool is_read_by_scout(const struct receiver *receiver, int32_t partition)
+{
+    return !receiver->group && (receiver->partition == RECEIVER_ALL_PARTITIONS || receiver->partition == partition);
+}
+
+static struct received_topic *find_or_add_received(struct receiver *receiver, const char *name)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    for (struct received_topic *topic = receiver->topics; topic; topic = topic->next)
+        if (strcmp(rd->topic_name(topic->handle), name) == 0) return topic;
+    struct received_topic *topic = arena_alloc(&receiver->console->arena, sizeof *topic);
+    *topic = (struct received_topic){.next = receiver->topics, .handle = rd->topic_new(receiver->scout, name, NULL)};
+    if (!topic->handle) return NULL;
+    receiver->is_subscribed = false;
+    return receiver->topics = topic;
+}
+
+/* librdkafka finds the beginning and the end itself, but half a second late unless the partition has reached its broker's thread. The
+ * two constants also are the timestamps with which ListOffsets asks for them. They stay where no leader answers. */
+static void resolve_first_offsets(struct receiver *receiver, rd_kafka_topic_partition_list_t *list, int64_t offset)
+{
+    if (offset >= 0 || list->cnt == 0) return;
+    (void)receiver->console->rd.offsets_for_times(receiver->scout, list, RESOLVE_TIMEOUT_MS);
+    for (int i = 0; i < list->cnt; i++)
+        if (list->elems[i].err || list->elems[i].offset < 0) list->elems[i].offset = offset;
+}
+
+/* Moves the partitions without an offset to their first record since from_ms. */
+static void seek_by_duration(struct receiver *receiver, rd_kafka_topic_partition_list_t *list)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    rd_kafka_topic_partition_list_t *times = rd->topic_partition_list_new(list->cnt);
+    for (int i = 0; i < list->cnt; i++)
+        rd->topic_partition_list_add(times, list->elems[i].topic, list->elems[i].partition)->offset = receiver->from_ms;
+    bool is_answered = list->cnt > 0 && !rd->offsets_for_times(receiver->scout, times, SEEK_TIMEOUT_MS);
+    for (int i = 0; i < list->cnt; i++)
+        if (list->elems[i].offset < 0)
+            list->elems[i].offset = is_answered && !times->elems[i].err ? times->elems[i].offset : RD_KAFKA_OFFSET_BEGINNING;
+    rd->topic_partition_list_destroy(times);
+}
+
+/* All records of a partition that has appeared since the start are new, so it is read from its beginning. */
+static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    struct received_topic *topic = find_or_add_received(receiver, told->topic);
+    int64_t offset = receiver->has_looked && receiver->offset < 0 ? RD_KAFKA_OFFSET_BEGINNING : receiver->offset;
+    if (!topic) return false;
+    rd_kafka_topic_partition_list_t *added = rd->topic_partition_list_new(1);
+    for (; topic->partition_count < told->partition_cnt; topic->partition_count++)
+        if (is_read_by_scout(receiver, topic->partition_count))
+            rd->topic_partition_list_add(added, told->topic, topic->partition_count)->offset = offset;
+    if (receiver->from_ms && receiver->partition == RECEIVER_ALL_PARTITIONS)
+        seek_by_duration(receiver, added);
+    else if (receiver->topic)
+        resolve_first_offsets(receiver, added, offset);
+    bool is_started = true;
+    for (int i = 0; i < added->cnt; i++)
+        is_started &= rd->consume_start_queue(topic->handle, added->elems[i].partition, added->elems[i].offset, receiver->queue) == 0;
+    rd->topic_partition_list_destroy(added);
+    return is_started;
+}
+
+static void look_for_topics(struct receiver *receiver)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    const rd_kafka_metadata_t *metadata = NULL;
+    rd_kafka_topic_t *only = receiver->topic && receiver->topics ? receiver->topics->handle : NULL;
+    if (rd->metadata(receiver->scout, only == NULL, only, &metadata, LOOK_TIMEOUT_MS) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+    for (int i = 0; i < metadata->topic_cnt; i++)
+        if (is_topic_wanted(receiver, &metadata->topics[i]) && !follow_topic(receiver, &metadata->topics[i]))
+            fail_receiver(receiver, metadata->topics[i].topic, rd->err2str(rd->last_error()));
+    if (!receiver->has_looked && !receiver->topics) {
+        tell_missing_topic(receiver, metadata);
+        pairs_set(&receiver->console->settings, "auto.offset.reset", "earliest"); /* the same rule, for the member */
+    }
+    receiver->has_looked = true;
+    rd->metadata_destroy(metadata);
+}
+
+/* ---- the member ---- */
+
+static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t *partitions, void *user)
+{
+    struct receiver *receiver = ((struct console *)user)->owner;
+    const struct rdkafka *rd = &receiver->console->rd;
+    bool is_assigned = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (is_assigned && receiver->joining_since_us) receiver->joining_us += console_now_us() - receiver->joining_since_us;
+    receiver->joining_since_us = is_assigned ? 0 : console_now_us();
+    receiver->has_joined = true;
+    if (is_assigned && receiver->group && receiver->from_ms && !rd->committed(member, partitions, SEEK_TIMEOUT_MS))
+        seek_by_duration(receiver, partitions);
+    if (!slice_equal_str(slice_str(rd->rebalance_protocol(member)), "COOPERATIVE")) {
+        (void)rd->assign(member, is_assigned && receiver->group ? partitions : NULL);
+        return;
+    }
+    rd_kafka_error_t *error = (is_assigned ? rd->incremental_assign : rd->incremental_unassign)(member, partitions);
+    if (!error) return;
+    console_warn(receiver->console, rd->err2str(rd->error_code(error)));
+    rd->error_destroy(error);
+}
+
+static bool open_group_member(struct receiver *receiver)
+{
+    struct console *console = receiver->console;
+    rd_kafka_conf_t *conf = console->rd.conf_new();
+    console->rd.conf_set_rebalance_cb(conf, on_member_rebalance);
+    pairs_set(&console->settings, "group.id",
+              receiver->group ? receiver->group : CONSOLE_TEXT(console, "console-consumer-%u", console_random() % 100000));
+    if (!receiver->group) pairs_set(&console->settings, "partition.assignment.strategy", "range");
+    receiver->joining_since_us = console_now_us();
+    receiver->member = console_open(console, RD_KAFKA_CONSUMER, conf);
+    console->is_broken |= !receiver->member;
+    return receiver->member != NULL;
+}
+
+static void subscribe_member(struct receiver *receiver)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    if (!receiver->member && !open_group_member(receiver)) return;
+    rd_kafka_topic_partition_list_t *list = rd->topic_partition_list_new(1);
+    for (const struct received_topic *topic = receiver->topics; topic; topic = topic->next)
+        (void)rd->topic_partition_list_add(list, rd->topic_name(topic->handle), RD_KAFKA_PARTITION_UA);
+    rd_kafka_resp_err_t err = rd->subscribe(receiver->member, list);
+    if (err) fail_receiver(receiver, "cannot join the group", rd->err2str(err));
+    rd->topic_partition_list_destroy(list);
+    receiver->is_subscribed = true;
+}
+
+/* ---- receiving ---- */
+
+static bool read_reset_duration(struct receiver *receiver)
+{
+    const char *reset = pairs_get(&receiver->console->settings, "auto.offset.reset", NULL);
+    const struct setting setting = {.type = SETTING_STRING, .range = SETTING_OFFSET_RESET};
+    char why[SETTING_REASON_MAX];
+    if (!reset || !str_begins_with(slice_str(reset), RESET_BY_DURATION)) return true;
+    if (!setting_parse(&setting, slice_str(reset), &(int64_t){0}, why))
+        return !cli_failed(receiver->console->command, "auto.offset.reset=%s: it %s", reset, why);
+    receiver->from_ms = max_i64(1, (int64_t)time(NULL) * 1000 - setting_duration_ms(strchr(reset, ':')));
+    return true;
+}
+
+bool receiver_open(struct receiver *receiver)
+{
+    struct console *console = receiver->console;
+    if (!read_reset_duration(receiver) || (receiver->pattern && !compile_topic_pattern(receiver))) return false;
+    console->owner = receiver;
+    pairs_default(&console->settings, "isolation.level", "read_uncommitted");
+    /* Partitions start one by one, and the later ones wait behind the fetch for the first, which may be empty. */
+    if (!pairs_get(&console->settings, "fetch.wait.max.ms", NULL)) pairs_default(&console->settings, "fetch.max.wait.ms", "100");
+    pairs_set(&console->settings, "enable.auto.offset.store", "false");
+    pairs_set(&console->settings, "group.id", ""); /* the scout has none */
+    if (console_connect(console)) receiver->scout = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
+    if (receiver->scout)
+        receiver->queue = console->rd.queue_new(receiver->scout);
+    else if (receiver->pattern)
+        regfree(&receiver->expression);
+    receiver->opened_us = console_now_us();
+    return receiver->scout != NULL;
+}
+
+static void serve_receiver(struct receiver *receiver, int64_t now_us)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    receiver->serve_at_us = now_us + SERVE_PERIOD_US;
+    if (now_us >= receiver->look_at_us) {
+        look_for_topics(receiver);
+        receiver->look_at_us = console_now_us() + (receiver->topics ? LOOK_PERIOD_US : WAITING_PERIOD_US);
+    }
+    bool has_own_group = receiver->partition == RECEIVER_ALL_PARTITIONS && now_us > receiver->opened_us + OWN_GROUP_AFTER_US;
+    if (receiver->topics && !receiver->is_subscribed && (receiver->group || has_own_group)) subscribe_member(receiver);
+    (void)rd->poll(receiver->scout, 0);
+    if (!receiver->member) return;
+    (void)rd->poll(receiver->member, 0);
+    rd_kafka_message_t *trouble = receiver->group ? NULL : rd->consumer_poll(receiver->member, 0);
+    if (trouble) rd->message_destroy(trouble); /* no record depends on the own group */
+}
+
+bool receiver_is_lasting_error(rd_kafka_resp_err_t err)
+{
+    static const rd_kafka_resp_err_t LASTING[] = {RD_KAFKA_RESP_ERR__FATAL,
+                                                  RD_KAFKA_RESP_ERR__BAD_MSG,
+                                                  RD_KAFKA_RESP_ERR__BAD_COMPRESSION,
+                                                  RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED,
+                                                  RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET,
+                                                  RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL,
+                                                  RD_KAFKA_RESP_ERR_INVALID_GROUP_ID,
+                                                  RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT,
+                                                  RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED,
+                                                  RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,
+                                                  RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED};
+    for (size_t i = 0; i < ARRAY_COUNT(LASTING); i++)
+        if (LASTING[i] == err) return true;
+    return false;
+}
+
+rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    int64_t now_us = console_now_us();
+    if (now_us >= receiver->serve_at_us) serve_receiver(receiver, now_us);
+    rd_kafka_message_t *message = receiver->group && receiver->member ? rd->consumer_poll(receiver->member, timeout_ms)
+                                                                      : rd->consume_queue(receiver->queue, timeout_ms);
+    if (!message || !message->err) return message;
+    if (receiver_is_lasting_error(message->err))
+        fail_receiver(receiver, "cannot continue reading", rd->message_errstr(message));
+    else
+        console_warn(receiver->console, rd->message_errstr(message));
+    rd->message_destroy(message);
+    return NULL;
+}
+
+void receiver_confirm(struct receiver *receiver, const rd_kafka_message_t *message)
+{
+    (void)receiver->console->rd.offset_store(message->rkt, message->partition, message->offset);
+}
+
+bool receiver_may_go_on(const struct receiver *receiver) { return !console_signal() && !receiver->console->is_broken; }
+
+/* ---- the end ---- */
+
+static void on_close_overdue(int number)
+{
+    static const char TEXT[] = "skiff: the group's coordinator does not answer; the last offsets may not be committed\n";
+    ssize_t written = write(STDERR_FILENO, TEXT, sizeof TEXT - 1);
+    (void)number, (void)written;
+    _exit(CLI_FAILED);
+}
+
+/* librdkafka's close has no timeout, and waits a whole session for a dead coordinator. */
+static void close_group_member(struct receiver *receiver)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    struct progress *progress = progress_begin("leaving the group");
+    (void)fflush(stdout);
+    (void)signal(SIGALRM, on_close_overdue);
+    (void)alarm(CLOSE_TIMEOUT_S);
+    if (receiver->group || receiver->has_joined) (void)rd->consumer_close(receiver->member);
+    rd->destroy_flags(receiver->member, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+    (void)alarm(0);
+    progress_end(progress);
+}
+
+bool receiver_close(struct receiver *receiver)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    if (receiver->member) close_group_member(receiver);
+    for (const struct received_topic *topic = receiver->topics; topic; topic = topic->next) {
+        for (int32_t partition = 0; partition < topic->partition_count; partition++)
+            if (is_read_by_scout(receiver, partition)) (void)rd->consume_stop(topic->handle, partition);
+        rd->topic_destroy(topic->handle);
+    }
+    rd->queue_destroy(receiver->queue);
+    rd->destroy(receiver->scout);
+    if (receiver->pattern) regfree(&receiver->expression);
+    return !receiver->console->is_broken;
+}
