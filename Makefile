@@ -189,7 +189,7 @@ $(call folder, broker/cli/nodes,                      system cold,  broker/cli/c
 $(call folder, broker/cli/doctor,                     system cold,  broker/cli/command)
 $(call folder, broker/cli/faults,                     system cold,  broker/cli/command)
 $(call folder, broker/cli/link,                       system cold,  broker/link/core broker/cli/command)
-$(call folder, broker/cli/dashboard,                  system cold,  broker/http broker/cli/faults broker/cli/link broker/cli/schemas)
+$(call folder, broker/cli/console,                  system cold,  broker/http broker/cli/faults broker/cli/link broker/cli/schemas)
 $(call folder, broker/cli/backup,                     system cold,  broker/storage/tier broker/cli/command)
 $(call folder, broker/cli/offline,                    system cold,  broker/process broker/cli/command)
 $(call folder, broker/cli/migrate,                    system cold,  broker/cli/offline)

@@ -8,8 +8,8 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights passwords ports))
-CHECK_RUN_ASAN += $(call system,faults/faults process/nodes dashboard/logins)
-DEPLOY_RUN += $(call system,dashboard/console)
+CHECK_RUN_ASAN += $(call system,faults/faults process/nodes console/logins)
+DEPLOY_RUN += $(call system,console/console)
 COMPAT_RUN += $(call system,faults/real_clients)
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \
@@ -43,7 +43,7 @@ COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerb
 CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
 # These reach each library of the static program.
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
-                dashboard/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
+                console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))

@@ -1,4 +1,4 @@
-#include "broker/cli/dashboard/record_scan.h"
+#include "broker/cli/console/record_scan.h"
 
 #include "common/checked.h"
 #include "common/mem.h"

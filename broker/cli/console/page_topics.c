@@ -1,5 +1,5 @@
 /* GET /topics and /topics/NAME. Row i of the rows here is about partition i of the partitions that they were made from. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "common/checked.h"
 
 static struct group_rows measure_page_partitions(struct page_job *job, const struct view_partition *partitions, size_t count)

@@ -1,5 +1,5 @@
 /* POST /session: tries a name and a password at the brokers. The node makes the session. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 
 static bool take_login_field(struct page_job *job, const char *name, char *into, size_t size_max)
 {

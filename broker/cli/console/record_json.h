@@ -1,8 +1,8 @@
 /* A record as JSON. Bytes that are text stay text; others become {"base64": ...}. */
-#ifndef SKIFF_BROKER_CLI_DASHBOARD_RECORD_JSON_H
-#define SKIFF_BROKER_CLI_DASHBOARD_RECORD_JSON_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_RECORD_JSON_H
+#define SKIFF_BROKER_CLI_CONSOLE_RECORD_JSON_H
 
-#include "broker/cli/dashboard/record_scan.h"
+#include "broker/cli/console/record_scan.h"
 #include "broker/cli/schemas/record_codec.h"
 #include "common/json.h"
 

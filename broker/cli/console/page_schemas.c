@@ -1,5 +1,5 @@
 /* The routes below /schemas: the cluster's registry, asked with the visitor's login. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/cli/schemas/record_codec.h"
 #include "broker/registry/core/document.h"
 

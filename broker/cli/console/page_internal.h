@@ -1,6 +1,6 @@
 /* The request that a worker answers (page_order.h), and what its routes share. A route either writes its JSON or calls page_fail(). */
-#ifndef SKIFF_BROKER_CLI_DASHBOARD_PAGE_INTERNAL_H
-#define SKIFF_BROKER_CLI_DASHBOARD_PAGE_INTERNAL_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
+#define SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
 
 #include "broker/client/cluster_view.h"
 #include "broker/client/group_questions.h"

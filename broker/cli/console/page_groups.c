@@ -1,5 +1,5 @@
 /* GET /groups and /groups/NAME. The lag in seconds is the age of the oldest record that a group has not committed. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/client/diagnosis.h"
 #include "common/checked.h"
 

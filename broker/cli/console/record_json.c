@@ -1,4 +1,4 @@
-#include "broker/cli/dashboard/record_json.h"
+#include "broker/cli/console/record_json.h"
 
 #include "common/charset.h"
 #include "common/checked.h"

@@ -261,7 +261,7 @@ def case_every_alert_about_the_present_is_a_problem_of_the_page():
     def names(file):
         return set(re.findall(r"\bSkiff[A-Z]\w+", pathlib.Path(ROOT, file).read_text()))
 
-    same(names("broker/cli/dashboard/page_problems.c"), names("deploy/monitoring/alerts.yml") - {"SkiffUncleanElection"})
+    same(names("broker/cli/console/page_problems.c"), names("deploy/monitoring/alerts.yml") - {"SkiffUncleanElection"})
 
 
 def case_a_group_that_is_far_behind():

@@ -10,5 +10,5 @@ run_cases() { # FILE
   printf '%s\n' admin.http.records=write admin.http.changes=true 'admin.http.hosts=one.example, Two.example' >>"$work/cluster/0/server.properties"
   echo admin.http.records=read >>"$work/cluster/1/server.properties"
   must "they start" eval 'cluster restart 0 && cluster restart 1 && cluster restart 2 --wait'
-  python3 -B -u "$root/tests/system/dashboard/$1" "$work/cluster"
+  python3 -B -u "$root/tests/system/console/$1" "$work/cluster"
 }

@@ -1,5 +1,5 @@
 /* The routes below /faults (broker/faults/README.md). */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/cli/faults/fault_json.h"
 #include "common/str.h"
 

@@ -1,8 +1,8 @@
 /* GET /topics/NAME/records. A place is what `from` and `to` name: an offset in each partition. A cursor is a place spelled out,
  * "0:12,1:40". */
-#include "broker/cli/dashboard/page_internal.h"
-#include "broker/cli/dashboard/record_json.h"
-#include "broker/cli/dashboard/record_scan.h"
+#include "broker/cli/console/page_internal.h"
+#include "broker/cli/console/record_json.h"
+#include "broker/cli/console/record_scan.h"
 #include "common/checked.h"
 #include "common/str.h"
 

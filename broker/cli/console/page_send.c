@@ -1,6 +1,6 @@
 /* POST /topics/NAME/records: the body becomes the value of one record, with acks=all. The record is sent once and never again, because a
  * second try could write it twice. A failure says whether it may have been written. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/cli/schemas/record_codec.h"
 #include "common/str.h"
 #include "proto/api.h"

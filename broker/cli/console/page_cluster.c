@@ -1,6 +1,6 @@
 /* GET /cluster: the nodes, their traffic, and what is wrong. It has an answer even if no broker has one. */
 #include "broker/cli/command/node_json.h"
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "proto/api.h"
 
 /* Counters since the broker's start, with the clock to divide their differences by. */

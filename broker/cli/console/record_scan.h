@@ -3,8 +3,8 @@
  * The partitions are read one after the other. Each record has a rank: the greatest timestamp so far in its partition. Ranks never fall
  * within a partition, whatever the clocks of producers do. So dropping the picks with the worst rank leaves a run without holes of each
  * partition, and one offset for each says where the next request goes on. */
-#ifndef SKIFF_BROKER_CLI_DASHBOARD_RECORD_SCAN_H
-#define SKIFF_BROKER_CLI_DASHBOARD_RECORD_SCAN_H
+#ifndef SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
+#define SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
 
 #include "broker/client/group_questions.h"
 #include "proto/records/record_batch.h"

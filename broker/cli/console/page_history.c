@@ -1,6 +1,6 @@
 /* GET /history: the last hour of the cluster's traffic, of a topic's, or of a group's lag. Each broker has a part (proto/history.h), and
  * shows a user only what that user may describe. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "common/checked.h"
 #include "proto/api.h"
 #include "proto/codec.h"

@@ -1,5 +1,5 @@
 /* What all routes need of their request. See page_internal.h. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "common/str.h"
 
 #include <stdarg.h>

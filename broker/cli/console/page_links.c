@@ -1,5 +1,5 @@
 /* /links: what `skiff link list --json` prints. */
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/cli/link/link_view.h"
 
 /* Needs no metadata, so a cluster without links pays one small request. NULL: it has failed. */

@@ -1,7 +1,7 @@
 /* How a worker reaches the cluster. The page matters most when nodes are down, so a silent broker costs one timeout and is then left out.
  */
 #include "broker/cli/command/client_config.h"
-#include "broker/cli/dashboard/page_internal.h"
+#include "broker/cli/console/page_internal.h"
 #include "broker/client/credentials.h"
 #include "proto/api.h"
 
