@@ -1,8 +1,8 @@
 #include "broker/cli/cluster_commands.h"
 
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/json.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 #include <poll.h>

@@ -2,7 +2,7 @@
 
 #include "broker/cli/command/catalog.h"
 #include "broker/cli/command/options.h"
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 #include "common/version.h"
 
 static void print_section_line(enum catalog_section section, const char *title)

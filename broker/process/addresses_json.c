@@ -1,7 +1,7 @@
 #include "broker/process/addresses_json.h"
 
-#include "broker/client/terminal.h"
 #include "common/json.h"
+#include "common/os/terminal.h"
 
 #include <stdio.h>
 

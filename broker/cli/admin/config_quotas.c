@@ -1,7 +1,7 @@
 #include "broker/cli/admin/config_quotas.h"
 
-#include "broker/client/terminal.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "proto/codec.h"
 
 #include <float.h>

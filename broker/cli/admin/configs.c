@@ -5,8 +5,8 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/group_questions.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/terminal.h"
 
 #define LIST_CONFIG_RESOURCES_VERSION 1
 #define ENTITY_TYPE_NAMES             "topics|clients|users|brokers|broker-loggers|ips|client-metrics|groups"

@@ -5,7 +5,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/progress.h"
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 #include "common/checked.h"
 #include "common/str.h"
 

@@ -1,8 +1,8 @@
 #include "broker/cli/admin/tool.h"
 
 #include "broker/cli/command/progress.h"
-#include "broker/client/cluster_view.h"
-#include "broker/client/terminal.h"
+#include "broker/client/views/cluster_view.h"
+#include "common/os/terminal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 

@@ -6,8 +6,8 @@
 
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/bootstrap.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/terminal.h"
 #include "gen/kmsg.h"
 #include "proto/errors.h"
 

@@ -2,7 +2,7 @@
 
 #include "broker/cli/admin/config_edit.h"
 #include "broker/cli/admin/topic_lookup.h"
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 struct topic_description {

@@ -1,12 +1,12 @@
 #include "broker/cli/backup/job.h"
 
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/map.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "common/os/terminal.h"
 
 #include <stdarg.h>
 #include <stdio.h>

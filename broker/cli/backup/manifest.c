@@ -1,9 +1,9 @@
 #include "broker/cli/backup/manifest.h"
 
 #include "broker/cli/command/progress.h"
-#include "broker/client/terminal.h"
 #include "common/checked.h"
 #include "common/limits.h"
+#include "common/os/terminal.h"
 
 #include <fnmatch.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* A restore, from a backup (archive.h) or an object store (bucket.h). It first checks that source and the cluster, and changes nothing
  * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
 #include "broker/cli/backup/backup_internal.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 #include "proto/private_api.h"
 

@@ -6,11 +6,11 @@
 
 #include "broker/cli/backup/repack.h"
 #include "broker/cli/backup/set_aside_files.h"
-#include "broker/client/terminal.h"
 #include "broker/storage/log/log_aside.h"
 #include "common/json.h"
 #include "common/map.h"
 #include "common/os/os.h"
+#include "common/os/terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>

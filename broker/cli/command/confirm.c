@@ -1,7 +1,7 @@
 #include "broker/cli/command/confirm.h"
 
-#include "broker/client/terminal.h"
 #include "common/mem.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 #include <strings.h>

@@ -1,5 +1,5 @@
 #include "broker/cli/command/node_json.h"
-#include "broker/client/diagnosis.h"
+#include "broker/client/views/diagnosis.h"
 
 const char *view_node_state(const struct view_node *node)
 {

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
 #define SKIFF_BROKER_CLI_COMMAND_NODE_JSON_H
 
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 #include "common/json.h"
 
 /* "up", "down", "draining", ... */

@@ -2,10 +2,10 @@
 
 #include "broker/cli/command/catalog.h"
 #include "broker/cli/command/units.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 #include "common/version.h"
 

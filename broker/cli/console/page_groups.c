@@ -1,6 +1,6 @@
 /* GET /groups and /groups/NAME. The lag in seconds is the age of the oldest record that a group has not committed. */
 #include "broker/cli/console/page_internal.h"
-#include "broker/client/diagnosis.h"
+#include "broker/client/views/diagnosis.h"
 #include "common/checked.h"
 
 #define LAGGARDS_MS       300                /* the overview is asked for often */

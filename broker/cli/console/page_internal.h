@@ -2,11 +2,11 @@
 #ifndef SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
 #define SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
 
-#include "broker/client/cluster_view.h"
 #include "broker/client/group_questions.h"
-#include "broker/client/terminal.h"
+#include "broker/client/views/cluster_view.h"
 #include "broker/http/page_order.h"
 #include "common/mem.h"
+#include "common/os/terminal.h"
 #include "common/tls_options.h"
 #include "proto/auth/sasl.h"
 #include "proto/errors.h"

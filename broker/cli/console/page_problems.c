@@ -2,7 +2,7 @@
  * its heading in docs/operate/runbook.md. They come in the runbook's order: the first one is the one to begin with. */
 #include "broker/cli/console/page_internal.h"
 #include "broker/cli/link/link_view.h"
-#include "broker/client/diagnosis.h"
+#include "broker/client/views/diagnosis.h"
 #include "common/checked.h"
 
 #include <ctype.h>

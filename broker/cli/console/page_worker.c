@@ -1,10 +1,10 @@
 /* A worker from its start to its end: limits itself, reads the order, runs the route, reports the status (page_order.h). */
 #include "broker/cli/console/page_internal.h"
 #include "broker/cli/schemas/record_codec.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/mem.h"
 #include "common/os/os.h"
+#include "common/os/terminal.h"
 #include "common/reader.h"
 #include "common/str.h"
 

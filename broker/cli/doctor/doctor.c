@@ -5,8 +5,8 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/terminal.h"
 
 #define TIMEOUT_MS      5000
 #define STATUS_DEGRADED 3

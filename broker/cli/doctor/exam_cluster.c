@@ -1,7 +1,7 @@
 /* What the cluster knows about itself: its nodes, its controller and its partitions. */
 #include "broker/cli/doctor/exam_internal.h"
-#include "broker/client/diagnosis.h"
 #include "broker/client/group_questions.h"
+#include "broker/client/views/diagnosis.h"
 #include "common/array.h"
 #include "proto/errors.h"
 

@@ -1,7 +1,7 @@
 /* What a broker tells about its program and its machine. Kafka and older nodes leave some of it out. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 #include "common/config/review.h"
 #include "proto/codec.h"
 #include "proto/errors.h"

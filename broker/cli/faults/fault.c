@@ -3,9 +3,9 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/faults/fault_json.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 #include "proto/pb.h"
 

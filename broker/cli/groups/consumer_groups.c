@@ -8,7 +8,7 @@
 #include "broker/client/client.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 #include "common/pattern.h"
 #include "common/str.h"
 #include "proto/errors.h"

@@ -1,8 +1,8 @@
 #include "broker/cli/groups/group_report.h"
 
 #include "broker/cli/command/table.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
+#include "common/os/terminal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "broker/cli/groups/group_lag.h"
 #include "broker/cli/groups/group_options.h"
 #include "broker/cli/groups/group_report.h"
-#include "broker/client/diagnosis.h"
+#include "broker/client/views/diagnosis.h"
 #include "common/checked.h"
 #include "common/str.h"
 

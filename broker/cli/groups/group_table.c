@@ -1,7 +1,7 @@
 #include "broker/cli/groups/group_table.h"
 
-#include "broker/client/terminal.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 #include <ctype.h>

@@ -1,11 +1,11 @@
 /* What a new link would copy, and what it cannot. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
-#include "broker/client/terminal.h"
 #include "broker/link/core/copy.h"
 #include "broker/link/core/settings.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "controller/metadata/config_resource.h"
 
 #define LIST_GROUPS_VERSION 2

@@ -1,8 +1,8 @@
 #include "broker/cli/link/link_run_internal.h"
 
 #include "broker/cli/command/table.h"
-#include "broker/client/terminal.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* `skiff link list` and `status`. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 
 #define TREND_MS 1000
 

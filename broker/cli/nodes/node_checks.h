@@ -3,7 +3,7 @@
 #define SKIFF_BROKER_CLI_NODES_NODE_CHECKS_H
 
 #include "broker/cli/nodes/node_job.h"
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 
 struct node_work {
     int64_t replicas, bytes; /* that have yet to be copied */

@@ -1,9 +1,9 @@
 #include "broker/cli/nodes/node_progress.h"
 
 #include "broker/cli/command/table.h"
-#include "broker/client/terminal.h"
 #include "common/checked.h"
 #include "common/limits.h"
+#include "common/os/terminal.h"
 
 #include <stdarg.h>
 

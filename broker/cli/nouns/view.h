@@ -1,9 +1,9 @@
-/* The view of a cluster (broker/client/cluster_view.h) for verbs that show topics and nodes. */
+/* The view of a cluster (broker/client/views/cluster_view.h) for verbs that show topics and nodes. */
 #ifndef SKIFF_BROKER_CLI_NOUNS_VIEW_H
 #define SKIFF_BROKER_CLI_NOUNS_VIEW_H
 
 #include "broker/cli/admin/tool.h"
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 
 /* A broker that hangs costs this much, and then counts as unreachable. */
 #define NOUN_VIEW_TIMEOUT_MS 5000

@@ -1,8 +1,8 @@
 /* Input and output of `skiff check-log`: its report, and whole files. */
 #include "broker/cli/offline/audit_internal.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/os/os.h"
+#include "common/os/terminal.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
 #define SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
 
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 #include "proto/codec.h"
 
 enum coordinator_topic { TOPIC_OF_GROUPS, TOPIC_OF_TRANSACTIONS, TOPIC_OF_SHARE_STATES };

@@ -1,10 +1,10 @@
 /* `skiff dump-log`: prints the files of a partition as Kafka's DumpLogSegments does. It only reads, so the broker may run. */
 #include "broker/cli/command/cli.h"
 #include "broker/cli/offline/dump_internal.h"
-#include "broker/client/terminal.h"
 #include "broker/storage/log/checkpoint.h"
 #include "common/array.h"
 #include "common/mem.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #define SKIFF_BROKER_CLI_OFFLINE_VALUE_TYPE_H
 
 #include "broker/cli/command/options.h"
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 
 /* NULL stands for bytes that are printed as they are. */
 struct value_type;

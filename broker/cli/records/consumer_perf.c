@@ -2,9 +2,9 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/records/receiver.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 
 #include <ctype.h>
 #include <time.h>

@@ -1,7 +1,7 @@
 #include "broker/cli/records/formatter.h"
 
 #include "broker/cli/offline/coordinator_record.h"
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 
 static bool fits_deserializers(const struct formatter *formatter, const rd_kafka_message_t *message)
 {

@@ -1,6 +1,6 @@
 #include "broker/cli/records/line_producer.h"
 
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 #include "common/str.h"
 
 #include <errno.h>

@@ -2,9 +2,9 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/records/line_format.h"
 #include "broker/cli/records/send_transactions.h"
-#include "broker/client/terminal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/os/terminal.h"
 #include "common/prng.h"
 #include "proto/records/compression.h"
 

@@ -1,8 +1,8 @@
 #include "broker/cli/verify/report.h"
 
-#include "broker/client/terminal.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/os/terminal.h"
 
 #include <inttypes.h>
 #include <unistd.h>

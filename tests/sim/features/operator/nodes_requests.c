@@ -1,7 +1,7 @@
 /* Requests that other tools than Skiff's may send: M-REFUSED (nodes.h). The wrong ones are so whenever they arrive. */
 #include "tests/sim/features/operator/nodes.h"
 
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 

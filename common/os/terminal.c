@@ -1,5 +1,5 @@
 /* See terminal.h. */
-#include "broker/client/terminal.h"
+#include "common/os/terminal.h"
 
 #include "common/assert.h"
 #include "common/charset.h"

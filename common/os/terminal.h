@@ -1,7 +1,7 @@
 /* printf() for text that a person reads. Control characters of the format stay. Those of the arguments become '?', since names and
  * messages come from the cluster's clients. Any thread. */
-#ifndef SKIFF_BROKER_CLIENT_TERMINAL_H
-#define SKIFF_BROKER_CLIENT_TERMINAL_H
+#ifndef SKIFF_COMMON_OS_TERMINAL_H
+#define SKIFF_COMMON_OS_TERMINAL_H
 
 #include "common/attr.h"
 #include "common/json.h"

@@ -1,5 +1,5 @@
 /* See diagnosis.h. */
-#include "broker/client/diagnosis.h"
+#include "broker/client/views/diagnosis.h"
 
 #include "common/checked.h"
 

@@ -1,7 +1,7 @@
 /* The nodes and partitions of a cluster as a command sees them, put together from Kafka's admin requests. Everything in a view lives in the
  * client's arena. */
-#ifndef SKIFF_BROKER_CLIENT_CLUSTER_VIEW_H
-#define SKIFF_BROKER_CLIENT_CLUSTER_VIEW_H
+#ifndef SKIFF_BROKER_CLIENT_VIEWS_CLUSTER_VIEW_H
+#define SKIFF_BROKER_CLIENT_VIEWS_CLUSTER_VIEW_H
 
 #include "broker/client/client.h"
 #include "controller/metadata/image.h"

@@ -1,8 +1,8 @@
 /* Finds causes in a view whose versions are loaded, so that `doctor`, `node list` and the dashboard name the same ones. */
-#ifndef SKIFF_BROKER_CLIENT_DIAGNOSIS_H
-#define SKIFF_BROKER_CLIENT_DIAGNOSIS_H
+#ifndef SKIFF_BROKER_CLIENT_VIEWS_DIAGNOSIS_H
+#define SKIFF_BROKER_CLIENT_VIEWS_DIAGNOSIS_H
 
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 #include "proto/codec.h"
 
 /* Why a partition lacks a leader or replicas in sync. If several hold, the first counts. */

@@ -1,4 +1,4 @@
-#include "broker/client/cluster_view.h"
+#include "broker/client/views/cluster_view.h"
 
 #include "common/array.h"
 #include "common/checked.h"
