@@ -1,20 +1,11 @@
 /* Questions to coordinators (group_questions.h). */
+#include "broker/client/client_internal.h"
 #include "broker/client/group_questions.h"
 #include "common/assert.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
 
 #include <stdlib.h>
-
-#define LIST_VERSION           5
-#define DESCRIBE_VERSION       6
-#define CONSUMER_VERSION       1 /* ConsumerGroupDescribe */
-#define SHARE_VERSION          1 /* ShareGroupDescribe */
-#define FETCH_OFFSETS_VERSION  9
-#define COMMIT_VERSION         9
-#define DELETE_VERSION         2
-#define DELETE_OFFSETS_VERSION 0
 
 /* ---- which groups there are ---------------------------------------------------------------------------------------- */
 
@@ -23,28 +14,24 @@ static int compare_listings(const void *a, const void *b)
     return slice_compare(((const struct group_listing *)a)->group, ((const struct group_listing *)b)->group);
 }
 
-static const struct list_groups_response *ask_groups(struct client *client, int32_t node)
+int16_t admin_list_groups(struct client *client, int32_t node, struct list_groups_response **out)
 {
-    struct list_groups_request request = {0};
-    int64_t began_us = client_now_us(client);
-    const struct list_groups_response *response = client_ask(client, node, API_LIST_GROUPS, LIST_VERSION, &request);
-    while (response && client_is_coordinator_moving(response->error_code) && client_may_try_again(client, began_us))
-        response = client_ask(client, node, API_LIST_GROUPS, LIST_VERSION, &request);
-    if (response && response->error_code) client_complain(client, "broker %d: %s", node, kafka_error_message(response->error_code));
-    return response && !response->error_code ? response : NULL;
+    *out = client_ask(client, node, REQUEST_LIST_GROUPS, &(struct list_groups_request){0});
+    return ERROR_OF(client, *out);
 }
 
-static void add_listings(struct client *client, const struct list_groups_response *response, struct group_listing **listings, size_t *count)
+int16_t group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count)
 {
-    size_t added = (size_t)response->groups_count;
-    struct group_listing *all = arena_calloc(client_arena(client), *count + added, sizeof *all);
+    struct list_groups_response *response;
+    int16_t error = admin_list_groups(client, broker, &response);
+    if (error && response) client_complain(client, "broker %d: %s", broker, kafka_error_message(error));
+    if (error || !response) return error;
+    struct group_listing *all = arena_calloc(client_arena(client), *count + (size_t)response->groups_count, sizeof *all);
     if (*count) memcpy(all, *listings, *count * sizeof *all);
-    for (size_t i = 0; i < added; i++) {
-        const struct list_groups_response_groups *of = &response->groups[i];
-        all[*count + i] = (struct group_listing){of->group_id, of->protocol_type, of->group_state, of->group_type};
-    }
+    CODEC_EACH (of, response, groups)
+        all[(*count)++] = (struct group_listing){of->group_id, of->protocol_type, of->group_state, of->group_type, broker};
     *listings = all;
-    *count += added;
+    return KAFKA_NONE;
 }
 
 bool group_list(struct client *client, struct group_listing **listings, size_t *count)
@@ -54,9 +41,11 @@ bool group_list(struct client *client, struct group_listing **listings, size_t *
     bool is_whole = true;
     *count = 0;
     for (size_t n = 0; n < node_count; n++) {
-        const struct list_groups_response *response = ask_groups(client, nodes[n].id);
-        is_whole &= response != NULL;
-        if (response) add_listings(client, response, listings, count);
+        int64_t began_us = client_now_us(client);
+        int16_t error = group_list_of(client, nodes[n].id, listings, count);
+        while (client_is_coordinator_moving(error) && client_may_try_again(client, began_us))
+            error = group_list_of(client, nodes[n].id, listings, count);
+        is_whole &= !error;
     }
     if (*count) qsort(*listings, *count, sizeof **listings, compare_listings);
     return is_whole;
@@ -106,11 +95,13 @@ static struct describe_groups_response_members as_classic_member(struct arena *a
 static int16_t describe_as_streams_group(struct client *client, struct slice name, int16_t otherwise, struct group_description *out)
 {
     struct streams_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
-    struct coordinator_result result = client_ask_coordinator(client, name, API_STREAMS_GROUP_DESCRIBE, 0, &request);
-    if (result.error == KAFKA_UNSUPPORTED_VERSION || result.error == KAFKA_GROUP_ID_NOT_FOUND) return otherwise;
-    if (result.error) return result.error;
-    out->coordinator = result.node;
-    out->streams = ((const struct streams_group_describe_response *)result.response)->groups;
+    const struct streams_group_describe_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, name, REQUEST_DESCRIBE_STREAMS, &request);
+    int16_t error = client_error(client);
+    if (error == KAFKA_UNSUPPORTED_VERSION || error == KAFKA_GROUP_ID_NOT_FOUND) return otherwise;
+    if (error) return error;
+    out->coordinator = client->last_node;
+    out->streams = response->groups;
     out->consumer = group_convert_streams(client, out->streams);
     return KAFKA_NONE;
 }
@@ -133,10 +124,10 @@ static void describe_in_classic_terms(struct arena *arena, const char *protocol_
 static int16_t describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
 {
     struct consumer_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
-    struct coordinator_result result = client_ask_coordinator(client, name, API_CONSUMER_GROUP_DESCRIBE, CONSUMER_VERSION, &request);
-    int16_t error = result.error;
-    out->coordinator = result.node;
-    if (!error) out->consumer = ((const struct consumer_group_describe_response *)result.response)->groups;
+    const struct consumer_group_describe_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, name, REQUEST_DESCRIBE_CONSUMERS, &request);
+    int16_t error = client_error(client);
+    if (!error) out->coordinator = client->last_node, out->consumer = response->groups;
     bool is_streams = error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION;
     if (is_streams) error = describe_as_streams_group(client, name, error, out);
     if (!error) describe_in_classic_terms(client_arena(client), is_streams ? "streams" : "consumer", out);
@@ -157,11 +148,12 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
     request.groups = &group;
     request.groups_count = 1;
     request.include_rebalance_reasons = true;
-    struct coordinator_result result = client_ask_coordinator(client, group, API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &request);
-    int16_t error = result.error;
-    *out = (struct group_description){.coordinator = result.node};
+    const struct describe_groups_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_GROUPS, &request);
+    int16_t error = client_error(client);
+    *out = (struct group_description){.coordinator = response ? client->last_node : -1};
     if (error && error != KAFKA_GROUP_ID_NOT_FOUND) return error;
-    out->group = ((const struct describe_groups_response *)result.response)->groups;
+    out->group = response->groups;
     if (error && is_of_other_kind(out->group)) return describe_as_consumer_group(client, group, out);
     return error || slice_equal_str(out->group->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
 }
@@ -171,26 +163,58 @@ int16_t group_describe_any(struct client *client, struct slice group, struct gro
     struct share_group_describe_request request = {.group_ids = &group, .group_ids_count = 1};
     int16_t error = group_describe(client, group, out);
     if (!error || !out->group || !is_of_other_kind(out->group)) return error;
-    struct coordinator_result result = client_ask_coordinator(client, group, API_SHARE_GROUP_DESCRIBE, SHARE_VERSION, &request);
-    if (result.error) return error;
-    out->coordinator = result.node;
-    out->consumer = group_convert_shares(client_arena(client), ((const struct share_group_describe_response *)result.response)->groups);
+    const struct share_group_describe_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_SHARES, &request);
+    if (client_error(client)) return error;
+    out->coordinator = client->last_node;
+    out->consumer = group_convert_shares(client_arena(client), response->groups);
     describe_in_classic_terms(client_arena(client), "share", out);
     return KAFKA_NONE;
 }
 
-int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows)
+/* ---- its offsets --------------------------------------------------------------------------------------------------- */
+
+/* Kafka before 3.0 has other structs for the same fields. */
+static int16_t fetch_offsets_in_old_form(struct client *client, int32_t node, struct slice group, struct offset_fetch_response_groups **out)
+{
+    struct arena *arena = client_arena(client);
+    const struct offset_fetch_response *response = client_ask_group(client, node, group, REQUEST_FETCH_OFFSETS_OLD,
+                                                                    &(struct offset_fetch_request){.group_id = group, .topics_count = -1});
+    if (client_error(client)) return client_error(client);
+    *out = CODEC_NEW(arena, offset_fetch_response_groups, 1);
+    CODEC_EACH (from, response, topics) {
+        struct offset_fetch_response_groups_topics *topic = CODEC_ADD(arena, *out, topics, offset_fetch_response_groups_topics);
+        topic->name = from->name;
+        CODEC_EACH (partition, from, partitions)
+            *CODEC_ADD(arena, topic, partitions, offset_fetch_response_groups_topics_partitions) =
+                (struct offset_fetch_response_groups_topics_partitions){.partition_index = partition->partition_index,
+                                                                        .committed_offset = partition->committed_offset,
+                                                                        .committed_leader_epoch = partition->committed_leader_epoch,
+                                                                        .metadata = partition->metadata,
+                                                                        .error_code = partition->error_code};
+    }
+    return KAFKA_NONE;
+}
+
+int16_t admin_fetch_offsets(struct client *client, int32_t node, struct slice group, struct offset_fetch_response_groups **out)
 {
     struct offset_fetch_request request;
     struct offset_fetch_request_groups asked = {.group_id = group, .member_epoch = -1, .topics_count = -1};
     codec_set_defaults(KMSG_OFFSET_FETCH_REQUEST, &request);
     request.groups = &asked;
     request.groups_count = 1;
-    struct coordinator_result result = client_ask_coordinator(client, group, API_OFFSET_FETCH, FETCH_OFFSETS_VERSION, &request);
-    if (result.error) return result.error;
-    const struct offset_fetch_response *fetched = result.response;
-    for (int32_t t = 0; t < fetched->groups[0].topics_count; t++) {
-        const struct offset_fetch_response_groups_topics *of = &fetched->groups[0].topics[t];
+    const struct offset_fetch_response *response = client_ask_group(client, node, group, REQUEST_FETCH_OFFSETS, &request);
+    *out = response && response->groups_count == 1 ? response->groups : NULL;
+    if (!response && client_error(client) == KAFKA_UNSUPPORTED_VERSION) return fetch_offsets_in_old_form(client, node, group, out);
+    return *out || client_error(client) ? client_error(client) : client_misfit(client, REQUEST_FETCH_OFFSETS);
+}
+
+int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows)
+{
+    struct offset_fetch_response_groups *fetched;
+    int16_t error = admin_fetch_offsets(client, CLIENT_COORDINATOR, group, &fetched);
+    if (error || !fetched) return error;
+    CODEC_EACH (of, fetched, topics) {
         for (int32_t p = 0; p < of->partitions_count; p++) {
             if (of->partitions[p].committed_offset < 0) continue;
             struct group_row *row = group_rows_add(rows, of->name, of->partitions[p].partition_index);
@@ -203,16 +227,27 @@ int16_t group_fetch_offsets(struct client *client, struct slice group, struct gr
 
 /* ---- changing it --------------------------------------------------------------------------------------------------- */
 
-int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows)
+int16_t admin_commit_offsets(struct client *client, int32_t node, struct slice group, struct offset_commit_request_topics *topics,
+                             int32_t count, struct offset_commit_response **out)
 {
-    struct arena *arena = client_arena(client);
     struct offset_commit_request request;
     codec_set_defaults(KMSG_OFFSET_COMMIT_REQUEST, &request);
     request.group_id = group;
-    request.topics = CODEC_NEW(arena, offset_commit_request_topics, group_rows_topic_count(rows));
+    request.topics = topics;
+    request.topics_count = count;
+    *out = client_ask_group(client, node, group, REQUEST_COMMIT_OFFSETS, &request);
+    return client_error(client);
+}
+
+int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows)
+{
+    struct arena *arena = client_arena(client);
+    struct offset_commit_response *committed;
+    int32_t count = 0;
+    struct offset_commit_request_topics *topics = CODEC_NEW(arena, offset_commit_request_topics, group_rows_topic_count(rows));
     for (size_t i = 0, end = 0; i < rows->count; i = end) {
         end = group_rows_topic_end(rows, i);
-        struct offset_commit_request_topics *topic = &request.topics[request.topics_count++];
+        struct offset_commit_request_topics *topic = &topics[count++];
         topic->name = rows->at[i].topic;
         topic->partitions = CODEC_NEW(arena, offset_commit_request_partitions, end - i);
         for (size_t k = i; k < end; k++) {
@@ -222,14 +257,13 @@ int16_t group_commit(struct client *client, struct slice group, struct group_row
             partition->committed_metadata = SLICE_LITERAL("");
         }
     }
-    struct coordinator_result result = client_ask_coordinator(client, group, API_OFFSET_COMMIT, COMMIT_VERSION, &request);
-    const struct offset_commit_response *committed = result.response;
+    int16_t error = admin_commit_offsets(client, CLIENT_COORDINATOR, group, topics, count, &committed);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         for (int32_t p = 0; p < committed->topics[t].partitions_count; p++) {
             struct group_row *row = group_rows_find(rows, committed->topics[t].name, committed->topics[t].partitions[p].partition_index);
             if (row) row->error = committed->topics[t].partitions[p].error_code;
         }
-    return result.error;
+    return error;
 }
 
 int16_t group_delete(struct client *client, struct slice group)
@@ -243,7 +277,8 @@ int16_t group_delete(struct client *client, struct slice group)
 int16_t group_delete_described(struct client *client, struct slice group)
 {
     struct delete_groups_request request = {.groups_names = &group, .groups_names_count = 1};
-    int16_t error = client_ask_coordinator(client, group, API_DELETE_GROUPS, DELETE_VERSION, &request).error;
+    (void)client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_GROUPS, &request);
+    int16_t error = client_error(client);
     /* A coordinator that is moving reports an error even if the deletion was committed. The next one then finds nothing to delete. */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
     return error;
@@ -263,12 +298,11 @@ int16_t group_delete_offsets(struct client *client, struct slice group, struct g
         topic->partitions = CODEC_NEW(arena, offset_delete_request_partitions, end - i);
         for (size_t k = i; k < end; k++) topic->partitions[topic->partitions_count++].partition_index = rows->at[k].partition;
     }
-    struct coordinator_result result = client_ask_coordinator(client, group, API_OFFSET_DELETE, DELETE_OFFSETS_VERSION, &request);
-    const struct offset_delete_response *deleted = result.response;
+    const struct offset_delete_response *deleted = client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_OFFSETS, &request);
     for (int32_t t = 0; deleted && t < deleted->topics_count; t++)
         for (int32_t p = 0; p < deleted->topics[t].partitions_count; p++) {
             struct group_row *row = group_rows_find(rows, deleted->topics[t].name, deleted->topics[t].partitions[p].partition_index);
             if (row) row->error = deleted->topics[t].partitions[p].error_code;
         }
-    return result.error;
+    return client_error(client);
 }

@@ -1,10 +1,8 @@
 /* What the members of a group read, and how far they are behind (group_questions.h). */
 #include "broker/client/group_questions.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/records/record_batch.h"
 
-#define FETCH_VERSION      12
 #define ASSIGNMENT_VERSION 3
 #define BATCH_BYTES_MAX    (64 << 20)
 #define LAG_FETCHES_MAX    32
@@ -47,21 +45,15 @@ static bool find_first_timestamp(struct slice batches, int64_t *offset, int64_t 
 struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
                                                      bool is_read_committed)
 {
-    struct fetch_request_topics topic = {.topic = row->topic, .partitions_count = 1};
-    struct fetch_request request;
-    codec_set_defaults(KMSG_FETCH_REQUEST, &request);
-    topic.partitions = CODEC_NEW(client_arena(client), fetch_request_partitions, 1);
-    topic.partitions->partition = row->partition;
-    topic.partitions->fetch_offset = offset;
-    topic.partitions->partition_max_bytes = bytes;
-    request.isolation_level = (int8_t)is_read_committed;
-    request.max_bytes = bytes;
-    request.topics = &topic;
-    request.topics_count = 1;
-    const struct fetch_response *response = client_ask(client, row->leader, API_FETCH, FETCH_VERSION, &request);
-    if (!response || response->responses_count != 1 || response->responses[0].partitions_count != 1)
-        return (struct fetch_response_partitions){.error_code = KAFKA_REQUEST_TIMED_OUT};
-    return response->responses[0].partitions[0];
+    struct admin_fetch fetch = {.partition = {.topic = row->topic, .index = row->partition},
+                                .leader_epoch = -1,
+                                .last_fetched_epoch = -1,
+                                .offset = offset,
+                                .bytes = bytes,
+                                .is_read_committed = is_read_committed};
+    struct fetch_response_partitions *fetched;
+    (void)admin_fetch(client, row->leader, fetch, &fetched);
+    return fetched ? *fetched : (struct fetch_response_partitions){.error_code = KAFKA_REQUEST_TIMED_OUT};
 }
 
 int64_t group_ask_lag_ms(struct client *client, const struct group_row *row)

@@ -6,16 +6,15 @@
 #ifndef SKIFF_BROKER_CLIENT_GROUP_QUESTIONS_H
 #define SKIFF_BROKER_CLIENT_GROUP_QUESTIONS_H
 
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "broker/client/group_rows.h"
 #include "broker/client/group_text.h"
 #include "gen/kmsg.h"
 
-struct group_listing {
-    struct slice group, protocol_type, state, type;
-};
 /* Every group of every coordinator, sorted by name. False: a coordinator did not answer, and its groups are missing. */
 bool group_list(struct client *client, struct group_listing **listings, size_t *count);
+/* Adds the groups of one broker to the list. */
+int16_t group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count);
 
 struct group_description {
     /* A group of the consumer protocol or a streams group is put in these terms, too: its assignor is the protocol. */
@@ -67,8 +66,6 @@ int16_t group_find_leaders(struct client *client, struct group_rows *rows);
 bool group_reroute(struct client *client, struct group_rows *rows, int16_t error, int64_t began_us);
 /* ListOffsets: OFFSETS_LATEST, OFFSETS_EARLIEST, or the first record from a time on. Sets `found` in sorted rows that have a leader.
  * Returns the first error that a row got. */
-#define OFFSETS_LATEST   (-1)
-#define OFFSETS_EARLIEST (-2)
 int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
 
 /* NULL: the bytes are not the assignment of a consumer. */

@@ -1,10 +1,8 @@
 /* A share group in the terms of a consumer group (group_questions.h): its start offsets are the committed ones. */
+#include "broker/client/client_internal.h"
 #include "broker/client/group_questions.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
-
-#define SHARE_OFFSETS_VERSION 1 /* has the lag */
 
 const struct consumer_group_describe_response_groups *group_convert_shares(struct arena *arena,
                                                                            const struct share_group_describe_response_groups *from)
@@ -41,11 +39,10 @@ int16_t group_fetch_share_offsets(struct client *client, struct slice group, str
 {
     struct describe_share_group_offsets_request_groups asked = {.group_id = group, .topics_count = -1};
     struct describe_share_group_offsets_request request = {.groups = &asked, .groups_count = 1};
-    struct coordinator_result result =
-        client_ask_coordinator(client, group, API_DESCRIBE_SHARE_GROUP_OFFSETS, SHARE_OFFSETS_VERSION, &request);
-    if (result.error) return result.error;
-    const struct describe_share_group_offsets_response_groups *of =
-        ((const struct describe_share_group_offsets_response *)result.response)->groups;
+    const struct describe_share_group_offsets_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_SHARE_OFFSETS, &request);
+    if (client_error(client)) return client_error(client);
+    const struct describe_share_group_offsets_response_groups *of = response->groups;
     for (int32_t t = 0; t < of->topics_count; t++)
         for (int32_t p = 0; p < of->topics[t].partitions_count; p++) {
             const struct describe_share_group_offsets_response_partitions *partition = &of->topics[t].partitions[p];
@@ -71,16 +68,16 @@ int16_t group_commit_shares(struct client *client, struct slice group, struct gr
             topic->partitions[topic->partitions_count++] =
                 (struct alter_share_group_offsets_request_partitions){rows->at[k].partition, rows->at[k].target};
     }
-    struct coordinator_result result = client_ask_coordinator(client, group, API_ALTER_SHARE_GROUP_OFFSETS, 0, &request);
-    const struct alter_share_group_offsets_response *altered = result.response;
+    const struct alter_share_group_offsets_response *altered =
+        client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_ALTER_SHARE_OFFSETS, &request);
     for (int32_t t = 0; altered && t < altered->responses_count; t++)
         for (int32_t p = 0; p < altered->responses[t].partitions_count; p++) {
             const struct alter_share_group_offsets_response_partitions *of = &altered->responses[t].partitions[p];
             struct group_row *row = group_rows_find(rows, altered->responses[t].topic_name, of->partition_index);
             if (row) row->error = of->error_code;
-            if (!result.error) result.error = of->error_code;
+            if (!client_error(client)) client_judge(client, of->error_code, of->error_message);
         }
-    return result.error;
+    return client_error(client);
 }
 
 int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
@@ -89,10 +86,10 @@ int16_t group_delete_share_offsets(struct client *client, struct slice group, st
     request.topics = CODEC_NEW(client_arena(client), delete_share_group_offsets_request_topics, group_rows_topic_count(rows));
     for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i))
         request.topics[request.topics_count++].topic_name = rows->at[i].topic;
-    struct coordinator_result result = client_ask_coordinator(client, group, API_DELETE_SHARE_GROUP_OFFSETS, 0, &request);
-    const struct delete_share_group_offsets_response *deleted = result.response;
+    const struct delete_share_group_offsets_response *deleted =
+        client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_SHARE_OFFSETS, &request);
     for (int32_t t = 0; deleted && t < deleted->responses_count; t++)
         for (size_t i = 0; i < rows->count; i++)
             if (slice_equal(rows->at[i].topic, deleted->responses[t].topic_name)) rows->at[i].error = deleted->responses[t].error_code;
-    return result.error;
+    return client_error(client);
 }

@@ -1,52 +1,83 @@
 /* Chooses the node for a request, and retries. See client.h. */
-#include "broker/client/client.h"
+#include "broker/client/client_internal.h"
 #include "common/assert.h"
-#include "gen/kmsg.h"
-#include "proto/errors.h"
 
-int32_t router_node(const struct router *router)
+#include <stdio.h>
+
+int32_t client_any_node(const struct client *client)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(router->client, &count);
-    return count ? nodes[router->index % count].id : -1;
+    return client->node_count ? client->nodes[client->route % client->node_count].id : -1;
+}
+void client_route_to(struct client *client, size_t index) { client->route = index; }
+void client_pass_over(struct client *client, int32_t id) { client->route += client_any_node(client) == id; }
+void client_try_only_once(struct client *client) { client->tries_once = true; }
+int32_t client_request_timeout_ms(const struct client *client) { return (int32_t)(client->core->timeout_us / 1000 * 5 / 6); }
+
+int32_t client_node_at(struct client *client, struct slice host, int32_t port)
+{
+    for (size_t i = 0; i < CLIENT_ADDRESSES && i < client->addresses_used; i++)
+        if (client->addresses[i].port == port && slice_equal_str(host, client->addresses[i].host)) return client->addresses[i].id;
+    size_t at = client->addresses_used++ % CLIENT_ADDRESSES;
+    struct client_node *node = &client->addresses[at];
+    client_disconnect(node);
+    *node = (struct client_node){.id = CLIENT_FIRST_ADDRESS + (int32_t)at, .port = (uint16_t)port};
+    (void)snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(host));
+    return node->id;
 }
 
-void *router_ask_any(struct router *router, int16_t api_key, int16_t version, const void *request)
+struct client_node *client_resolve(struct client *client, int32_t node)
 {
-    size_t count = 0;
+    ASSERT(node != CLIENT_COORDINATOR);
+    if (node == CLIENT_ANY_NODE) node = client_any_node(client);
+    if (node < CLIENT_FIRST_ADDRESS + CLIENT_ADDRESSES) return &client->addresses[node - CLIENT_FIRST_ADDRESS];
+    struct client_node *known = client_find_node(client, node);
+    if (known && !(client->tries_once && known->is_silent)) return known;
+    client_complain(client, known ? "broker %d does not answer" : "broker %d is not available", node);
+    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
+    return NULL;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): a relayed request is a request to the client that relays it */
+static void *ask_any_node(struct client *client, struct request_versions kind, const void *request)
+{
     void *response = NULL;
-    const struct client_node *nodes = client_nodes(router->client, &count);
-    for (size_t i = 0; i < count && !response; i++) {
-        if (i > 0) router->index++;
-        const struct client_node *node = &nodes[router->index % count];
-        if (router->is_single_try && node->is_silent && i + 1 < count) continue;
-        response = (router->ask ? router->ask : client_ask)(router->client, node->id, api_key, version, request);
-        if (router->is_single_try) break;
+    for (size_t left = client->node_count ? client->node_count : 1; left > 0 && !response; left--) {
+        bool is_passed_over = client->tries_once && left > 1 && client->nodes[client->route % client->node_count].is_silent;
+        struct client_node *node = is_passed_over ? NULL : client_resolve(client, CLIENT_ANY_NODE);
+        if (node) response = client_ask_node(client, node, kind, request);
+        if (node && client->tries_once) break;
+        client->route += !response && left > 1;
     }
     return response;
 }
 
-const struct find_coordinator_response *router_find_coordinator(struct router *router, enum client_key_type type, struct slice key)
+void *client_ask(struct client *client, int32_t node, struct request_versions kind, const void *request)
 {
-    struct find_coordinator_request request = {.key = key, .key_type = (int8_t)type};
-    return router_ask_any(router, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION, &request);
+    if (node == CLIENT_ANY_NODE) return ask_any_node(client, kind, request);
+    struct client_node *known = client_resolve(client, node);
+    return known ? client_ask_node(client, known, kind, request) : NULL;
 }
+/* NOLINTEND(misc-no-recursion) */
+
+void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request)
+{
+    client->has_changed = true;
+    return client_ask(client, node, kind, request);
+}
+
+/* ---- coordinators ---- */
 
 bool client_is_coordinator_moving(int16_t error)
 {
     return error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR;
 }
 
-static int16_t find_coordinator(struct client *client, struct slice group, int try_number, int32_t *coordinator)
+int16_t admin_find_coordinator(struct client *client, enum admin_key_type type, struct slice key, int32_t *coordinator)
 {
-    struct router router = {.client = client, .index = (size_t)try_number, .is_single_try = true};
-    const struct find_coordinator_response *response = router_find_coordinator(&router, CLIENT_KEY_GROUP, group);
-    if (response && response->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED) return response->error_code;
-    if (response && response->error_code)
-        client_complain(client, "the group has no coordinator: %s", kafka_error_message(response->error_code));
-    if (!response || response->error_code) return KAFKA_COORDINATOR_NOT_AVAILABLE;
-    *coordinator = response->node_id;
-    return KAFKA_NONE;
+    struct find_coordinator_request request = {.key = key, .key_type = (int8_t)type};
+    const struct find_coordinator_response *response = client_ask(client, CLIENT_ANY_NODE, REQUEST_FIND_COORDINATOR, &request);
+    *coordinator = response && !response->error_code ? response->node_id : -1;
+    return ERROR_AND_MESSAGE_OF(client, response);
 }
 
 /* A coordinator that is moving reports that for each partition, so the first error counts for the group. */
@@ -60,6 +91,12 @@ static int16_t first_commit_error(const struct offset_commit_response *response)
 
 #define ERROR_OF_ONLY(response, list) (int16_t)((response)->list##_count == 1 ? (response)->list->error_code : KAFKA_UNKNOWN_SERVER_ERROR)
 
+/* Old versions have no list of groups. */
+static int16_t fetched_offsets_error(const struct offset_fetch_response *response)
+{
+    return response->groups_count ? ERROR_OF_ONLY(response, groups) : response->error_code;
+}
+
 static int16_t group_error_in_response(int16_t api_key, const void *response)
 {
     switch (api_key) {
@@ -70,7 +107,7 @@ static int16_t group_error_in_response(int16_t api_key, const void *response)
     case API_DESCRIBE_SHARE_GROUP_OFFSETS: return ERROR_OF_ONLY((const struct describe_share_group_offsets_response *)response, groups);
     case API_ALTER_SHARE_GROUP_OFFSETS: return ((const struct alter_share_group_offsets_response *)response)->error_code;
     case API_DELETE_SHARE_GROUP_OFFSETS: return ((const struct delete_share_group_offsets_response *)response)->error_code;
-    case API_OFFSET_FETCH: return ERROR_OF_ONLY((const struct offset_fetch_response *)response, groups);
+    case API_OFFSET_FETCH: return fetched_offsets_error(response);
     case API_DELETE_GROUPS: return ERROR_OF_ONLY((const struct delete_groups_response *)response, results);
     case API_OFFSET_DELETE: return ((const struct offset_delete_response *)response)->error_code;
     case API_OFFSET_COMMIT: return first_commit_error(response);
@@ -78,19 +115,28 @@ static int16_t group_error_in_response(int16_t api_key, const void *response)
     }
 }
 
-struct coordinator_result client_ask_coordinator(struct client *client, struct slice group, int16_t api_key, int16_t version,
-                                                 const void *request)
+/* Sets *response if one comes. */
+static int16_t try_coordinator(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request,
+                               void **response)
+{
+    int16_t error = node == CLIENT_COORDINATOR ? admin_find_coordinator(client, ADMIN_KEY_GROUP, group, &node) : KAFKA_NONE;
+    if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) return client_judge(client, error, SLICE_NULL);
+    if (error && !client_failure(client)) client_complain(client, "the group has no coordinator: %s", kafka_error_message(error));
+    void *latest = error ? NULL : client_ask(client, node, kind, request);
+    if (latest) *response = latest;
+    if (latest) return client_judge(client, group_error_in_response(kind.api_key, latest), SLICE_NULL);
+    bool is_final = client_failure(client) == ERR_INVALID || client_failure(client) == ERR_LIMIT;
+    return is_final ? client_error(client) : client_fail(client, client_failure(client), KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
+void *client_ask_group(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request)
 {
     int64_t began_us = client_now_us(client);
-    struct coordinator_result result = {.error = KAFKA_COORDINATOR_NOT_AVAILABLE, .node = -1};
-    for (int i = 0; client_is_coordinator_moving(result.error) && (i == 0 || client_may_try_again(client, began_us)); i++) {
-        result.error = find_coordinator(client, group, i, &result.node);
-        if (result.error) continue;
-        const void *response = client_ask(client, result.node, api_key, version, request);
-        result.error = KAFKA_COORDINATOR_NOT_AVAILABLE;
-        if (!response) continue;
-        result.response = response;
-        result.error = group_error_in_response(api_key, response);
-    }
-    return result;
+    bool retries = node == CLIENT_COORDINATOR && !client->tries_once;
+    void *response = NULL;
+    /* The broker that has named the coordinator may have old metadata. */
+    while (client_is_coordinator_moving(try_coordinator(client, node, group, kind, request, &response)) && retries &&
+           client_may_try_again(client, began_us))
+        client->route++;
+    return response;
 }

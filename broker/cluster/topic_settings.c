@@ -81,7 +81,7 @@ int64_t topic_own_number(const struct image_topic *topic, enum topic_config key)
     return own && setting_parse(&topic_config_table[key], slice_str(own), &number, reason) ? number : 0;
 }
 
-static bool is_of_coordinators(const struct image_topic *topic)
+static bool is_topic_of_coordinators(const struct image_topic *topic)
 {
     return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
            strcmp(topic->name, "__share_group_state") == 0;
@@ -92,7 +92,7 @@ static bool is_of_coordinators(const struct image_topic *topic)
 static enum disk_priority disk_priority_of(const struct image_topic *topic, bool is_deleted_by_age)
 {
     const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_DISK_PRIORITY].name);
-    if (!own || is_of_coordinators(topic)) return DISK_PRIORITY_NORMAL;
+    if (!own || is_topic_of_coordinators(topic)) return DISK_PRIORITY_NORMAL;
     if (strcmp(own, "expendable") == 0) return is_deleted_by_age ? DISK_PRIORITY_EXPENDABLE : DISK_PRIORITY_LOW;
     return strcmp(own, "low") == 0 ? DISK_PRIORITY_LOW : DISK_PRIORITY_NORMAL;
 }
@@ -149,8 +149,8 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         out->log.is_compacted = str_list_has(slice_str(policy), slice_str("compact"));
         out->is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
     }
-    if (is_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
-    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_of_coordinators(topic);
+    if (is_topic_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
+    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_topic_of_coordinators(topic);
     out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);
     out->flush_rule = topic_flush_rule(slice_str(image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_FLUSH_POLICY].name)));

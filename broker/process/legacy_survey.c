@@ -1,20 +1,18 @@
 #include "broker/process/legacy_survey.h"
 
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "broker/process/config_file.h"
 #include "broker/process/dial.h"
 #include "broker/process/node_dirs.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 
 #include <dirent.h>
 #include <fnmatch.h>
 #include <stdio.h>
 
 #define QUESTION_TIMEOUT_MS      2000
-#define DESCRIBE_CLUSTER_VERSION 1
 
 /* ---- the addresses ------------------------------------------------------------------------------------------------- */
 
@@ -30,8 +28,9 @@ static bool is_zookeeper_at(const struct voter_config *address)
 
 static const struct describe_cluster_response *describe_controllers_at(struct client *client, struct slice host, uint16_t port)
 {
-    struct describe_cluster_request request = {.endpoint_type = CLIENT_CONTROLLERS};
-    return client_ask_address(client, host, port, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    struct describe_cluster_response *response;
+    (void)admin_describe_cluster(client, client_node_at(client, host, port), CLIENT_CONTROLLERS, false, &response);
+    return response;
 }
 
 /* This node does not listen yet, so a controller that answers at the address of its id is another one. */

@@ -59,7 +59,7 @@ void replica_drop_deletions(const struct replica *replica)
         env_timer_clear(replica->manager->env, &CONTAINER_OF(node, struct replica_delete_records, node)->timer);
 }
 
-static void begin_deletion(struct replica_delete_records *request);
+static void begin_record_deletion(struct replica_delete_records *request);
 
 static void on_deletion_timeout(struct env_timer *timer, int64_t now_us)
 {
@@ -67,7 +67,7 @@ static void on_deletion_timeout(struct env_timer *timer, int64_t now_us)
     const struct replica_manager *m = request->manager;
     if (!request->has_begun) {
         list_remove(&request->node);
-        begin_deletion(request);
+        begin_record_deletion(request);
         return;
     }
     if (request->is_late || request->replica->durable_start >= request->offset) {
@@ -100,7 +100,7 @@ static bool begins_flush_for_deletion(struct replica_delete_records *request)
     return true;
 }
 
-static void begin_deletion(struct replica_delete_records *request)
+static void begin_record_deletion(struct replica_delete_records *request)
 {
     struct replica_manager *m = request->manager;
     const struct replica *replica = request->replica;
@@ -139,7 +139,7 @@ void replica_manager_delete_records(struct replica_manager *m, struct replica_de
     list_node_init(&request->node);
     env_timer_init(&request->timer, on_deletion_timeout);
     if (request->replica)
-        begin_deletion(request);
+        begin_record_deletion(request);
     else
         finish_deletion(request, replica_absent_error(m, request->topic_id, request->partition));
 }

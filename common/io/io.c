@@ -409,6 +409,13 @@ void io_run(struct io *io)
     atomic_store(&io->is_stopping, false);
 }
 
+void io_catch_up(struct io *io)
+{
+    io->is_now_fresh = false;
+    io_enter(io);
+    uv_run(&io->loop, UV_RUN_NOWAIT);
+}
+
 void io_stop(struct io *io)
 {
     atomic_store(&io->is_stopping, true);

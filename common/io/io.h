@@ -18,6 +18,9 @@ struct env *io_env(struct io *io);
 /* Serves until io_stop(); may be called again. */
 void io_run(struct io *io);
 void io_stop(struct io *io); /* any thread */
+/* For a program that runs the io only while it waits for something. Renews the clock, and takes in what has happened since, such as closed
+ * connections. It does not block. */
+void io_catch_up(struct io *io);
 /* Ends all operations without their done(): those that run are waited for. Call it before the structs that contain them are freed. */
 void io_drop_operations(struct io *io);
 /* Does the same, and closes what is open. No callback comes any more. */

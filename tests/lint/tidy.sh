@@ -33,6 +33,8 @@ memory=$(grep -nE '\b(malloc|calloc|realloc|free)\(' $(printf '%s\n' $code | gre
 compared=$(grep -nE '\b(memcmp|strn?cmp|slice_equal(_str)?)\([^;&|]*(password|secret|proof|signature|hmac|stored_key)' $(git ls-files 'proto/auth/*.c' 'controller/security/*.c') |
   grep -v '"[a-z]*password"')
 [ -n "$compared" ] && fail "secrets that are not compared with secret_equal()" "$compared"
+printing=$(grep -nE '\b(v?f?printf|f?puts|putchar|fwrite|terminal_v?printf|terminal_print_json)\(' $(git ls-files 'broker/client/*.c'))
+[ -n "$printing" ] && fail "output in broker/client, which only returns values and errors" "$printing"
 left=$(grep -nE '\b(TODO|FIXME|XXX|HACK)\b' $all | grep -v '^tests/lint/tidy.sh')
 [ -n "$left" ] && fail "leftovers" "$left"
 blank=$(grep -nE '[[:space:]]+$' $code)

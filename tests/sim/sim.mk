@@ -1,6 +1,6 @@
 # Simulated clusters.
 # The real commands wait in the simulation (features/operator/command.c).
-SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run stop drop_operations destroy) nanosleep clock_gettime fsync bootstrap_resolve \
+SIM_COMMAND_WRAP := $(call wrap,$(addprefix io_,create env run catch_up stop drop_operations destroy) nanosleep clock_gettime fsync bootstrap_resolve \
                       progress_begin isatty profile_current)
 # programs/crypto_model.c, and the login of commands.
 SIM_SECURITY_WRAP := $(call wrap,crypto_pbkdf2 $(addprefix public_key_,of_curve destroy verifies) credentials_get)

@@ -1,12 +1,10 @@
 #include "broker/cli/admin/acl_change.h"
 
-#include "proto/api.h"
 #include "proto/codec.h"
 
 #include <ctype.h>
 #include <strings.h>
 
-#define ACLS_VERSION   3
 #define FIRST_CAPACITY 16
 
 #define OPERATION_BIT(name) (1u << ACL_##name)
@@ -93,61 +91,22 @@ void acl_list_add(struct tool *tool, struct acl_list *list, struct acl acl)
 
 bool acl_send_describe(struct tool *tool, const struct acl *filter, struct acl_list *list)
 {
-    struct describe_acls_request request = {.resource_type_filter = filter->resource,
-                                            .resource_name_filter = filter->name,
-                                            .pattern_type_filter = filter->pattern,
-                                            .principal_filter = filter->principal,
-                                            .host_filter = filter->host,
-                                            .operation = filter->operation,
-                                            .permission_type = filter->permission};
-    const struct describe_acls_response *answer = tool_ask(tool, API_DESCRIBE_ACLS, ACLS_VERSION, &request);
-    list->lacks_authorizer = answer && answer->error_code == KAFKA_SECURITY_DISABLED;
-    if (list->lacks_authorizer && list->may_lack_authorizer) return true;
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
-    for (int32_t r = 0; r < answer->resources_count; r++) {
-        const struct describe_acls_response_resources *of = &answer->resources[r];
-        for (int32_t i = 0; i < of->acls_count; i++) {
-            struct acl acl = {of->resource_type, of->pattern_type,      of->acls[i].operation, of->acls[i].permission_type,
-                              of->resource_name, of->acls[i].principal, of->acls[i].host};
-            if (!acl_check(&acl)) acl_list_add(tool, list, acl);
-        }
-    }
-    return true;
+    struct acl *acls;
+    size_t count = 0;
+    if (!tool_connect(tool)) return false;
+    int16_t error = admin_describe_acls(tool->client, CLIENT_ANY_NODE, filter, &acls, &count);
+    list->lacks_authorizer = error == KAFKA_SECURITY_DISABLED;
+    for (size_t i = 0; i < count; i++)
+        if (!acl_check(&acls[i])) acl_list_add(tool, list, acls[i]);
+    return (list->lacks_authorizer && list->may_lack_authorizer) || tool_accept(tool, error);
 }
 
 bool acl_send_create(struct tool *tool, const struct acl_list *list)
 {
-    struct create_acls_request request = {.creations = CODEC_NEW(tool->arena, create_acls_request_creations, list->count)};
-    for (const struct acl *acl = list->at; acl < list->at + list->count; acl++)
-        request.creations[request.creations_count++] = (struct create_acls_request_creations){.resource_type = acl->resource,
-                                                                                              .resource_name = acl->name,
-                                                                                              .resource_pattern_type = acl->pattern,
-                                                                                              .principal = acl->principal,
-                                                                                              .host = acl->host,
-                                                                                              .operation = acl->operation,
-                                                                                              .permission_type = acl->permission};
-    const struct create_acls_response *answer = tool_change(tool, API_CREATE_ACLS, ACLS_VERSION, &request);
-    for (int32_t i = 0; answer && i < answer->results_count; i++)
-        if (!tool_check(tool, answer->results[i].error_code, answer->results[i].error_message)) return false;
-    return answer != NULL;
+    return TOOL_ASK(tool, admin_create_acls(tool->client, CLIENT_ANY_NODE, list->at, list->count));
 }
 
 bool acl_send_delete(struct tool *tool, const struct acl_list *filters, int32_t *removed_count)
 {
-    struct delete_acls_request request = {.filters = CODEC_NEW(tool->arena, delete_acls_request_filters, filters->count)};
-    for (const struct acl *acl = filters->at; acl < filters->at + filters->count; acl++)
-        request.filters[request.filters_count++] = (struct delete_acls_request_filters){.resource_type_filter = acl->resource,
-                                                                                        .resource_name_filter = acl->name,
-                                                                                        .pattern_type_filter = acl->pattern,
-                                                                                        .principal_filter = acl->principal,
-                                                                                        .host_filter = acl->host,
-                                                                                        .operation = acl->operation,
-                                                                                        .permission_type = acl->permission};
-    const struct delete_acls_response *answer = tool_change(tool, API_DELETE_ACLS, ACLS_VERSION, &request);
-    *removed_count = 0;
-    for (int32_t i = 0; answer && i < answer->filter_results_count; i++) {
-        if (!tool_check(tool, answer->filter_results[i].error_code, answer->filter_results[i].error_message)) return false;
-        *removed_count += answer->filter_results[i].matching_acls_count;
-    }
-    return answer != NULL;
+    return TOOL_ASK(tool, admin_delete_acls(tool->client, CLIENT_ANY_NODE, filters->at, filters->count, removed_count));
 }

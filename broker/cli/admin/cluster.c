@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 
-#define DESCRIBE_CLUSTER_VERSION 2
 #define RACK_WIDTH_DEFAULT       10
 
 static int compare_cluster_endpoints(const void *a, const void *b)
@@ -19,10 +18,11 @@ static int compare_cluster_endpoints(const void *a, const void *b)
 
 static const struct describe_cluster_response *ask_cluster_endpoints(struct tool *tool)
 {
-    struct describe_cluster_request request = {.endpoint_type = tool->bootstrap.controllers ? CLIENT_CONTROLLERS : CLIENT_BROKERS,
-                                               .include_fenced_brokers = tool_has(tool, "--include-fenced-brokers")};
-    const struct describe_cluster_response *answer = tool_ask(tool, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return NULL;
+    enum client_endpoint endpoint = tool->bootstrap.controllers ? CLIENT_CONTROLLERS : CLIENT_BROKERS;
+    struct describe_cluster_response *answer;
+    if (!TOOL_ASK(tool,
+                  admin_describe_cluster(tool->client, CLIENT_ANY_NODE, endpoint, tool_has(tool, "--include-fenced-brokers"), &answer)))
+        return NULL;
     if (answer->brokers_count) qsort(answer->brokers, (size_t)answer->brokers_count, sizeof *answer->brokers, compare_cluster_endpoints);
     return answer;
 }
@@ -72,15 +72,12 @@ static bool list_cluster_endpoints(struct tool *tool)
 
 static bool unregister_named_broker(struct tool *tool)
 {
-    const int64_t *id = tool->user;
-    struct unregister_broker_request request = {.broker_id = (int32_t)*id};
+    int32_t id = (int32_t)*(const int64_t *)tool->user;
     if (!tool_needs_one_of(tool, "--id")) return false;
-    if (!tool->command.kafka_name &&
-        !(tool_connect(tool) && confirm_on_terminal(&tool->command, tool->client, "unregister broker %d", request.broker_id)))
+    if (!tool->command.kafka_name && !(tool_connect(tool) && confirm_on_terminal(&tool->command, tool->client, "unregister broker %d", id)))
         return false;
-    const struct unregister_broker_response *answer = tool_change(tool, API_UNREGISTER_BROKER, 0, &request);
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
-    tool_print(tool, "Broker %d is no longer registered.\n", request.broker_id);
+    if (!TOOL_ASK(tool, admin_unregister_broker(tool->client, CLIENT_ANY_NODE, id))) return false;
+    tool_print(tool, "Broker %d is no longer registered.\n", id);
     tool_put_result(tool, "broker", tool_value(tool, "--id"), "unregistered");
     return true;
 }
@@ -195,8 +192,8 @@ static bool run_api_versions_tool(struct tool *tool)
     bool is_whole = true;
     if (!cluster) return false;
     for (int32_t i = 0; i < cluster->brokers_count; i++) {
-        const struct api_versions_response *answer = tool_ask_versions(tool, cluster->brokers[i].broker_id);
-        if (!answer)
+        struct api_versions_response *answer;
+        if (!tool_accept(tool, admin_api_versions(tool->client, cluster->brokers[i].broker_id, &answer)))
             is_whole = false;
         else if (tool->is_json)
             put_broker_apis(&tool->json, &cluster->brokers[i], answer);

@@ -7,8 +7,6 @@
 
 #include <stdlib.h>
 
-#define DESCRIBE_VERSION 4
-#define ALTER_VERSION    1
 #define OPERATION_SET    0
 #define OPERATION_DELETE 1
 
@@ -52,30 +50,28 @@ void config_edit_suggest(struct tool *tool, enum config_owner owner, const struc
     }
 }
 
-/* A broker alone knows its own settings. Returns -1 if any node will do. */
+/* A broker alone knows its own settings. */
 static int32_t node_for_config_owner(enum config_owner owner, const char *name)
 {
     int64_t id = -1;
-    return (owner == OWNER_BROKER || owner == OWNER_BROKER_LOGGER) && str_parse_i64(slice_str(name), &id) ? (int32_t)id : -1;
+    return (owner == OWNER_BROKER || owner == OWNER_BROKER_LOGGER) && str_parse_i64(slice_str(name), &id) && id >= 0 ? (int32_t)id
+                                                                                                                     : CLIENT_ANY_NODE;
 }
 
 bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit)
 {
     struct incremental_alter_configs_request_resources resource = {.resource_type = (int8_t)owner, .resource_name = slice_str(name)};
-    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    int32_t node = tool->bootstrap.controllers ? -1 : node_for_config_owner(owner, name); /* only the active controller changes */
+    struct incremental_alter_configs_response *answer;
+    int32_t node =
+        tool->bootstrap.controllers ? CLIENT_ANY_NODE : node_for_config_owner(owner, name); /* only the active controller changes */
     resource.configs = CODEC_NEW(tool->arena, incremental_alter_configs_request_configs, edit->keys.count);
     for (size_t i = 0; i < edit->keys.count; i++)
         resource.configs[resource.configs_count++] =
             (struct incremental_alter_configs_request_configs){.name = slice_str(edit->keys.at[i]),
                                                                .config_operation = edit->values.at[i] ? OPERATION_SET : OPERATION_DELETE,
                                                                .value = slice_str(config_edit_value(tool, edit, i))};
-    const struct incremental_alter_configs_response *answer =
-        node < 0 ? tool_ask(tool, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request)
-                 : tool_ask_node(tool, node, API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->responses_count)) return false;
-    tool->has_changed = true;
-    bool is_done = tool_check(tool, answer->responses->error_code, answer->responses->error_message);
+    if (!TOOL_ASK_FOR(tool, answer, admin_alter_configs(tool->client, node, &resource, 1, false, &answer))) return false;
+    bool is_done = tool_accept(tool, client_error(tool->client));
     /* Also after a success: brokers take unknown keys, and deleting one is no error. */
     config_edit_suggest(tool, owner, edit);
     return is_done;
@@ -89,13 +85,10 @@ static int compare_described_configs(const void *a, const void *b)
 
 const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_owner owner, const char *name)
 {
-    struct describe_configs_request_resources resource = {
-        .resource_type = (int8_t)owner, .resource_name = slice_str(name), .configuration_keys_count = -1};
-    struct describe_configs_request request = {.resources = &resource, .resources_count = 1, .include_synonyms = true};
-    int32_t node = node_for_config_owner(owner, name);
-    const struct describe_configs_response *answer = node < 0 ? tool_ask(tool, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION, &request)
-                                                              : tool_ask_node(tool, node, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->results_count)) return NULL;
+    struct slice named = slice_str(name);
+    struct admin_configs_query query = {.type = (enum config_resource)owner, .names = &named, .count = 1, .has_synonyms = true};
+    struct describe_configs_response *answer;
+    if (!TOOL_ASK_FOR(tool, answer, admin_describe_configs(tool->client, node_for_config_owner(owner, name), query, &answer))) return NULL;
     struct describe_configs_response_results *result = answer->results;
     if (result->configs_count) qsort(result->configs, (size_t)result->configs_count, sizeof *result->configs, compare_described_configs);
     return result;

@@ -8,8 +8,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define QUOTAS_VERSION     1
-
 enum quota_match { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
 
 /* As Java prints it: the fewest digits that read back, "1024.0", and from ten million on "1.048576E7". */
@@ -27,16 +25,16 @@ static const char *java_double_text(struct arena *arena, double value)
 const struct describe_client_quotas_response *config_quotas_read(struct tool *tool, const struct quota_subject *subject)
 {
     struct describe_client_quotas_request_components parts[QUOTA_PARTS_MAX] = {0};
-    struct describe_client_quotas_request request = {
-        .components = parts, .components_count = subject->count, .strict = !subject->is_partial};
+    struct describe_client_quotas_response *answer;
     for (int32_t i = 0; i < subject->count; i++) {
         const char *name = subject->names[i];
         parts[i].entity_type = slice_str(subject->types[i]);
         parts[i].match_type = (int8_t)(!name ? MATCH_ANY : *name ? MATCH_NAME : MATCH_DEFAULT);
         if (parts[i].match_type == MATCH_NAME) parts[i].match = slice_str(name);
     }
-    const struct describe_client_quotas_response *answer = tool_ask(tool, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
-    return answer && tool_check(tool, answer->error_code, answer->error_message) ? answer : NULL;
+    return TOOL_ASK(tool, admin_describe_quotas(tool->client, CLIENT_ANY_NODE, parts, subject->count, !subject->is_partial, &answer))
+               ? answer
+               : NULL;
 }
 
 static void add_quota_holder(struct names *holders, const struct describe_client_quotas_response_entries *entry, const char *type,
@@ -109,7 +107,6 @@ bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject,
 {
     struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
     struct alter_client_quotas_request_entries entry = {.entity = parts, .entity_count = subject->count};
-    struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1};
     for (int32_t i = 0; i < subject->count; i++) {
         parts[i].entity_type = slice_str(subject->types[i]);
         if (*subject->names[i]) parts[i].entity_name = slice_str(subject->names[i]);
@@ -123,7 +120,5 @@ bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject,
         if (text && (end == text || *end || !isfinite(value))) return TOOL_FAIL(tool, "%s takes a number, not '%s'", key, text);
         entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){.key = slice_str(key), .value = value, .remove = !text};
     }
-    const struct alter_client_quotas_response *answer = tool_change(tool, API_ALTER_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
-    return answer && tool_check_single(tool, answer->entries_count) &&
-           tool_check(tool, answer->entries->error_code, answer->entries->error_message);
+    return TOOL_ASK(tool, admin_alter_quota(tool->client, CLIENT_ANY_NODE, &entry, false));
 }

@@ -2,7 +2,6 @@
 
 #include "broker/cli/command/table.h"
 #include "common/str.h"
-#include "proto/api.h"
 #include "proto/auth/sasl.h"
 #include "proto/codec.h"
 
@@ -47,14 +46,9 @@ static bool salt_given_password(struct tool *tool, const char *text, struct alte
 
 static bool alter_one_password(struct tool *tool, const char *name, int8_t mechanism, const char *text)
 {
-    struct alter_user_scram_credentials_request_deletions deletion = {.name = slice_str(name), .mechanism = mechanism};
-    struct alter_user_scram_credentials_request_upsertions upsertion = {.name = deletion.name, .mechanism = mechanism};
-    struct alter_user_scram_credentials_request request = {
-        .deletions = &deletion, .deletions_count = !text, .upsertions = &upsertion, .upsertions_count = text != NULL};
-    if (text && !salt_given_password(tool, text, &upsertion)) return false;
-    const struct alter_user_scram_credentials_response *answer = tool_change(tool, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &request);
-    return answer && tool_check_single(tool, answer->results_count) &&
-           tool_check(tool, answer->results->error_code, answer->results->error_message);
+    struct alter_user_scram_credentials_request_upsertions credential = {.name = slice_str(name), .mechanism = mechanism};
+    if (text && !salt_given_password(tool, text, &credential)) return false;
+    return TOOL_ASK(tool, admin_alter_user(tool->client, CLIENT_ANY_NODE, &credential));
 }
 
 /* A request may name a user only once. */
@@ -88,9 +82,8 @@ static void print_user_passwords(struct tool *tool, const struct describe_user_s
 const struct describe_user_scram_credentials_response *config_users_read(struct tool *tool, const char *name)
 {
     struct describe_user_scram_credentials_request_users user = {.name = slice_str(name)};
-    struct describe_user_scram_credentials_request request = {.users = &user, .users_count = name != NULL};
-    const struct describe_user_scram_credentials_response *answer = tool_ask(tool, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request);
-    return answer && tool_check(tool, answer->error_code, answer->error_message) ? answer : NULL;
+    struct describe_user_scram_credentials_response *answer;
+    return TOOL_ASK(tool, admin_describe_users(tool->client, CLIENT_ANY_NODE, name ? &user : NULL, false, &answer)) ? answer : NULL;
 }
 
 bool config_users_describe(struct tool *tool, const struct quota_subject *subject)

@@ -8,7 +8,6 @@
 #include "common/array.h"
 #include "common/os/terminal.h"
 
-#define LIST_CONFIG_RESOURCES_VERSION 1
 #define ENTITY_TYPE_NAMES             "topics|clients|users|brokers|broker-loggers|ips|client-metrics|groups"
 #define KEY_CHARACTERS                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-$"
 /* For "%.*s": Kafka makes the singular by dropping the last letter. */
@@ -204,8 +203,7 @@ static bool describe_entity(struct tool *tool, const struct entity_type *type, c
 
 static bool list_entities(struct tool *tool, const struct entity_type *type, struct names *names)
 {
-    int8_t owner = (int8_t)type->owner;
-    struct list_config_resources_request request = {.resource_types = &owner, .resource_types_count = 1};
+    struct list_config_resources_response *answer;
     struct group_listing *groups = NULL;
     size_t group_count = 0;
     if (is_broker_entity(type)) {
@@ -213,9 +211,8 @@ static bool list_entities(struct tool *tool, const struct entity_type *type, str
         if (type->defaults_option) names_add(names, "");
         return true;
     }
-    const struct list_config_resources_response *answer =
-        tool_ask(tool, API_LIST_CONFIG_RESOURCES, LIST_CONFIG_RESOURCES_VERSION, &request);
-    if (!answer || !tool_check(tool, answer->error_code, SLICE_NULL)) return false;
+    if (!TOOL_ASK(tool, admin_list_config_resources(tool->client, CLIENT_ANY_NODE, (enum config_resource)type->owner, &answer)))
+        return false;
     for (int32_t i = 0; i < answer->config_resources_count; i++)
         NAMES_ADD(names, "%.*s", SLICE_ARG(answer->config_resources[i].resource_name));
     if (type->owner == OWNER_GROUP && !tool->bootstrap.controllers && !group_list(tool->client, &groups, &group_count))
@@ -228,11 +225,9 @@ static bool list_entities(struct tool *tool, const struct entity_type *type, str
 /* Kafka before 4.1 cannot. */
 static bool can_list_entities(struct tool *tool)
 {
-    const struct api_versions_response *answer = tool->bootstrap.controllers ? NULL : tool_ask_versions(tool, tool_node_ids(tool).at[0]);
-    for (int32_t i = 0; answer && i < answer->api_keys_count; i++)
-        if (answer->api_keys[i].api_key == API_LIST_CONFIG_RESOURCES)
-            return answer->api_keys[i].max_version >= LIST_CONFIG_RESOURCES_VERSION;
-    return !answer;
+    struct list_config_resources_response *answer;
+    return tool->bootstrap.controllers ||
+           admin_list_config_resources(tool->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_CLIENT_METRICS, &answer) != KAFKA_UNSUPPORTED_VERSION;
 }
 
 /* `name` NULL: all of that type. */

@@ -3,10 +3,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/units.h"
-#include "proto/api.h"
 #include "proto/private_api.h"
-
-#define API_VERSIONS_VERSION 4
 
 struct connection_report {
     struct table table;
@@ -63,15 +60,10 @@ static void add_connection_row(struct table *table, int32_t node, const struct a
 /* Returns false if the list of this node is missing or incomplete. */
 static bool report_connections_of(struct tool *tool, int32_t node, struct connection_report *report)
 {
-    const struct client_node *broker = client_find_node(tool->client, node);
-    struct api_versions_request request = {.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME),
-                                           .client_software_version = SLICE_LITERAL(PRIVATE_CONNECTIONS_VERSION),
-                                           .node_id = -1};
-    const struct api_versions_response *response =
-        client_ask_address(tool->client, slice_str(broker->host), broker->port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+    struct api_versions_response *response;
+    int16_t error = admin_list_connections(tool->client, node, &response);
     if (!response) return TOOL_FAIL(tool, "the connections of node %d are missing: %s", node, client_reason(tool->client));
-    if (response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
-        return TOOL_FAIL(tool, "node %d: this needs Describe on the cluster", node);
+    if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return TOOL_FAIL(tool, "node %d: this needs Describe on the cluster", node);
     if (!response->skiff_connection_count) return TOOL_FAIL(tool, "node %d does not list its connections: it is older, or not Skiff", node);
     for (int32_t i = 0; i < response->skiff_connections_count; i++) {
         const struct api_versions_response_skiff_connections *connection = &response->skiff_connections[i];

@@ -5,20 +5,17 @@
 #include "broker/cli/command/progress.h"
 #include "broker/client/group_questions.h"
 
-#define DELETE_RECORDS_VERSION 2
-
 /* Returns a Kafka error. Sets `start` in the row. */
 static int16_t ask_leader_to_delete(struct tool *tool, struct group_row *row)
 {
     struct delete_records_request_partitions partition = {.partition_index = row->partition, .offset = row->target};
     struct delete_records_request_topics topic = {.name = row->topic, .partitions = &partition, .partitions_count = 1};
-    struct delete_records_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = tool_request_timeout_ms(tool)};
+    struct delete_records_response_partitions *answer;
     if (row->leader == LEADER_ABSENT) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    const struct delete_records_response *answer =
-        client_ask(tool->client, row->leader, API_DELETE_RECORDS, DELETE_RECORDS_VERSION, &request);
-    if (!answer || answer->topics_count != 1 || answer->topics->partitions_count != 1) return KAFKA_LEADER_NOT_AVAILABLE;
-    row->start = answer->topics->partitions->low_watermark;
-    return answer->topics->partitions->error_code;
+    int16_t error = admin_delete_records(tool->client, row->leader, &topic, &answer);
+    if (!answer) return KAFKA_LEADER_NOT_AVAILABLE;
+    row->start = answer->low_watermark;
+    return error;
 }
 
 void topic_delete_records(struct tool *tool, struct group_rows *rows)

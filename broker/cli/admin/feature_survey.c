@@ -9,14 +9,10 @@
 #include "common/os/terminal.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
-#include "proto/private_api.h"
 
 #define TIMEOUT_MS              15000
-#define API_VERSIONS_VERSION    4
-#define UPDATE_FEATURES_VERSION 1
 #define UPGRADE_TYPE            1
 
 struct feature_row {
@@ -36,14 +32,9 @@ struct feature_survey {
 
 static const struct api_versions_response *ask_features(struct client *client, const struct view_node *node)
 {
-    struct api_versions_request request;
+    struct api_versions_response *answer;
     if (!node->is_up || slice_is_null(node->host)) return NULL;
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL("1");
-    const struct api_versions_response *answer =
-        client_ask_address(client, node->host, (uint16_t)node->port, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-    return answer && !answer->error_code ? answer : NULL;
+    return admin_api_versions(client, client_node_at(client, node->host, node->port), &answer) ? NULL : answer;
 }
 
 int16_t feature_survey_level(const struct api_versions_response *answer, struct slice name)
@@ -167,20 +158,15 @@ static void print_features(const struct feature_survey *survey)
 
 /* Returns false with client_reason(). A controller that has just taken office refuses until it has heard from the others, so a refusal is
  * final at once only if the survey has found a node that is too old. */
-static bool send_feature_update(const struct feature_survey *survey, const struct update_features_request *request, struct slice too_old)
+static bool send_feature_update(const struct feature_survey *survey, struct update_features_request_feature_updates *updates, int32_t count,
+                                bool is_dry_run, struct slice too_old)
 {
     struct client *client = survey->view.client;
     int64_t began_us = client_now_us(client);
-    do {
-        const struct update_features_response *answer =
-            client_ask(client, survey->view.source, API_UPDATE_FEATURES, UPDATE_FEATURES_VERSION, request);
-        if (!answer) continue;
-        if (!answer->error_code) return true;
-        struct slice reason = answer->error_message.n ? answer->error_message : slice_str(kafka_error_message(answer->error_code));
-        client_complain(client, "%.*s", SLICE_ARG(reason));
-        if (too_old.n && answer->error_code == KAFKA_INVALID_UPDATE_VERSION) return false;
-    } while (client_may_try_again(client, began_us));
-    return false;
+    int16_t error = KAFKA_NONE;
+    do error = admin_update_features(client, survey->view.source, updates, count, is_dry_run);
+    while (error && !(too_old.n && error == KAFKA_INVALID_UPDATE_VERSION) && client_may_try_again(client, began_us));
+    return !error;
 }
 
 static bool has_new_levels(const struct feature_survey *survey, const struct api_versions_response *answer)
@@ -204,22 +190,22 @@ static void await_new_levels(const struct feature_survey *survey)
 static int upgrade_features(const struct cli_command *command, const struct feature_survey *survey, bool is_dry_run, bool is_json)
 {
     struct client *client = survey->view.client;
-    struct update_features_request request = {.timeout_ms = TIMEOUT_MS / 2, .validate_only = is_dry_run};
+    int32_t count = 0;
     struct slice too_old = SLICE_LITERAL("");
-    request.feature_updates = CODEC_NEW(client_arena(client), update_features_request_feature_updates, survey->row_count);
+    struct update_features_request_feature_updates *updates =
+        CODEC_NEW(client_arena(client), update_features_request_feature_updates, survey->row_count);
     for (size_t i = 0; i < survey->row_count; i++) {
         const struct feature_row *row = &survey->rows[i];
         if (!is_to_raise(row)) continue;
-        request.feature_updates[request.feature_updates_count++] = (struct update_features_request_feature_updates){
+        updates[count++] = (struct update_features_request_feature_updates){
             .feature = row->name, .max_version_level = row->newest, .upgrade_type = UPGRADE_TYPE};
         if (too_old.n == 0) too_old = list_nodes_in_the_way(survey, row);
     }
-    bool has_work = request.feature_updates_count > 0;
+    bool has_work = count > 0;
     if (has_work && !is_dry_run && command->arguments &&
-        !confirm(command, client, "raise %d feature level(s); afterwards no node can go back to an older release",
-                 request.feature_updates_count))
+        !confirm(command, client, "raise %d feature level(s); afterwards no node can go back to an older release", count))
         return CLI_FAILED;
-    if (has_work && !send_feature_update(survey, &request, too_old))
+    if (has_work && !send_feature_update(survey, updates, count, is_dry_run, too_old))
         return cli_failed(command, too_old.n ? "%s\nUpgrade these nodes first: %.*s" : "%s%.*s", client_reason(client), SLICE_ARG(too_old));
     if (has_work && !is_dry_run) await_new_levels(survey);
     if (is_json) {

@@ -7,7 +7,6 @@
 
 #include <stdlib.h>
 
-#define UPDATE_FEATURES_VERSION 2
 #define METADATA_FEATURE        "metadata.version"
 
 /* Kafka's names for the levels of metadata.version. */
@@ -55,20 +54,23 @@ static bool parse_kafka_release(struct tool *tool, const char *text, int *level)
     return TOOL_FAIL(tool, "'%s' is not a Kafka release from %s to %s", text, RELEASES[0], RELEASES[RELEASE_LAST - RELEASE_FIRST]);
 }
 
-static void add_feature_level(struct update_features_request *levels, struct slice name, int64_t level)
+struct feature_levels {
+    struct update_features_request_feature_updates *at;
+    int32_t count;
+};
+
+static void add_feature_level(struct feature_levels *levels, struct slice name, int64_t level)
 {
-    levels->feature_updates[levels->feature_updates_count++] =
-        (struct update_features_request_feature_updates){.feature = name, .max_version_level = (int16_t)level};
+    levels->at[levels->count++] = (struct update_features_request_feature_updates){.feature = name, .max_version_level = (int16_t)level};
 }
 
-static bool collect_feature_levels(struct tool *tool, struct update_features_request *levels)
+static bool collect_feature_levels(struct tool *tool, struct feature_levels *levels)
 {
     const struct features_options *options = tool->user;
     const char *release = tool_value(tool, tool_has(tool, "--metadata") ? "--metadata" : "--release-version");
     bool is_whole_release = cli_count(&tool->command, "--release-version version-mapping") > 0;
     int metadata_level = RELEASE_LAST;
-    levels->feature_updates =
-        CODEC_NEW(tool->arena, update_features_request_feature_updates, options->features.count + KAFKA_FEATURE_COUNT + 1);
+    levels->at = CODEC_NEW(tool->arena, update_features_request_feature_updates, options->features.count + KAFKA_FEATURE_COUNT + 1);
     if (tool_has(tool, "--metadata")) tool_print(tool, " `metadata` flag is deprecated and may be removed in a future release.\n");
     if (release && !parse_kafka_release(tool, release, &metadata_level)) return false;
     if (release || is_whole_release) add_feature_level(levels, SLICE_LITERAL(METADATA_FEATURE), metadata_level);
@@ -84,7 +86,7 @@ static bool collect_feature_levels(struct tool *tool, struct update_features_req
             return TOOL_MISUSED(tool, "--feature takes NAME=LEVEL, not '%s'", options->features.at[i]);
         add_feature_level(levels, str_trim(name), level);
     }
-    return levels->feature_updates_count > 0 || TOOL_MISUSED(tool, "%s needs --feature", tool->command.words[0]);
+    return levels->count > 0 || TOOL_MISUSED(tool, "%s needs --feature", tool->command.words[0]);
 }
 
 /* `key` and `text` are one more member, if `key` is not NULL. */
@@ -126,10 +128,10 @@ static bool print_feature_needs(struct tool *tool, const struct update_features_
     return true;
 }
 
-static bool print_feature_facts(struct tool *tool, const struct update_features_request *levels)
+static bool print_feature_facts(struct tool *tool, const struct feature_levels *levels)
 {
-    for (int32_t i = 0; i < levels->feature_updates_count; i++) {
-        const struct update_features_request_feature_updates *of = &levels->feature_updates[i];
+    for (int32_t i = 0; i < levels->count; i++) {
+        const struct update_features_request_feature_updates *of = &levels->at[i];
         if (tool_has(tool, "version-mapping")) {
             const char *typed = i == 0 ? tool_value(tool, "--release-version") : NULL;
             if (typed)
@@ -151,9 +153,10 @@ static bool describe_node_features(struct tool *tool)
     const struct features_options *options = tool->user;
     struct names lines = {.arena = tool->arena};
     if (!tool_connect(tool)) return false;
-    const struct api_versions_response *answer =
-        tool_ask_versions(tool, options->node_id < 0 ? tool_node_ids(tool).at[0] : (int32_t)options->node_id);
-    if (!answer) return false;
+    struct api_versions_response *answer;
+    if (!tool_accept(
+            tool, admin_api_versions(tool->client, options->node_id < 0 ? tool_node_ids(tool).at[0] : (int32_t)options->node_id, &answer)))
+        return false;
     const char *epoch =
         answer->finalized_features_epoch < 0 ? "-" : TEXT_OF(tool->arena, "%lld", (long long)answer->finalized_features_epoch);
     for (int32_t i = 0; i < answer->supported_features_count; i++) {
@@ -190,28 +193,28 @@ static void print_feature_update(struct tool *tool, const struct update_features
     put_feature_level(tool, of, "error", error);
 }
 
-static bool change_feature_levels(struct tool *tool, struct update_features_request *request)
+static bool change_feature_levels(struct tool *tool, struct feature_levels *levels)
 {
-    struct update_features_request_feature_updates *updates = request->feature_updates;
+    struct update_features_request_feature_updates *updates = levels->at;
     enum feature_direction down = tool_has(tool, "--unsafe") ? DIRECTION_DOWN_UNSAFE : DIRECTION_DOWN;
-    qsort(updates, (size_t)request->feature_updates_count, sizeof *updates, compare_feature_updates);
-    for (int32_t i = 0; i < request->feature_updates_count; i++) {
+    qsort(updates, (size_t)levels->count, sizeof *updates, compare_feature_updates);
+    for (int32_t i = 0; i < levels->count; i++) {
         if (i && slice_equal(updates[i - 1].feature, updates[i].feature))
             return TOOL_MISUSED(tool, "%.*s is named twice", SLICE_ARG(updates[i].feature));
         updates[i].upgrade_type = (int8_t)(tool_has(tool, "upgrade") ? DIRECTION_UP : down);
     }
-    request->validate_only = tool_has(tool, "--dry-run");
-    const struct update_features_response *answer = tool_change(tool, API_UPDATE_FEATURES, UPDATE_FEATURES_VERSION, request);
-    if (!answer) return false;
-    const char *error = answer->error_code ? tool_error_text(tool, answer->error_code, answer->error_message) : NULL;
-    for (int32_t i = 0; i < request->feature_updates_count; i++) print_feature_update(tool, &updates[i], error);
+    if (!tool_connect(tool)) return false;
+    int16_t code = admin_update_features(tool->client, CLIENT_ANY_NODE, updates, levels->count, tool_has(tool, "--dry-run"));
+    if (client_failure(tool->client)) return tool_accept(tool, code);
+    const char *error = code ? client_reason(tool->client) : NULL;
+    for (int32_t i = 0; i < levels->count; i++) print_feature_update(tool, &updates[i], error);
     return !error;
 }
 
 static bool run_features_tool(struct tool *tool)
 {
     const struct cli_command *command = &tool->command;
-    struct update_features_request levels = {0};
+    struct feature_levels levels = {0};
     if (command->word_count != 1 || cli_count(command, command->verbs) == 0)
         return TOOL_MISUSED(tool, "say what to do, one of: %s", command->verbs);
     bool is_kafkas_form =

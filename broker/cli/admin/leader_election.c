@@ -6,20 +6,19 @@
 
 #include <strings.h>
 
-#define ELECT_LEADERS_VERSION 2
-
-static void put_election_partitions(struct tool *tool, struct partition_entries entries, struct elect_leaders_request *request)
+static struct elect_leaders_request_topic_partitions *list_election_partitions(struct tool *tool, struct partition_entries entries,
+                                                                               int32_t *count)
 {
     int32_t *indexes = arena_calloc(tool->arena, entries.count, sizeof *indexes);
-    request->topic_partitions = CODEC_NEW(tool->arena, elect_leaders_request_topic_partitions, entries.count);
-    request->topic_partitions_count = 0;
+    struct elect_leaders_request_topic_partitions *topics = arena_calloc(tool->arena, entries.count, sizeof *topics);
+    *count = 0;
     for (size_t i = 0; i < entries.count; i++) {
         indexes[i] = entries.at[i].partition;
         if (partition_entries_begin_topic(&entries, i))
-            request->topic_partitions[request->topic_partitions_count++] =
-                (struct elect_leaders_request_topic_partitions){.topic = entries.at[i].topic, .partitions = &indexes[i]};
-        request->topic_partitions[request->topic_partitions_count - 1].partitions_count++;
+            topics[(*count)++] = (struct elect_leaders_request_topic_partitions){.topic = entries.at[i].topic, .partitions = &indexes[i]};
+        topics[*count - 1].partitions_count++;
     }
+    return topics;
 }
 
 static bool print_election_results(struct tool *tool, const struct elect_leaders_response *answer, const char *type)
@@ -50,10 +49,10 @@ static bool print_election_results(struct tool *tool, const struct elect_leaders
 
 bool topic_elect_leaders(struct tool *tool, const struct partition_entries *entries, bool is_unclean)
 {
-    struct elect_leaders_request request = {.election_type = (int8_t)is_unclean, .topic_partitions_count = -1};
-    if (entries) put_election_partitions(tool, *entries, &request);
-    const struct elect_leaders_response *answer = tool_change(tool, API_ELECT_LEADERS, ELECT_LEADERS_VERSION, &request);
-    return answer && tool_check(tool, answer->error_code, SLICE_NULL) &&
+    int32_t count = ADMIN_ALL;
+    struct elect_leaders_request_topic_partitions *topics = entries ? list_election_partitions(tool, *entries, &count) : NULL;
+    struct elect_leaders_response *answer;
+    return TOOL_ASK(tool, admin_elect_leaders(tool->client, CLIENT_ANY_NODE, topics, count, is_unclean, &answer)) &&
            print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
 }
 

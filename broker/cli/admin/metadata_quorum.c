@@ -144,8 +144,9 @@ static void put_quorum_report(const struct quorum_report *report)
 static bool describe_metadata_quorum(struct tool *tool)
 {
     if (!tool_needs_one_of(tool, "--status --replication")) return false;
-    struct quorum_report report = {.tool = tool, .answer = tool_ask_quorum(tool)};
-    if (!report.answer) return false;
+    struct describe_quorum_response *answer;
+    if (!TOOL_ASK(tool, admin_describe_quorum(tool->client, CLIENT_ANY_NODE, &answer))) return false;
+    struct quorum_report report = {.tool = tool, .answer = answer};
     report.log = report.answer->topics->partitions;
     for (int32_t i = 0; i < report.log->current_voters_count; i++) {
         const struct describe_quorum_response_replica_state *voter = &report.log->current_voters[i];
@@ -170,7 +171,7 @@ static struct names new_voter_setting(struct tool *tool, const char *key)
     return names_split(tool->arena, property_list_find(&tool->bootstrap.config, tool->arena, key), ',');
 }
 
-static bool read_new_voter_identity(struct tool *tool, struct add_raft_voter_request *request)
+static bool read_new_voter_identity(struct tool *tool, int32_t *voter_id, struct uuid *directory)
 {
     const char *config = tool->bootstrap.config_path;
     struct names roles = new_voter_setting(tool, "process.roles"), dirs = new_voter_setting(tool, "metadata.log.dir");
@@ -178,14 +179,14 @@ static bool read_new_voter_identity(struct tool *tool, struct add_raft_voter_req
     struct ids id;
     if (!ids_parse(tool->arena, property_list_find(&tool->bootstrap.config, tool->arena, "node.id"), ',', &id) || id.count != 1)
         return TOOL_FAIL(tool, "%s has no node.id: give the config of the new controller", config);
-    request->voter_id = id.at[0];
+    *voter_id = id.at[0];
     if (!names_contain(&roles, "controller")) return TOOL_FAIL(tool, "%s: process.roles lacks 'controller'", config);
     if (dirs.count == 0) dirs = new_voter_setting(tool, "log.dirs");
     if (dirs.count == 0) return TOOL_FAIL(tool, "%s has neither metadata.log.dir nor log.dirs", config);
     const char *path = TEXT_OF(tool->arena, "%s/meta.properties", dirs.at[0]);
     if (!text_file_read_properties(&tool->command, path, tool->arena, &meta))
         return TOOL_FAIL(tool, "start the new controller first, and run this on its host");
-    return uuid_parse(slice_str(property_list_find(&meta, tool->arena, "directory.id")), &request->voter_directory_id) ||
+    return uuid_parse(slice_str(property_list_find(&meta, tool->arena, "directory.id")), directory) ||
            TOOL_FAIL(tool, "%s has no directory.id", path);
 }
 
@@ -202,26 +203,26 @@ static bool find_new_voter_listener(struct tool *tool, const char *key, struct a
 
 static bool add_quorum_controller(struct tool *tool, bool is_dry_run)
 {
-    struct add_raft_voter_request request = {.ack_when_committed = true};
-    if (!tool_needs_one_of(tool, "--command-config") || !tool_connect(tool) || !read_new_voter_identity(tool, &request)) return false;
+    int32_t id = 0;
+    struct uuid directory;
+    if (!tool_needs_one_of(tool, "--command-config") || !tool_connect(tool) || !read_new_voter_identity(tool, &id, &directory))
+        return false;
     struct names names = new_voter_setting(tool, "controller.listener.names"), endpoints = {.arena = tool->arena};
     if (names.count == 0) return TOOL_FAIL(tool, "%s has no controller.listener.names", tool->bootstrap.config_path);
-    request.listeners = CODEC_NEW(tool->arena, add_raft_voter_request_listeners, names.count);
+    struct add_raft_voter_request_listeners *listeners = CODEC_NEW(tool->arena, add_raft_voter_request_listeners, names.count);
     for (size_t i = 0; i < names.count; i++) {
-        struct add_raft_voter_request_listeners *listener = &request.listeners[request.listeners_count++];
+        struct add_raft_voter_request_listeners *listener = &listeners[i];
         listener->name = slice_str(names.at[i]);
         if (!find_new_voter_listener(tool, "advertised.listeners", listener) && !find_new_voter_listener(tool, "listeners", listener))
             return TOOL_FAIL(tool, "%s has no listener %s://HOST:PORT", tool->bootstrap.config_path, names.at[i]);
         if (listener->host.n == 0) listener->host = SLICE_LITERAL("localhost");
         add_endpoint_text(&endpoints, listener->name, listener->host, listener->port);
     }
-    if (!is_dry_run) {
-        const struct add_raft_voter_response *answer = tool_change(tool, API_ADD_RAFT_VOTER, 0, &request);
-        if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
-    }
-    tool_print(tool, "%s controller %d with directory id %s and endpoints: %s\n", is_dry_run ? "DRY RUN of adding" : "Added",
-               request.voter_id, directory_text(tool->arena, request.voter_directory_id), names_join(&endpoints, ", "));
-    tool_put_result(tool, "controller", TEXT_OF(tool->arena, "%d", request.voter_id), is_dry_run ? "dry-run" : "added");
+    if (!is_dry_run && !tool_accept(tool, admin_add_voter(tool->client, CLIENT_ANY_NODE, id, directory, listeners, (int32_t)names.count)))
+        return false;
+    tool_print(tool, "%s controller %d with directory id %s and endpoints: %s\n", is_dry_run ? "DRY RUN of adding" : "Added", id,
+               directory_text(tool->arena, directory), names_join(&endpoints, ", "));
+    tool_put_result(tool, "controller", TEXT_OF(tool->arena, "%d", id), is_dry_run ? "dry-run" : "added");
     return true;
 }
 
@@ -230,25 +231,22 @@ static bool add_quorum_controller(struct tool *tool, bool is_dry_run)
 static bool ask_other_than(struct tool *tool, int32_t id)
 {
     if (!tool_connect(tool)) return false;
-    if (!tool->bootstrap.controllers && router_node(&tool->router) == id) tool->router.index++;
+    if (!tool->bootstrap.controllers) client_pass_over(tool->client, id);
     return true;
 }
 
 static bool remove_quorum_controller(struct tool *tool, bool is_dry_run)
 {
-    const int64_t *id = tool->user;
+    int32_t id = (int32_t)*(const int64_t *)tool->user;
     const char *directory = tool_value(tool, "--controller-directory-id");
-    struct remove_raft_voter_request request = {.voter_id = (int32_t)*id};
+    struct uuid directory_id;
     if (!tool_needs_one_of(tool, "--controller-id")) return false;
-    if (!directory || !uuid_parse(slice_str(directory), &request.voter_directory_id))
+    if (!directory || !uuid_parse(slice_str(directory), &directory_id))
         return TOOL_MISUSED(tool, "--controller-directory-id takes the id that `describe --replication` shows");
-    if (!is_dry_run) {
-        if (!ask_other_than(tool, request.voter_id)) return false;
-        const struct remove_raft_voter_response *answer = tool_change(tool, API_REMOVE_RAFT_VOTER, 0, &request);
-        if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return false;
-    }
-    tool_print(tool, "%s  KRaft controller %d with directory id %s\n", is_dry_run ? "DRY RUN of removing" : "Removed", request.voter_id,
-               directory);
+    if (!is_dry_run &&
+        !(ask_other_than(tool, id) && tool_accept(tool, admin_remove_voter(tool->client, CLIENT_ANY_NODE, id, directory_id))))
+        return false;
+    tool_print(tool, "%s  KRaft controller %d with directory id %s\n", is_dry_run ? "DRY RUN of removing" : "Removed", id, directory);
     tool_put_result(tool, "controller", tool_value(tool, "--controller-id"), is_dry_run ? "dry-run" : "removed");
     return true;
 }

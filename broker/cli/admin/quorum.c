@@ -12,11 +12,9 @@
 #include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 #include "proto/errors.h"
 
 #define QUESTION_TIMEOUT_MS 15000
-#define CHANGE_TIMEOUT_MS   5000
 
 static const struct cli_verb QUORUM_VERBS[] = {
     {"quorum status", "", "-b localhost:9092", NULL},
@@ -33,13 +31,11 @@ struct quorum {
 
 static bool load_quorum(struct quorum *quorum)
 {
-    struct describe_quorum_request request = view_quorum_request(client_arena(quorum->client));
     size_t count = 0;
     const struct client_node *brokers = client_nodes(quorum->client, &count);
     for (size_t i = 0; i < count; i++) {
-        const struct describe_quorum_response *answer = client_ask(quorum->client, brokers[i].id, API_DESCRIBE_QUORUM, 2, &request);
-        if (!answer || answer->topics_count != 1 || answer->topics[0].partitions_count != 1 || answer->topics[0].partitions[0].error_code)
-            continue;
+        struct describe_quorum_response *answer;
+        if (admin_describe_quorum(quorum->client, brokers[i].id, &answer)) continue;
         *quorum = (struct quorum){quorum->client, brokers[i].id, answer, answer->topics[0].partitions};
         return true;
     }
@@ -154,37 +150,23 @@ static void print_quorum_table(const struct quorum *quorum)
 
 /* ---- add and remove -------------------------------------------------------------------------------------------------- */
 
-static enum kafka_error note_change_error(const struct quorum *quorum, int16_t code, struct slice message)
-{
-    if (code) client_complain(quorum->client, "%.*s", SLICE_ARG(message.n ? message : slice_str(kafka_error_message(code))));
-    return (enum kafka_error)code;
-}
-
-static enum kafka_error ask_to_add_voter(const struct quorum *quorum, int32_t id)
+static int16_t ask_to_add_voter(const struct quorum *quorum, int32_t id)
 {
     const struct describe_quorum_response_replica_state *learner =
         find_quorum_member(quorum->log->observers, quorum->log->observers_count, id);
     const struct describe_quorum_response_listeners *listener = find_quorum_listener(quorum, id);
     if (!learner)
-        return note_change_error(quorum, KAFKA_REQUEST_TIMED_OUT, SLICE_LITERAL("it does not follow the metadata log: start it first"));
+        return client_judge(quorum->client, KAFKA_REQUEST_TIMED_OUT, SLICE_LITERAL("it does not follow the metadata log: start it first"));
     if (!listener)
-        return note_change_error(quorum, KAFKA_INVALID_REQUEST, SLICE_LITERAL("it is only a broker: add controller to its process.roles"));
+        return client_judge(quorum->client, KAFKA_INVALID_REQUEST,
+                            SLICE_LITERAL("it is only a broker: add controller to its process.roles"));
     struct add_raft_voter_request_listeners address = {.name = listener->name, .host = listener->host, .port = listener->port};
-    struct add_raft_voter_request request = {.timeout_ms = CHANGE_TIMEOUT_MS,
-                                             .voter_id = id,
-                                             .voter_directory_id = learner->replica_directory_id,
-                                             .listeners = &address,
-                                             .listeners_count = 1,
-                                             .ack_when_committed = true};
-    const struct add_raft_voter_response *answer = client_ask(quorum->client, quorum->broker, API_ADD_RAFT_VOTER, 0, &request);
-    return answer ? note_change_error(quorum, answer->error_code, answer->error_message) : KAFKA_REQUEST_TIMED_OUT;
+    return admin_add_voter(quorum->client, quorum->broker, id, learner->replica_directory_id, &address, 1);
 }
 
-static enum kafka_error ask_to_remove_voter(const struct quorum *quorum, const struct describe_quorum_response_replica_state *voter)
+static int16_t ask_to_remove_voter(const struct quorum *quorum, const struct describe_quorum_response_replica_state *voter)
 {
-    struct remove_raft_voter_request request = {.voter_id = voter->replica_id, .voter_directory_id = voter->replica_directory_id};
-    const struct remove_raft_voter_response *answer = client_ask(quorum->client, quorum->broker, API_REMOVE_RAFT_VOTER, 0, &request);
-    return answer ? note_change_error(quorum, answer->error_code, answer->error_message) : KAFKA_REQUEST_TIMED_OUT;
+    return admin_remove_voter(quorum->client, quorum->broker, voter->replica_id, voter->replica_directory_id);
 }
 
 /* Where the log of a leader ended when it first showed the wanted voters. */
@@ -194,14 +176,14 @@ struct quorum_sighting {
 };
 
 /* DescribeQuorum shows a change as soon as the leader has appended it. Until it is committed, the next leader can undo it. */
-static enum kafka_error check_voters_committed(const struct quorum *quorum, struct quorum_sighting *first)
+static int16_t check_voters_committed(const struct quorum *quorum, struct quorum_sighting *first)
 {
     const struct describe_quorum_response_replica_state *leader = find_quorum_voter(quorum, quorum->log->leader_id);
     if (leader && first->term != quorum->log->leader_epoch)
         *first = (struct quorum_sighting){quorum->log->leader_epoch, leader->log_end_offset};
     if ((leader && quorum->log->high_watermark >= first->log_end) || MUTANT("uncommitted_vote_is_reported")) return KAFKA_NONE;
-    return note_change_error(quorum, KAFKA_REQUEST_TIMED_OUT,
-                             SLICE_LITERAL("the change is not committed: start the voters that `skiff quorum status` shows as silent"));
+    return client_judge(quorum->client, KAFKA_REQUEST_TIMED_OUT,
+                        SLICE_LITERAL("the change is not committed: start the voters that `skiff quorum status` shows as silent"));
 }
 
 /* Succeeds if the node is as wanted in the end, whoever made it so: an answer can be lost with the active controller. */
@@ -211,11 +193,12 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
     struct quorum_sighting first = {0};
     while (load_quorum(quorum)) {
         const struct describe_quorum_response_replica_state *voter = find_quorum_voter(quorum, id);
-        enum kafka_error error = (voter != NULL) == is_wanted ? check_voters_committed(quorum, &first)
-                                 : voter                      ? ask_to_remove_voter(quorum, voter)
-                                                              : ask_to_add_voter(quorum, id);
+        int16_t error = (voter != NULL) == is_wanted ? check_voters_committed(quorum, &first)
+                        : voter                      ? ask_to_remove_voter(quorum, voter)
+                                                     : ask_to_add_voter(quorum, id);
         if (error == KAFKA_NONE) return true;
-        bool may_pass = error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_DUPLICATE_VOTER || error == KAFKA_VOTER_NOT_FOUND;
+        bool may_pass = client_failure(quorum->client) || error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_DUPLICATE_VOTER ||
+                        error == KAFKA_VOTER_NOT_FOUND;
         if (!may_pass || !client_may_try_again(quorum->client, began_us)) break;
     }
     return false;

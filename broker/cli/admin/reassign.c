@@ -3,7 +3,6 @@
 #include "broker/cli/command/cli.h"
 #include "proto/codec.h"
 
-#define ALTER_REASSIGNMENTS_VERSION 1
 #define PLAN_OPTION                 "--reassignment-json-file"
 
 /* In bytes a second; -1: not given. */
@@ -36,27 +35,28 @@ static bool check_move_results(struct tool *tool, const struct alter_partition_r
 
 bool reassign_send_moves(struct tool *tool, const struct partition_entries *entries, bool is_cancel)
 {
-    struct alter_partition_reassignments_request request = {.allow_replication_factor_change =
-                                                                !tool_has(tool, "--disallow-replication-factor-change")};
+    bool may_change_factor = !tool_has(tool, "--disallow-replication-factor-change");
+    struct alter_partition_reassignments_response *answer;
+    int32_t count = 0;
     struct alter_partition_reassignments_request_partitions *partitions =
         CODEC_NEW(tool->arena, alter_partition_reassignments_request_partitions, entries->count);
     struct names labels = {.arena = tool->arena};
     const char *result = is_cancel ? "cancelled" : "started";
-    request.topics = CODEC_NEW(tool->arena, alter_partition_reassignments_request_topics, entries->count);
+    struct alter_partition_reassignments_request_topics *topics =
+        CODEC_NEW(tool->arena, alter_partition_reassignments_request_topics, entries->count);
     for (size_t i = 0; i < entries->count; i++) {
         const struct partition_entry *entry = &entries->at[i];
         partitions[i].partition_index = entry->partition;
         partitions[i].replicas = entry->replicas.at;
         partitions[i].replicas_count = is_cancel ? -1 : entry->replicas.count;
         if (partition_entries_begin_topic(entries, i))
-            request.topics[request.topics_count++] =
-                (struct alter_partition_reassignments_request_topics){.name = entry->topic, .partitions = &partitions[i]};
-        request.topics[request.topics_count - 1].partitions_count++;
+            topics[count++] = (struct alter_partition_reassignments_request_topics){.name = entry->topic, .partitions = &partitions[i]};
+        topics[count - 1].partitions_count++;
         names_add(&labels, entry->label);
     }
-    const struct alter_partition_reassignments_response *answer =
-        tool_change(tool, API_ALTER_PARTITION_REASSIGNMENTS, ALTER_REASSIGNMENTS_VERSION, &request);
-    if (!answer || !check_move_results(tool, answer)) return false;
+    if (!TOOL_ASK_FOR(tool, answer, admin_alter_reassignments(tool->client, CLIENT_ANY_NODE, topics, count, may_change_factor, &answer)) ||
+        !check_move_results(tool, answer))
+        return false;
     tool_print(tool, "Successfully %s partition reassignment%s for%s %s\n", result, plural_ending(labels.count), is_cancel ? ":" : "",
                names_join(&labels, ","));
     for (size_t i = 0; i < entries->count; i++) put_move_state(tool, &entries->at[i], result);

@@ -1,8 +1,6 @@
 /* The "log_dirs" of a plan: moves between the directories of one broker. */
 #include "broker/cli/admin/reassign_internal.h"
 
-#define ALTER_LOG_DIRS_VERSION 2
-
 /* NULL: the plan leaves the directory to the broker. */
 static const char *planned_dir(const struct partition_entry *entry, size_t replica)
 {
@@ -30,15 +28,8 @@ static const char *explain_dir_refusal(const struct tool *tool, int16_t error)
 /* A broker that has no such replica yet remembers the directory, and makes the replica there. */
 static bool ask_for_dir(struct tool *tool, const struct partition_entry *entry, int32_t broker, const char *path)
 {
-    int32_t partition = entry->partition;
-    struct alter_replica_log_dirs_request_topics topic = {.name = entry->topic, .partitions = &partition, .partitions_count = 1};
-    struct alter_replica_log_dirs_request_dirs dir = {.path = slice_str(path), .topics = &topic, .topics_count = 1};
-    struct alter_replica_log_dirs_request request = {.dirs = &dir, .dirs_count = 1};
-    const struct alter_replica_log_dirs_response *answer =
-        tool_ask_node(tool, broker, API_ALTER_REPLICA_LOG_DIRS, ALTER_LOG_DIRS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->results_count) || !tool_check_single(tool, answer->results->partitions_count))
-        return false;
-    int16_t error = answer->results->partitions->error_code;
+    int16_t error = admin_move_log(tool->client, broker, entry->topic, entry->partition, path);
+    if (client_failure(tool->client)) return tool_accept(tool, error);
     return error == KAFKA_NONE || error == KAFKA_REPLICA_NOT_AVAILABLE ||
            TOOL_FAIL(tool, "%s cannot move to %s on broker %d: %s", entry->label, path, broker, explain_dir_refusal(tool, error));
 }

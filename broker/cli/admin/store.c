@@ -10,16 +10,11 @@
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
-#include "proto/private_api.h"
 #include "proto/store_access.h"
 
 #include <stdio.h>
-
-#define API_VERSIONS_VERSION  3
-#define ALTER_CONFIGS_VERSION 1
 
 static const char USAGE[] =
     "usage: skiff store take-over [OPTION]...\n\n"
@@ -58,15 +53,11 @@ static int print_store_result(const struct cli_command *command, const char *res
 /* Prints what each broker sees, unless `command` is NULL. */
 static bool ask_for_store_view(struct client *client, const struct cli_command *command, struct store_view *view)
 {
-    struct api_versions_request request;
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL(PRIVATE_DOCTOR_VERSION);
     *view = (struct store_view){0};
     const struct client_node *nodes = client_nodes(client, &view->count);
     for (size_t i = 0; i < view->count; i++) {
-        const struct api_versions_response *facts = client_ask(client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-        if (!facts) return false;
+        struct api_versions_response *facts;
+        if (admin_node_facts(client, nodes[i].id, &facts)) return false;
         enum store_access access = store_access_of(facts->skiff_store_access);
         if (command) print_store_of_node(command, nodes[i].id, access);
         if (i == 0) view->access = access;
@@ -80,24 +71,11 @@ static bool ask_for_store_view(struct client *client, const struct cli_command *
 /* A null `generation` takes the order back. */
 static bool order_takeover(struct client *client, struct slice generation)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
-    struct incremental_alter_configs_request_configs config = {.name = slice_str(config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].name),
-                                                               .config_operation = slice_is_null(generation) ? CONFIG_DELETE : CONFIG_SET,
-                                                               .value = generation};
-    struct incremental_alter_configs_request_resources resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = &config, .configs_count = 1};
-    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    const struct incremental_alter_configs_response *response =
-        client_ask(client, nodes[client_seed_index(client)].id, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
-    if (!response) return false;
-    if (response->responses_count == 1 && response->responses->error_code == KAFKA_NONE) return true;
-    struct slice message = response->responses_count == 1 ? response->responses->error_message : SLICE_NULL;
-    if (message.n > 0)
-        client_complain(client, "%.*s", SLICE_ARG(message));
-    else
+    int16_t error = admin_alter_cluster_setting(client, CLIENT_ANY_NODE, config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].name,
+                                                slice_is_null(generation) ? CONFIG_DELETE : CONFIG_SET, generation);
+    if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
         client_complain(client, "the cluster refuses: this needs the ALTER_CONFIGS permission on the cluster");
-    return false;
+    return !error;
 }
 
 static bool ask_to_take_over(FILE *out, enum store_access access, bool is_confirmed)

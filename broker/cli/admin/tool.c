@@ -1,18 +1,13 @@
 #include "broker/cli/admin/tool.h"
 
 #include "broker/cli/command/progress.h"
-#include "broker/client/views/cluster_view.h"
 #include "common/os/terminal.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 
 #include <errno.h>
 #include <stdarg.h>
 
 #define ARENA_BYTES_MAX         (4ull << 30)
-#define SETTLE_MS               2000
-#define API_VERSIONS_VERSION    4
-#define DESCRIBE_QUORUM_VERSION 2
 
 /* ---- output ---- */
 
@@ -70,29 +65,17 @@ bool tool_check(const struct tool *tool, int16_t error, struct slice message)
     return !error || TOOL_FAIL(tool, "%s", tool_error_text(tool, error, message));
 }
 
-bool tool_check_single(const struct tool *tool, int32_t count)
-{
-    return count == 1 || TOOL_FAIL(tool, "the node has answered one request with %d results", count);
-}
-
 /* ---- questions ---- */
 
-/* Says nothing of a failure. */
-static void *ask_with_progress(struct client *client, int32_t node, int16_t api_key, int16_t version, const void *request)
-{
-    struct progress *progress = progress_begin("waiting for node %d to answer %s", node, api_name(api_key));
-    void *answer = client_ask(client, node, api_key, version, request);
-    progress_end(progress);
-    return answer;
-}
+static void *show_wait(int32_t node, const char *api) { return progress_begin("waiting for node %d to answer %s", node, api); }
+static void end_shown_wait(void *progress) { progress_end(progress); }
 
 bool tool_connect(struct tool *tool)
 {
     if (tool->client) return true;
     if (tool->command.dialect == CLI_SKIFF && tool->command.arguments) tool->bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
     tool->client = bootstrap_connect(&tool->command, &tool->bootstrap);
-    if (tool->client)
-        tool->router = (struct router){.client = tool->client, .index = client_seed_index(tool->client), .ask = ask_with_progress};
+    if (tool->client) client_watch_waits(tool->client, show_wait, end_shown_wait);
     return tool->client != NULL;
 }
 
@@ -106,99 +89,20 @@ struct ids tool_node_ids(struct tool *tool)
     return ids;
 }
 
-int32_t tool_request_timeout_ms(const struct tool *tool) { return (int32_t)(tool->bootstrap.timeout_ms * 5 / 6); }
-
-static struct api_versions_request make_versions_request(void)
+void tool_report_reason(const struct tool *tool)
 {
-    return (struct api_versions_request){
-        .client_software_name = SLICE_LITERAL("skiff-tools"), .client_software_version = SLICE_LITERAL("1"), .node_id = -1};
+    bool needs_broker =
+        tool->bootstrap.controllers && client_error(tool->client) == KAFKA_UNSUPPORTED_VERSION && client_failure(tool->client);
+    tool_report_failure(tool, "%s%s", client_reason(tool->client), needs_broker ? ": ask a broker, with --bootstrap-server" : "");
 }
 
-/* A node closes the connection on a request that it does not serve. */
-static bool is_api_lacking(struct tool *tool, int32_t node, int16_t api_key, int16_t version)
+bool tool_accept(const struct tool *tool, int16_t error)
 {
-    struct api_versions_request request = make_versions_request();
-    if (client_failure(tool->client) == ERR_TIMEOUT) return false;
-    const struct api_versions_response *answer = ask_with_progress(tool->client, node, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-    for (int32_t i = 0; answer && i < answer->api_keys_count; i++)
-        if (answer->api_keys[i].api_key == api_key) return version > answer->api_keys[i].max_version;
-    return answer != NULL;
-}
-
-void tool_explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, int16_t version)
-{
-    const char *reason = TEXT_OF(tool->arena, "%s", client_reason(tool->client));
-    if (is_api_lacking(tool, node, api_key, version))
-        tool_report_failure(tool, "node %d does not serve %s (version %d)%s", node, api_name(api_key), version,
-                            tool->bootstrap.controllers ? ": ask a broker, with --bootstrap-server" : "");
-    else
-        tool_report_failure(tool, "%s", reason);
-}
-
-void *tool_ask_node(struct tool *tool, int32_t node, int16_t api_key, int16_t version, const void *request)
-{
-    if (!tool_connect(tool)) return NULL;
-    void *answer = ask_with_progress(tool->client, node, api_key, version, request);
-    if (!answer) tool_explain_no_answer(tool, node, api_key, version);
-    return answer;
-}
-
-void *tool_ask(struct tool *tool, int16_t api_key, int16_t version, const void *request)
-{
-    if (!tool_connect(tool)) return NULL;
-    void *response = router_ask_any(&tool->router, api_key, version, request);
-    if (!response) tool_explain_no_answer(tool, router_node(&tool->router), api_key, version);
-    return response;
-}
-
-void *tool_change(struct tool *tool, int16_t api_key, int16_t version, void *request)
-{
-    if (!tool_connect(tool)) return NULL;
-    int32_t *timeout_ms = codec_find_i32(api_request(api_key), version, request, "timeout_ms");
-    if (timeout_ms) *timeout_ms = tool_request_timeout_ms(tool);
-    tool->has_changed = true;
-    return tool_ask(tool, api_key, version, request);
-}
-
-const struct api_versions_response *tool_ask_versions(struct tool *tool, int32_t node)
-{
-    struct api_versions_request request = make_versions_request();
-    const struct api_versions_response *answer = tool_ask_node(tool, node, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-    return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
-}
-
-const struct describe_quorum_response *tool_ask_quorum(struct tool *tool)
-{
-    struct describe_quorum_request request = view_quorum_request(tool->arena);
-    const struct describe_quorum_response *answer = tool_ask(tool, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
-    if (!answer || !tool_check(tool, answer->error_code, answer->error_message)) return NULL;
-    if (!tool_check_single(tool, answer->topics_count) || !tool_check_single(tool, answer->topics->partitions_count)) return NULL;
-    return tool_check(tool, answer->topics->partitions->error_code, answer->topics->partitions->error_message) ? answer : NULL;
+    if (error) tool_report_reason(tool);
+    return !error;
 }
 
 /* ---- the run ---- */
-
-/* Scripts for Kafka rely on the second that a JVM takes to start: by then every broker knows what the command before has changed. So this
- * waits until each has applied what is committed. The features epoch of a node is the offset of its metadata. The change is made either
- * way, so a node that does not answer is no failure. */
-static void await_change_everywhere(struct tool *tool)
-{
-    struct describe_quorum_request quorum_request = view_quorum_request(tool->arena);
-    struct api_versions_request request = make_versions_request();
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(tool->client, &count);
-    int64_t began_us = client_now_us(tool->client);
-    client_set_timeout(tool->client, SETTLE_MS);
-    const struct describe_quorum_response *quorum =
-        ask_with_progress(tool->client, router_node(&tool->router), API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &quorum_request);
-    if (!quorum || quorum->topics_count != 1 || quorum->topics->partitions_count != 1) return;
-    for (size_t i = 0; i < count;) {
-        const struct api_versions_response *answer =
-            ask_with_progress(tool->client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
-        bool is_behind = answer && answer->finalized_features_epoch < quorum->topics->partitions->high_watermark - 1;
-        if (!is_behind || !client_may_try_again(tool->client, began_us)) i++;
-    }
-}
 
 bool tool_needs_one_of(struct tool *tool, const char *options)
 {
@@ -219,7 +123,8 @@ int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *
         if (texts) texts->at = arena_calloc(&arena, (size_t)argc, sizeof *texts->at);
     }
     if (cli_parse(&tool->command, argc, argv, &status) && !act(tool)) status = tool->failure_status;
-    if (status == CLI_OK && tool->has_changed) await_change_everywhere(tool);
+    /* Scripts for Kafka rely on the second that a JVM takes to start: by then every broker knows what the command before has changed. */
+    if (status == CLI_OK && tool->client) admin_await_changes(tool->client);
     if (fflush(stdout) != 0 || ferror(stdout)) status = cli_failed(&tool->command, "cannot write the output: %s", strerror(errno));
     if (tool->client) client_destroy(tool->client);
     arena_deinit(&arena);

@@ -21,9 +21,7 @@ struct tool {
     struct json json;
     struct arena *arena;
     struct client *client; /* NULL until the first question, so that bad input is refused without a cluster */
-    struct router router;
     int failure_status;
-    bool has_changed; /* the cluster's metadata */
 };
 #define TOOL_OPTIONS(tool) BOOTSTRAP_OPTIONS(&(tool).bootstrap), CLI_OPTION_JSON(&(tool).is_json)
 /* For Skiff's own commands. */
@@ -52,17 +50,14 @@ NODISCARD bool tool_needs_one_of(struct tool *tool, const char *options);
 NODISCARD bool tool_connect(struct tool *tool);
 /* The sorted ids of the nodes that serve. The tool must be connected. */
 struct ids tool_node_ids(struct tool *tool);
-/* The answer of the first node that gives one. */
-void *tool_ask(struct tool *tool, int16_t api_key, int16_t version, const void *request);
-/* The same for a request that changes the metadata. The tool will not end before the brokers show the change. */
-void *tool_change(struct tool *tool, int16_t api_key, int16_t version, void *request);
-void *tool_ask_node(struct tool *tool, int32_t node, int16_t api_key, int16_t version, const void *request);
-void tool_explain_no_answer(struct tool *tool, int32_t node, int16_t api_key, int16_t version);
-const struct api_versions_response *tool_ask_versions(struct tool *tool, int32_t node);
-/* The answer has one topic with one partition. */
-const struct describe_quorum_response *tool_ask_quorum(struct tool *tool);
-/* For the TimeoutMs of a request: shorter than the client's, so that the broker's own explanation arrives. */
-int32_t tool_request_timeout_ms(const struct tool *tool);
+/* For the result of a function of admin.h: whether it is no error. */
+NODISCARD bool tool_accept(const struct tool *tool, int16_t error);
+/* Connects, and then makes the call. If that changes the metadata, the tool will not end before the brokers show the change. */
+#define TOOL_ASK(tool, call) (tool_connect(tool) && tool_accept((tool), (call)))
+/* The same for a caller that looks at the errors in the response itself: only fails if there is none. */
+#define TOOL_ASK_FOR(tool, response, call) (tool_connect(tool) && ((void)(call), (response) || (tool_report_reason(tool), false)))
+/* Reports why the last request has failed. */
+void tool_report_reason(const struct tool *tool);
 
 /* printf() unless --json is given. */
 void tool_print(const struct tool *tool, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -80,7 +75,5 @@ void tool_report_failure(const struct tool *tool, const char *format, ...) PRINT
 const char *tool_error_text(const struct tool *tool, int16_t error, struct slice message);
 /* Whether `error` is none. */
 bool tool_check(const struct tool *tool, int16_t error, struct slice message);
-/* For the answer to a request about one thing: whether it has one result. */
-NODISCARD bool tool_check_single(const struct tool *tool, int32_t count);
 
 #endif

@@ -5,22 +5,14 @@
 #include "broker/client/client.h"
 #include "common/array.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
 
-#define APPLY_TIMEOUT_MS          30000
-#define METADATA_VERSION          9
-#define CREATE_TOPICS_VERSION     5
-#define CREATE_PARTITIONS_VERSION 2
-#define DESCRIBE_CONFIGS_VERSION  4
-#define ALTER_CONFIGS_VERSION     1
 #define BROKER_DEFAULT            (-1)
 #define SOURCE_IS_TOPIC           1 /* ConfigSource of a value that the topic sets itself */
 
 struct wanted_topic {
     struct client *client;
-    int32_t broker; /* the one that is asked */
     struct slice name;
     int64_t partitions, replication_factor;
     struct create_topics_request_configs settings[CLI_WORDS_MAX];
@@ -36,16 +28,11 @@ static void report_topic_change(const struct wanted_topic *topic, const char *ch
 }
 
 /* Like all functions below: after false, client_reason() says why. */
-static bool accept_topic_result(const struct wanted_topic *topic, int16_t error, struct slice message)
+static bool accept_topic_result(const struct wanted_topic *topic, int16_t error)
 {
-    if (error) client_complain(topic->client, "%s%s%.*s", kafka_error_name(error), message.n ? ": " : "", SLICE_ARG(message));
+    if (error && !client_failure(topic->client))
+        client_complain(topic->client, "%s: %s", kafka_error_name(error), client_reason(topic->client));
     return error == KAFKA_NONE;
-}
-
-static bool expect_one_result(const struct wanted_topic *topic, int32_t count)
-{
-    if (count != 1) client_complain(topic->client, "broker %d sent %d results for one topic", topic->broker, count);
-    return count == 1;
 }
 
 static bool create_wanted_topic(struct wanted_topic *topic)
@@ -55,13 +42,10 @@ static bool create_wanted_topic(struct wanted_topic *topic)
                                                  .replication_factor = (int16_t)topic->replication_factor,
                                                  .configs = topic->settings,
                                                  .configs_count = topic->setting_count};
-    struct create_topics_request request = {
-        .topics = &entry, .topics_count = 1, .timeout_ms = APPLY_TIMEOUT_MS, .validate_only = topic->is_dry_run};
-    const struct create_topics_response *response =
-        client_ask(topic->client, topic->broker, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
-    if (!response || !expect_one_result(topic, response->topics_count)) return false;
+    struct create_topics_response *response;
+    if (!accept_topic_result(topic, admin_create_topics(topic->client, CLIENT_ANY_NODE, &entry, 1, topic->is_dry_run, &response)))
+        return false;
     const struct create_topics_response_topics *result = response->topics;
-    if (!accept_topic_result(topic, result->error_code, result->error_message)) return false;
     report_topic_change(topic, TEXT_OF(topic->tool->arena, "new, partitions %d, replication factor %d", result->num_partitions,
                                        result->replication_factor));
     return true;
@@ -95,29 +79,22 @@ static bool topic_has_setting(const struct describe_configs_response_results *fo
 
 static bool apply_topic_settings(const struct wanted_topic *topic)
 {
-    struct describe_configs_request_resources asked = {
-        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name, .configuration_keys_count = -1};
-    struct describe_configs_request question = {.resources = &asked, .resources_count = 1};
-    const struct describe_configs_response *found =
-        client_ask(topic->client, topic->broker, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &question);
-    if (!found || !expect_one_result(topic, found->results_count)) return false;
-    if (!accept_topic_result(topic, found->results->error_code, found->results->error_message)) return false;
+    struct describe_configs_response_results *found;
+    if (!accept_topic_result(topic, admin_topic_configs(topic->client, CLIENT_ANY_NODE, topic->name, &found))) return false;
 
     struct incremental_alter_configs_request_configs changes[CLI_WORDS_MAX];
     int32_t count = 0;
     for (int32_t i = 0; i < topic->setting_count; i++)
-        if (!topic_has_setting(found->results, &topic->settings[i]))
+        if (!topic_has_setting(found, &topic->settings[i]))
             changes[count++] =
                 (struct incremental_alter_configs_request_configs){.name = topic->settings[i].name, .value = topic->settings[i].value};
     if (count == 0) return true;
 
     struct incremental_alter_configs_request_resources resource = {
         .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name, .configs = changes, .configs_count = count};
-    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1, .validate_only = topic->is_dry_run};
-    const struct incremental_alter_configs_response *response =
-        client_ask(topic->client, topic->broker, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
-    if (!response || !expect_one_result(topic, response->responses_count)) return false;
-    if (!accept_topic_result(topic, response->responses->error_code, response->responses->error_message)) return false;
+    struct incremental_alter_configs_response *response;
+    if (!accept_topic_result(topic, admin_alter_configs(topic->client, CLIENT_ANY_NODE, &resource, 1, topic->is_dry_run, &response)))
+        return false;
     for (int32_t i = 0; i < count; i++)
         report_topic_change(topic, TEXT_OF(topic->tool->arena, "%.*s=%.*s", SLICE_ARG(changes[i].name), SLICE_ARG(changes[i].value)));
     return true;
@@ -127,26 +104,19 @@ static bool grow_wanted_topic(const struct wanted_topic *topic, int32_t partitio
 {
     if (topic->partitions <= partitions_now) return true;
     struct create_partitions_request_topics entry = {.name = topic->name, .count = (int32_t)topic->partitions, .assignments_count = -1};
-    struct create_partitions_request request = {
-        .topics = &entry, .topics_count = 1, .timeout_ms = APPLY_TIMEOUT_MS, .validate_only = topic->is_dry_run};
-    const struct create_partitions_response *response =
-        client_ask(topic->client, topic->broker, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
-    if (!response || !expect_one_result(topic, response->results_count)) return false;
-    if (!accept_topic_result(topic, response->results->error_code, response->results->error_message)) return false;
+    struct create_partitions_response *response;
+    if (!accept_topic_result(topic, admin_grow_topics(topic->client, CLIENT_ANY_NODE, &entry, 1, topic->is_dry_run, &response)))
+        return false;
     report_topic_change(topic, TEXT_OF(topic->tool->arena, "partitions from %d to %d", partitions_now, entry.count));
     return true;
 }
 
 static bool apply_wanted_topic(struct wanted_topic *topic)
 {
-    struct metadata_request_topics asked = {.name = topic->name};
-    struct metadata_request request = {.topics = &asked, .topics_count = 1, .allow_auto_topic_creation = false};
-    struct router router = {.client = topic->client};
-    const struct metadata_response *response = router_ask_any(&router, API_METADATA, METADATA_VERSION, &request);
-    topic->broker = router_node(&router);
-    if (!response || !expect_one_result(topic, response->topics_count)) return false;
-    const struct metadata_response_topics *found = response->topics;
-    if (found->error_code) return create_wanted_topic(topic); /* which also explains a name that is not allowed */
+    struct metadata_response_topics *found;
+    int16_t error = admin_describe_topic(topic->client, CLIENT_ANY_NODE, topic->name, &found);
+    if (!found) return false;
+    if (error) return create_wanted_topic(topic); /* which also explains a name that is not allowed */
     /* Partitions come last because they cannot be taken back. */
     return check_topic_shape(topic, found) && apply_topic_settings(topic) && grow_wanted_topic(topic, found->partitions_count);
 }

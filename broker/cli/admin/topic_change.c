@@ -4,10 +4,6 @@
 #include "common/checked.h"
 #include "proto/codec.h"
 
-#define CREATE_TOPICS_VERSION     7
-#define CREATE_PARTITIONS_VERSION 3
-#define DELETE_TOPICS_VERSION     5
-
 bool topic_parse_assignment(struct tool *tool, struct topic_shape *shape)
 {
     struct names lists = names_split(tool->arena, tool_value(tool, "--replica-assignment"), ',');
@@ -57,13 +53,12 @@ static struct create_topics_request_topics make_new_topic(struct tool *tool, con
 bool topic_send_create(struct tool *tool, const char *name, const struct topic_shape *shape, bool *is_new)
 {
     struct create_topics_request_topics topic = make_new_topic(tool, name, shape);
-    struct create_topics_request request = {.topics = &topic, .topics_count = 1};
-    const struct create_topics_response *answer = tool_change(tool, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->topics_count)) return false;
+    struct create_topics_response *answer;
+    if (!TOOL_ASK_FOR(tool, answer, admin_create_topics(tool->client, CLIENT_ANY_NODE, &topic, 1, false, &answer))) return false;
     int16_t error = answer->topics->error_code;
     *is_new = !error;
     if (error == KAFKA_TOPIC_ALREADY_EXISTS && tool_has(tool, "--if-not-exists")) return true;
-    if (tool_check(tool, error, answer->topics->error_message)) return true;
+    if (tool_accept(tool, error)) return true;
     advise_on_creation(tool, name, shape, error);
     return false;
 }
@@ -72,15 +67,13 @@ bool topic_send_grow(struct tool *tool, const struct metadata_response_topics *t
 {
     struct create_partitions_request_topics grown = {
         .name = topic->name, .count = (int32_t)shape->partitions, .assignments_count = shape->assignment_count ? 0 : -1};
-    struct create_partitions_request request = {.topics = &grown, .topics_count = 1};
+    struct create_partitions_response *answer = NULL;
     grown.assignments = CODEC_NEW(tool->arena, create_partitions_request_assignments, (size_t)shape->assignment_count);
     for (int32_t p = topic->partitions_count; p < shape->assignment_count; p++)
         grown.assignments[grown.assignments_count++] = (struct create_partitions_request_assignments){
             .broker_ids = shape->assignment[p].at, .broker_ids_count = shape->assignment[p].count};
-    const struct create_partitions_response *answer = tool_change(tool, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->results_count)) return false;
-    if (tool_check(tool, answer->results->error_code, answer->results->error_message)) return true;
-    if (grown.count < topic->partitions_count)
+    if (TOOL_ASK(tool, admin_grow_topics(tool->client, CLIENT_ANY_NODE, &grown, 1, false, &answer))) return true;
+    if (answer && grown.count < topic->partitions_count)
         cli_note(&tool->command, "partitions can only be added: give more than %d, or create a new topic and copy the records",
                  topic->partitions_count);
     return false;
@@ -88,8 +81,6 @@ bool topic_send_grow(struct tool *tool, const struct metadata_response_topics *t
 
 bool topic_send_delete(struct tool *tool, struct slice name)
 {
-    struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1};
-    const struct delete_topics_response *answer = tool_change(tool, API_DELETE_TOPICS, DELETE_TOPICS_VERSION, &request);
-    return answer && tool_check_single(tool, answer->responses_count) &&
-           tool_check(tool, answer->responses->error_code, answer->responses->error_message);
+    struct delete_topics_response *answer;
+    return TOOL_ASK(tool, admin_delete_topics(tool->client, CLIENT_ANY_NODE, &name, 1, &answer));
 }

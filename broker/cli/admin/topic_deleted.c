@@ -24,8 +24,8 @@ static bool *ask_which_brokers_drop_deleted(struct tool *tool, const struct meta
 {
     bool *drops = arena_calloc(tool->arena, (size_t)metadata->brokers_count, sizeof *drops);
     for (int32_t i = 0; i < metadata->brokers_count; i++) {
-        const struct api_versions_response *facts =
-            client_ask_facts(tool->client, metadata->brokers[i].host, (uint16_t)metadata->brokers[i].port);
+        struct api_versions_response *facts;
+        (void)admin_node_facts(tool->client, client_node_at(tool->client, metadata->brokers[i].host, metadata->brokers[i].port), &facts);
         drops[i] = facts && facts->skiff_is_short_of_space;
     }
     return drops;
@@ -183,7 +183,6 @@ static bool change_deleted(struct tool *tool, const struct delete_topics_respons
         return true;
     }
     if (answer->skiff_topics_count == 1) topic = answer->skiff_topics;
-    tool->has_changed = true;
     tool_print(tool, "%s: undeleted, partitions %d\n", name, topic->partitions);
     if (topic->incomplete_partitions > 0)
         cli_note(command, "%d of them had no complete replica, and may lack records", topic->incomplete_partitions);

@@ -49,19 +49,15 @@ static bool load_topic_overrides(struct topic_description *of)
 
 static bool load_shown_partitions(struct topic_description *of, int32_t page_size)
 {
-    struct describe_topic_partitions_request_topics asked = {.name = of->topic->name};
-    struct describe_topic_partitions_request_cursor cursor = {.topic_name = asked.name};
-    struct describe_topic_partitions_request request = {
-        .topics = &asked, .topics_count = 1, .response_partition_limit = page_size, .cursor = &cursor};
     of->partitions = arena_calloc(of->tool->arena, (size_t)of->topic->partitions_count, sizeof *of->partitions);
-    for (;;) {
-        const struct describe_topic_partitions_response *page = tool_ask(of->tool, API_DESCRIBE_TOPIC_PARTITIONS, 0, &request);
-        if (!page || !tool_check_single(of->tool, page->topics_count) || !tool_check(of->tool, page->topics->error_code, SLICE_NULL))
+    for (int32_t first = 0;;) {
+        struct describe_topic_partitions_response *page;
+        if (!tool_accept(of->tool, admin_describe_partitions(of->tool->client, CLIENT_ANY_NODE, of->topic->name, first, page_size, &page)))
             return false;
         for (int32_t p = 0; p < page->topics->partitions_count && of->partition_count < of->topic->partitions_count; p++)
             if (is_partition_shown(of, &page->topics->partitions[p])) of->partitions[of->partition_count++] = page->topics->partitions[p];
-        if (!page->next_cursor || page->next_cursor->partition_index <= cursor.partition_index) return true;
-        cursor.partition_index = page->next_cursor->partition_index;
+        if (!page->next_cursor || page->next_cursor->partition_index <= first) return true;
+        first = page->next_cursor->partition_index;
     }
 }
 

@@ -4,8 +4,6 @@
 #include <regex.h>
 #include <stdlib.h>
 
-#define METADATA_VERSION 12
-#define LOG_DIRS_VERSION 4
 #define WORD_CHARACTERS  "A-Za-z0-9_"
 
 static int compare_metadata_topics(const void *a, const void *b)
@@ -28,9 +26,8 @@ static int compare_metadata_brokers(const void *a, const void *b)
 
 struct metadata_response *topic_lookup_all(struct tool *tool)
 {
-    struct metadata_request request = {.topics_count = -1};
-    struct metadata_response *all = tool_ask(tool, API_METADATA, METADATA_VERSION, &request);
-    if (!all) return NULL;
+    struct metadata_response *all;
+    if (!TOOL_ASK(tool, admin_metadata(tool->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &all))) return NULL;
     if (all->brokers_count) qsort(all->brokers, (size_t)all->brokers_count, sizeof *all->brokers, compare_metadata_brokers);
     if (all->topics_count) qsort(all->topics, (size_t)all->topics_count, sizeof *all->topics, compare_metadata_topics);
     for (int32_t t = 0; t < all->topics_count; t++) {
@@ -90,18 +87,16 @@ bool topic_lookup_chosen_partitions(struct tool *tool, const struct metadata_res
 
 const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker)
 {
-    struct describe_log_dirs_request request = {.topics_count = -1};
-    const struct describe_log_dirs_response *answer = tool_ask_node(tool, broker, API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION, &request);
-    return answer && tool_check(tool, answer->error_code, SLICE_NULL) ? answer : NULL;
+    struct describe_log_dirs_response *answer;
+    return TOOL_ASK(tool, admin_describe_log_dirs(tool->client, broker, true, &answer)) ? answer : NULL;
 }
 
 const struct list_partition_reassignments_response *topic_lookup_moves(struct tool *tool, bool may_be_denied)
 {
     if (!tool_connect(tool)) return NULL;
-    struct list_partition_reassignments_request request = {.timeout_ms = tool_request_timeout_ms(tool), .topics_count = -1};
-    const struct list_partition_reassignments_response *moves = tool_ask(tool, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
-    if (moves && may_be_denied && moves->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return moves;
-    return moves && tool_check(tool, moves->error_code, moves->error_message) ? moves : NULL;
+    struct list_partition_reassignments_response *moves;
+    int16_t error = admin_list_reassignments(tool->client, CLIENT_ANY_NODE, &moves);
+    return (may_be_denied && error == KAFKA_CLUSTER_AUTHORIZATION_FAILED) || tool_accept(tool, error) ? moves : NULL;
 }
 
 const struct list_partition_reassignments_response_partitions *topic_lookup_move(const struct list_partition_reassignments_response *moves,

@@ -8,54 +8,42 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-#define LIST_TRANSACTIONS_VERSION 2
-#define INIT_PRODUCER_ID_VERSION  4
 #define SILENT_WAIT_US            2000000
 
 /* ---- questions ---- */
 
-bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error, struct slice message)
+bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error)
 {
-    if (!error) return true;
+    if (!error || client_failure(t->tool.client)) return tool_accept(&t->tool, error);
     bool will_pass = client_is_coordinator_moving(error) || error == KAFKA_CONCURRENT_TRANSACTIONS || error == KAFKA_LEADER_NOT_AVAILABLE ||
                      error == KAFKA_NOT_LEADER_OR_FOLLOWER;
     t->wants_retry = will_pass && client_may_try_again(t->tool.client, t->began_us);
     if (t->wants_retry && !t->has_said_it_waits && client_now_us(t->tool.client) - t->began_us > SILENT_WAIT_US) {
-        cli_note(&t->tool.command, "waiting for %s: %s", subject, tool_error_text(&t->tool, error, message));
+        cli_note(&t->tool.command, "waiting for %s: %s", subject, client_reason(t->tool.client));
         t->has_said_it_waits = true;
     }
-    return !t->wants_retry && TOOL_FAIL(&t->tool, "%s: %s", subject, tool_error_text(&t->tool, error, message));
+    return !t->wants_retry && TOOL_FAIL(&t->tool, "%s: %s", subject, client_reason(t->tool.client));
 }
 
 const struct list_transactions_response *txn_tool_list(struct txn_tool *t, int32_t broker, int64_t producer_id)
 {
-    struct list_transactions_request request = {.producer_id_filters = &producer_id,
-                                                .producer_id_filters_count = producer_id >= 0,
-                                                .duration_filter = t->duration_ms,
-                                                .transactional_id_pattern = slice_str(t->id_pattern)};
-    const struct list_transactions_response *answer =
-        tool_ask_node(&t->tool, broker, API_LIST_TRANSACTIONS, LIST_TRANSACTIONS_VERSION, &request);
-    return answer && txn_tool_check(t, TEXT_OF(t->tool.arena, "broker %d", broker), answer->error_code, SLICE_NULL) ? answer : NULL;
+    struct list_transactions_response *answer;
+    int16_t error = admin_list_transactions(t->tool.client, broker, producer_id, t->duration_ms, slice_str(t->id_pattern), &answer);
+    return txn_tool_check(t, TEXT_OF(t->tool.arena, "broker %d", broker), error) ? answer : NULL;
 }
 
 const struct describe_transactions_response_transaction_states *txn_tool_describe(struct txn_tool *t, int32_t broker, struct slice id)
 {
-    struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
-    const struct describe_transactions_response *answer = tool_ask_node(&t->tool, broker, API_DESCRIBE_TRANSACTIONS, 0, &request);
-    if (!answer || !tool_check_single(&t->tool, answer->transaction_states_count)) return NULL;
-    struct slice printable = table_printable(t->tool.arena, id);
-    return txn_tool_check(t, TEXT_OF_SLICE(t->tool.arena, printable), answer->transaction_states->error_code, SLICE_NULL)
-               ? answer->transaction_states
-               : NULL;
+    struct describe_transactions_response_transaction_states *state;
+    int16_t error = admin_describe_transaction(t->tool.client, broker, id, &state);
+    return txn_tool_check(t, TEXT_OF_SLICE(t->tool.arena, table_printable(t->tool.arena, id)), error) ? state : NULL;
 }
 
 /* Returns -1 after a failure. */
 static int32_t ask_for_id_coordinator(struct txn_tool *t)
 {
-    struct router *router = &t->tool.router;
-    const struct find_coordinator_response *answer = router_find_coordinator(router, CLIENT_KEY_TRANSACTION, slice_str(t->id));
-    if (!answer) tool_explain_no_answer(&t->tool, router_node(router), API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION);
-    return answer && txn_tool_check(t, t->id, answer->error_code, answer->error_message) ? answer->node_id : -1;
+    int32_t broker = -1;
+    return txn_tool_check(t, t->id, admin_find_coordinator(t->tool.client, ADMIN_KEY_TRANSACTION, slice_str(t->id), &broker)) ? broker : -1;
 }
 
 /* ---- list, describe, forceTerminateTransaction ---- */
@@ -114,20 +102,17 @@ static bool run_transactions_describe(struct txn_tool *t)
 /* The tool takes the id over as a new producer would, which fences the old one and aborts its transaction. */
 static bool run_transactions_terminate(struct txn_tool *t)
 {
-    struct init_producer_id_request request = {.transactional_id = slice_str(t->id),
-                                               .transaction_timeout_ms = tool_request_timeout_ms(&t->tool),
-                                               .producer_id = -1,
-                                               .producer_epoch = -1};
+    int64_t producer_id = 0;
+    int16_t producer_epoch = 0;
     int32_t broker = ask_for_id_coordinator(t);
     /* With a mistyped id Kafka's tool creates that id, and succeeds. */
-    if (broker < 0 || (!t->tool.command.kafka_name && !txn_tool_describe(t, broker, request.transactional_id))) return false;
+    if (broker < 0 || (!t->tool.command.kafka_name && !txn_tool_describe(t, broker, slice_str(t->id)))) return false;
     if (txn_tool_is_verb(t) && !t->is_confirmed &&
         !confirm(&t->tool.command, t->tool.client, "fence the producer with the id %s, and abort its open transaction", t->id))
         return false;
     t->is_confirmed = true;
-    const struct init_producer_id_response *answer =
-        tool_ask_node(&t->tool, broker, API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION, &request);
-    if (!answer || !txn_tool_check(t, t->id, answer->error_code, SLICE_NULL)) return false;
+    if (!txn_tool_check(t, t->id, admin_init_producer(t->tool.client, broker, slice_str(t->id), &producer_id, &producer_epoch)))
+        return false;
     if (txn_tool_is_verb(t)) tool_print(&t->tool, "Fenced the producer of %s; it has no open transaction now.\n", t->id);
     tool_put_result(&t->tool, "transactional_id", t->id, "terminated");
     return true;

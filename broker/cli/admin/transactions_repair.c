@@ -6,7 +6,6 @@
 #include "broker/cli/command/table.h"
 #include "common/checked.h"
 
-#define WRITE_MARKERS_VERSION 1
 #define MINUTE_MS             60000
 
 /* One replica of a partition. */
@@ -16,9 +15,9 @@ struct asked_replica {
     int32_t partition, broker;
 };
 
-static bool check_replica_answer(struct txn_tool *t, const struct asked_replica *at, int16_t error, struct slice message)
+static bool check_replica_answer(struct txn_tool *t, const struct asked_replica *at, int16_t error)
 {
-    return !error || txn_tool_check(t, TEXT_OF(t->tool.arena, "%.*s-%d", SLICE_ARG(at->topic), at->partition), error, message);
+    return !error || txn_tool_check(t, TEXT_OF(t->tool.arena, "%.*s-%d", SLICE_ARG(at->topic), at->partition), error);
 }
 
 /* All topics, if the topic, the partition and the broker of the options exist. */
@@ -53,7 +52,7 @@ static bool choose_asked_replica(struct txn_tool *t, struct asked_replica *at)
     if (!partition || !is_on_chosen_broker(t, partition))
         return TOOL_FAIL(&t->tool, "broker %lld has no replica of %.*s-%d", (long long)t->broker, SLICE_ARG(at->topic), at->partition);
     at->broker = t->broker >= 0 ? (int32_t)t->broker : partition->leader_id;
-    return at->broker >= 0 || check_replica_answer(t, at, KAFKA_LEADER_NOT_AVAILABLE, SLICE_NULL);
+    return at->broker >= 0 || check_replica_answer(t, at, client_judge(t->tool.client, KAFKA_LEADER_NOT_AVAILABLE, SLICE_NULL));
 }
 
 static bool find_named_replica(struct txn_tool *t, struct asked_replica *at)
@@ -66,13 +65,9 @@ static bool find_named_replica(struct txn_tool *t, struct asked_replica *at)
 
 static const struct describe_producers_response_partitions *ask_replica_producers(struct txn_tool *t, struct asked_replica at)
 {
-    struct describe_producers_request_topics topic = {.name = at.topic, .partition_indexes = &at.partition, .partition_indexes_count = 1};
-    struct describe_producers_request request = {.topics = &topic, .topics_count = 1};
-    const struct describe_producers_response *answer = tool_ask_node(&t->tool, at.broker, API_DESCRIBE_PRODUCERS, 0, &request);
-    if (!answer || !tool_check_single(&t->tool, answer->topics_count) || !tool_check_single(&t->tool, answer->topics->partitions_count))
-        return NULL;
-    const struct describe_producers_response_partitions *result = answer->topics->partitions;
-    return check_replica_answer(t, &at, result->error_code, result->error_message) ? result : NULL;
+    struct admin_partition partition = {.topic = at.topic, .index = at.partition};
+    struct describe_producers_response_partitions *result;
+    return check_replica_answer(t, &at, admin_describe_producers(t->tool.client, at.broker, partition, &result)) ? result : NULL;
 }
 
 static const struct describe_producers_response_active_producers *producer_open_at(const struct describe_producers_response_partitions *all,
@@ -113,8 +108,9 @@ static bool check_all_coordinators_serve(struct txn_tool *t, const struct metada
     const struct metadata_response_topics *topic = topic_lookup(metadata, at.topic);
     for (; topic && at.partition < topic->partitions_count; at.partition++)
         if (!ids_contain(brokers, topic->partitions[at.partition].leader_id))
-            return check_replica_answer(t, &at, KAFKA_LEADER_NOT_AVAILABLE,
-                                        SLICE_LITERAL("it has no leader, so hanging transactions cannot be detected"));
+            return check_replica_answer(t, &at,
+                                        client_judge(t->tool.client, KAFKA_LEADER_NOT_AVAILABLE,
+                                                     SLICE_LITERAL("it has no leader, so hanging transactions cannot be detected")));
     return true;
 }
 
@@ -228,19 +224,9 @@ bool txn_tool_abort(struct txn_tool *t)
                  (long long)t->producer_id, t->topic, at.partition))
         return false;
     t->is_confirmed = true;
-    struct write_txn_markers_request_topics topic = {.name = at.topic, .partition_indexes = &at.partition, .partition_indexes_count = 1};
-    struct write_txn_markers_request_markers marker = {.producer_id = t->producer_id,
-                                                       .producer_epoch = (int16_t)t->producer_epoch,
-                                                       .coordinator_epoch = (int32_t)max_i64(t->coordinator_epoch, 0),
-                                                       .topics = &topic,
-                                                       .topics_count = 1};
-    struct write_txn_markers_request request = {.markers = &marker, .markers_count = 1};
-    const struct write_txn_markers_response *answer =
-        tool_ask_node(tool, at.broker, API_WRITE_TXN_MARKERS, WRITE_MARKERS_VERSION, &request);
-    if (!answer || !tool_check_single(tool, answer->markers_count) || !tool_check_single(tool, answer->markers->topics_count) ||
-        !tool_check_single(tool, answer->markers->topics->partitions_count))
-        return false;
-    if (!check_replica_answer(t, &at, answer->markers->topics->partitions->error_code, SLICE_NULL)) return false;
+    int16_t error = admin_abort_transaction(tool->client, at.broker, (struct admin_partition){.topic = at.topic, .index = at.partition},
+                                            t->producer_id, (int16_t)t->producer_epoch, (int32_t)max_i64(t->coordinator_epoch, 0));
+    if (!check_replica_answer(t, &at, error)) return false;
     if (txn_tool_is_verb(t))
         tool_print(tool, "Aborted the transaction at offset %lld of %s-%d.\n", (long long)t->start_offset, t->topic, at.partition);
     tool_put_result(tool, "topic", t->topic, "aborted");

@@ -7,10 +7,7 @@
 #include "common/checked.h"
 #include "common/reader.h"
 #include "common/str.h"
-#include "proto/api.h"
 #include "proto/codec.h"
-
-#define EPOCH_END_VERSION 4
 
 static size_t list_groups(struct tool *tool, struct group_listing **groups)
 {
@@ -90,16 +87,10 @@ bool undelete_check_no_consumer_runs(struct tool *tool, const char *topic)
 /* Where the records end that came back. Producers may have appended since, but only in the leader's epoch. */
 static int64_t ask_for_undeleted_end(struct tool *tool, struct slice topic, const struct metadata_response_partitions *partition)
 {
-    struct offset_for_leader_epoch_request_partitions asked = {.partition = partition->partition_index,
-                                                               .current_leader_epoch = partition->leader_epoch,
-                                                               .leader_epoch = partition->leader_epoch - 1};
-    struct offset_for_leader_epoch_request_topics topics = {.topic = topic, .partitions = &asked, .partitions_count = 1};
-    struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = &topics, .topics_count = 1};
-    const struct offset_for_leader_epoch_response *answer =
-        partition->leader_id < 0 ? NULL
-                                 : client_ask(tool->client, partition->leader_id, API_OFFSET_FOR_LEADER_EPOCH, EPOCH_END_VERSION, &request);
-    if (!answer || answer->topics_count != 1 || answer->topics->partitions_count != 1) return ROW_UNKNOWN;
-    return answer->topics->partitions->error_code ? ROW_UNKNOWN : max_i64(answer->topics->partitions->end_offset, 0);
+    struct admin_partition asked = {.topic = topic, .index = partition->partition_index};
+    int64_t end = 0;
+    int16_t error = admin_epoch_end(tool->client, partition->leader_id, asked, partition->leader_epoch, partition->leader_epoch - 1, &end);
+    return error ? ROW_UNKNOWN : max_i64(end, 0);
 }
 
 /* Fills `ends` with a row for each partition that has answered. Returns false if more than `offline_count` have not. */

@@ -6,9 +6,7 @@
 #include "common/checked.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 
-#define DESCRIBE_CONFIGS_VERSION 4
 #define REMOVALS_NAMED_MAX       5
 
 /* ---- export ---- */
@@ -52,21 +50,11 @@ int command_export(int argc, char **argv)
 static bool list_kept_users(struct tool *tool, struct names *users)
 {
     const struct credentials *own = credentials_get();
-    struct slice key = SLICE_LITERAL("super.users");
-    int32_t node = router_node(&tool->router);
-    struct describe_configs_request_resources broker = {.resource_type = CONFIG_RESOURCE_BROKER,
-                                                        .resource_name = arena_printf(tool->arena, "%d", node),
-                                                        .configuration_keys = &key,
-                                                        .configuration_keys_count = 1};
-    const struct describe_configs_response *response =
-        tool_ask_node(tool, node, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION,
-                      &(struct describe_configs_request){.resources = &broker, .resources_count = 1});
-    if (!response || !tool_check_single(tool, response->results_count)) return false;
-    const struct describe_configs_response_results *result = response->results;
-    if (result->error_code)
-        return TOOL_FAIL(tool, "--prune spares the super users, but cannot read who they are: %s",
-                         tool_error_text(tool, result->error_code, result->error_message));
-    struct names principals = names_split(tool->arena, result->configs_count ? arena_text(tool->arena, result->configs->value) : NULL, ';');
+    int32_t node = client_any_node(tool->client);
+    struct slice value;
+    if (admin_read_setting(tool->client, node, CONFIG_RESOURCE_BROKER, arena_printf(tool->arena, "%d", node), "super.users", &value))
+        return TOOL_FAIL(tool, "--prune spares the super users, but cannot read who they are: %s", client_reason(tool->client));
+    struct names principals = names_split(tool->arena, arena_text(tool->arena, value), ';');
     for (size_t i = 0; i < principals.count; i++)
         if (str_begins_with(slice_str(principals.at[i]), "User:")) names_add(users, principals.at[i] + strlen("User:"));
     if (own && own->login.user) names_add(users, own->login.user);

@@ -3,17 +3,9 @@
 #include "broker/cli/admin/config_users.h"
 #include "broker/cli/apply/plan.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 
 #include <stdlib.h>
 
-#define CREATE_TOPICS_VERSION     5
-#define DELETE_TOPICS_VERSION     5
-#define CREATE_PARTITIONS_VERSION 2
-#define ALTER_CONFIGS_VERSION     1
-#define QUOTAS_VERSION            1
-#define CONFIG_SET                0
-#define CONFIG_DELETE             1
 /* A controller takes 10,000 records at once: one for each partition and setting. The default number of partitions is not known here. */
 #define CHANGES_PER_REQUEST 50
 #define RECORDS_PER_REQUEST 2000
@@ -29,15 +21,15 @@ struct plan_batch {
     bool has_failed;
 };
 
-#define NEW_FOR_BATCH(batch, field)                                                                                                        \
-    ((field) = arena_calloc((batch)->tool->arena, (size_t)(batch)->count, sizeof *(field)), field##_count = (batch)->count)
+#define NEW_FOR_BATCH(batch, items) arena_calloc((batch)->tool->arena, (size_t)(batch)->count, sizeof *(items))
 
-static void *send_plan_batch(struct plan_batch *batch, int16_t api_key, int16_t version, void *request)
+/* After a request. The errors in a response are reported for each change. */
+static bool has_plan_response(struct plan_batch *batch)
 {
-    void *response =
-        batch->only_validates ? tool_ask(batch->tool, api_key, version, request) : tool_change(batch->tool, api_key, version, request);
-    batch->has_failed |= !response;
-    return response;
+    bool has_response = client_failure(batch->tool->client) == ERR_OK;
+    if (!has_response) tool_report_reason(batch->tool);
+    batch->has_failed |= !has_response;
+    return has_response;
 }
 
 static void settle_plan_change(struct plan_batch *batch, const struct plan_change *change, int16_t error, struct slice message)
@@ -63,11 +55,11 @@ static void settle_topic_change(struct plan_batch *batch, struct slice topic, in
 
 static void create_planned_topics(struct plan_batch *batch)
 {
-    struct create_topics_request request = {.validate_only = batch->only_validates, .timeout_ms = tool_request_timeout_ms(batch->tool)};
-    NEW_FOR_BATCH(batch, request.topics);
+    struct create_topics_request_topics *topics = NEW_FOR_BATCH(batch, topics);
+    struct create_topics_response *response;
     for (int32_t i = 0; i < batch->count; i++) {
         const struct state_entry *entry = batch->changes[i].entry;
-        struct create_topics_request_topics *topic = &request.topics[i];
+        struct create_topics_request_topics *topic = &topics[i];
         *topic = (struct create_topics_request_topics){.name = entry->key,
                                                        .num_partitions = entry->topic.partitions,
                                                        .replication_factor = (int16_t)entry->topic.replication_factor,
@@ -77,18 +69,19 @@ static void create_planned_topics(struct plan_batch *batch)
             topic->configs[topic->configs_count++] = (struct create_topics_request_configs){.name = slice_str(entry->settings[s].name),
                                                                                             .value = slice_str(entry->settings[s].value)};
     }
-    const struct create_topics_response *response = send_plan_batch(batch, API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->topics_count; i++)
+    (void)admin_create_topics(batch->tool->client, CLIENT_ANY_NODE, topics, batch->count, batch->only_validates, &response);
+    if (!has_plan_response(batch)) return;
+    for (int32_t i = 0; i < response->topics_count; i++)
         settle_topic_change(batch, response->topics[i].name, response->topics[i].error_code, response->topics[i].error_message);
 }
 
 static void alter_planned_topics(struct plan_batch *batch)
 {
-    struct incremental_alter_configs_request request = {.validate_only = batch->only_validates};
-    NEW_FOR_BATCH(batch, request.resources);
+    struct incremental_alter_configs_request_resources *resources = NEW_FOR_BATCH(batch, resources);
+    struct incremental_alter_configs_response *response;
     for (int32_t i = 0; i < batch->count; i++) {
         const struct plan_change *change = &batch->changes[i];
-        struct incremental_alter_configs_request_resources *resource = &request.resources[i];
+        struct incremental_alter_configs_request_resources *resource = &resources[i];
         *resource = (struct incremental_alter_configs_request_resources){
             .resource_type = CONFIG_RESOURCE_TOPIC,
             .resource_name = change->entry->key,
@@ -99,32 +92,34 @@ static void alter_planned_topics(struct plan_batch *batch)
                                                                    .config_operation = setting->value ? CONFIG_SET : CONFIG_DELETE,
                                                                    .value = slice_str(setting->value)};
     }
-    const struct incremental_alter_configs_response *response =
-        send_plan_batch(batch, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->responses_count; i++)
+    (void)admin_alter_configs(batch->tool->client, CLIENT_ANY_NODE, resources, batch->count, batch->only_validates, &response);
+    if (!has_plan_response(batch)) return;
+    for (int32_t i = 0; i < response->responses_count; i++)
         settle_topic_change(batch, response->responses[i].resource_name, response->responses[i].error_code,
                             response->responses[i].error_message);
 }
 
 static void grow_planned_topics(struct plan_batch *batch)
 {
-    struct create_partitions_request request = {.validate_only = batch->only_validates, .timeout_ms = tool_request_timeout_ms(batch->tool)};
-    NEW_FOR_BATCH(batch, request.topics);
+    struct create_partitions_request_topics *topics = NEW_FOR_BATCH(batch, topics);
+    struct create_partitions_response *response;
     for (int32_t i = 0; i < batch->count; i++)
-        request.topics[i] = (struct create_partitions_request_topics){
+        topics[i] = (struct create_partitions_request_topics){
             .name = batch->changes[i].entry->key, .count = batch->changes[i].entry->topic.partitions, .assignments_count = -1};
-    const struct create_partitions_response *response = send_plan_batch(batch, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->results_count; i++)
+    (void)admin_grow_topics(batch->tool->client, CLIENT_ANY_NODE, topics, batch->count, batch->only_validates, &response);
+    if (!has_plan_response(batch)) return;
+    for (int32_t i = 0; i < response->results_count; i++)
         settle_topic_change(batch, response->results[i].name, response->results[i].error_code, response->results[i].error_message);
 }
 
 static void delete_planned_topics(struct plan_batch *batch)
 {
-    struct delete_topics_request request = {0};
-    NEW_FOR_BATCH(batch, request.topic_names);
-    for (int32_t i = 0; i < batch->count; i++) request.topic_names[i] = batch->changes[i].entry->key;
-    const struct delete_topics_response *response = send_plan_batch(batch, API_DELETE_TOPICS, DELETE_TOPICS_VERSION, &request);
-    for (int32_t i = 0; response && i < response->responses_count; i++)
+    struct slice *names = NEW_FOR_BATCH(batch, names);
+    struct delete_topics_response *response;
+    for (int32_t i = 0; i < batch->count; i++) names[i] = batch->changes[i].entry->key;
+    (void)admin_delete_topics(batch->tool->client, CLIENT_ANY_NODE, names, batch->count, &response);
+    if (!has_plan_response(batch)) return;
+    for (int32_t i = 0; i < response->responses_count; i++)
         settle_topic_change(batch, response->responses[i].name, response->responses[i].error_code, response->responses[i].error_message);
 }
 
@@ -136,7 +131,6 @@ static void alter_planned_quota(struct plan_batch *batch, const struct plan_chan
     struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
     struct alter_client_quotas_request_entries entry = {
         .entity = parts, .entity_count = subject->count, .ops = arena_calloc(batch->tool->arena, change->setting_count, sizeof *entry.ops)};
-    struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1, .validate_only = batch->only_validates};
     for (int32_t i = 0; i < subject->count; i++) {
         parts[i].entity_type = slice_str(subject->types[i]);
         if (*subject->names[i]) parts[i].entity_name = slice_str(subject->names[i]);
@@ -144,9 +138,8 @@ static void alter_planned_quota(struct plan_batch *batch, const struct plan_chan
     for (const struct state_setting *limit = change->settings; limit < change->settings + change->setting_count; limit++)
         entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){
             .key = slice_str(limit->name), .value = limit->value ? strtod(limit->value, NULL) : 0, .remove = !limit->value};
-    const struct alter_client_quotas_response *response = send_plan_batch(batch, API_ALTER_CLIENT_QUOTAS, QUOTAS_VERSION, &request);
-    if (response && response->entries_count == 1)
-        settle_plan_change(batch, change, response->entries->error_code, response->entries->error_message);
+    int16_t error = admin_alter_quota(batch->tool->client, CLIENT_ANY_NODE, &entry, batch->only_validates);
+    if (has_plan_response(batch)) settle_plan_change(batch, change, error, slice_str(client_reason(batch->tool->client)));
 }
 
 static void alter_planned_quotas(struct plan_batch *batch)

@@ -3,12 +3,8 @@
 #include "broker/cli/apply/state.h"
 #include "common/checked.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 #include "proto/auth/scram.h"
 
-#define METADATA_VERSION         9
-#define DESCRIBE_CONFIGS_VERSION 4
-#define QUOTAS_VERSION           1
 #define TOPICS_PER_REQUEST       100 /* a node with little memory describes only about 1,500 at once */
 
 static bool check_fetched(struct tool *tool, const char *what, int16_t error, struct slice message)
@@ -32,13 +28,12 @@ static void keep_own_settings(struct arena *arena, const struct describe_configs
 /* Adds the topics with their settings, but not one that has been deleted since the metadata was read. */
 static bool fetch_topic_settings(struct tool *tool, struct state_entry *topics, size_t count, struct cluster_state *state)
 {
-    struct describe_configs_request request = {.resources = arena_calloc(tool->arena, count, sizeof *request.resources),
-                                               .resources_count = (int32_t)count};
-    for (size_t i = 0; i < count; i++)
-        request.resources[i] = (struct describe_configs_request_resources){
-            .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = slice_str(topics[i].title), .configuration_keys_count = -1};
-    const struct describe_configs_response *response = tool_ask(tool, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
-    for (size_t i = 0; response && i < count; i++) {
+    struct slice *names = arena_calloc(tool->arena, count, sizeof *names);
+    struct admin_configs_query query = {.type = CONFIG_RESOURCE_TOPIC, .names = names, .count = (int32_t)count};
+    struct describe_configs_response *response;
+    for (size_t i = 0; i < count; i++) names[i] = slice_str(topics[i].title);
+    if (!TOOL_ASK_FOR(tool, response, admin_describe_configs(tool->client, CLIENT_ANY_NODE, query, &response))) return false;
+    for (size_t i = 0; i < count; i++) {
         const struct describe_configs_response_results *result = response->results, *end = result + response->results_count;
         while (result < end && !slice_equal_str(result->resource_name, topics[i].title)) result++;
         if (result == end) return TOOL_FAIL(tool, "the broker has left topic %s out of its response", topics[i].title);
@@ -49,7 +44,7 @@ static bool fetch_topic_settings(struct tool *tool, struct state_entry *topics, 
         keep_own_settings(tool->arena, result, &topics[i]);
         state_add(state, topics[i]);
     }
-    return response != NULL;
+    return true;
 }
 
 /* A partition has more replicas than its share while it moves, so the smallest number counts. */
@@ -65,9 +60,8 @@ static struct state_entry entry_of_topic(struct arena *arena, const struct metad
 
 static bool fetch_state_topics(struct tool *tool, const struct cluster_state *wanted, struct cluster_state *state)
 {
-    const struct metadata_response *metadata =
-        tool_ask(tool, API_METADATA, METADATA_VERSION, &(struct metadata_request){.topics_count = -1});
-    if (!metadata) return false;
+    struct metadata_response *metadata;
+    if (!TOOL_ASK(tool, admin_metadata(tool->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &metadata))) return false;
     struct state_entry *described = arena_calloc(tool->arena, (size_t)metadata->topics_count, sizeof *described);
     size_t count = 0;
     for (const struct metadata_response_topics *topic = metadata->topics; topic < metadata->topics + metadata->topics_count; topic++) {
@@ -88,9 +82,10 @@ static bool fetch_state_topics(struct tool *tool, const struct cluster_state *wa
 
 static bool fetch_state_quotas(struct tool *tool, struct cluster_state *state)
 {
-    const struct describe_client_quotas_response *response =
-        tool_ask(tool, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION, &(struct describe_client_quotas_request){0});
-    if (!response || !check_fetched(tool, "the quotas", response->error_code, response->error_message)) return false;
+    struct describe_client_quotas_response *response;
+    if (!TOOL_ASK_FOR(tool, response, admin_describe_quotas(tool->client, CLIENT_ANY_NODE, NULL, 0, false, &response)) ||
+        !check_fetched(tool, "the quotas", response->error_code, response->error_message))
+        return false;
     for (int32_t q = 0; q < response->entries_count; q++) {
         const struct describe_client_quotas_response_entries *quota = &response->entries[q];
         struct state_entry entry = {.kind = STATE_QUOTA,
@@ -112,10 +107,9 @@ static bool fetch_state_quotas(struct tool *tool, struct cluster_state *state)
 static const struct describe_user_scram_credentials_response_results *
 ask_about_password(struct tool *tool, struct describe_user_scram_credentials_request_users *user)
 {
-    struct describe_user_scram_credentials_request request = {.users = user, .users_count = 1, .skiff_compares_passwords = true};
-    const struct describe_user_scram_credentials_response *response = tool_ask(tool, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request);
-    bool is_good = response && check_fetched(tool, "the users", response->error_code, response->error_message) &&
-                   tool_check_single(tool, response->results_count);
+    struct describe_user_scram_credentials_response *response;
+    bool is_good = TOOL_ASK_FOR(tool, response, admin_describe_users(tool->client, CLIENT_ANY_NODE, user, true, &response)) &&
+                   check_fetched(tool, "the users", response->error_code, response->error_message);
     return is_good ? response->results : NULL;
 }
 
@@ -155,9 +149,10 @@ static bool compare_user_password(struct tool *tool, struct state_entry *wanted)
 
 static bool fetch_state_users(struct tool *tool, const struct cluster_state *wanted, struct cluster_state *state)
 {
-    const struct describe_user_scram_credentials_response *response =
-        tool_ask(tool, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &(struct describe_user_scram_credentials_request){.users_count = -1});
-    if (!response || !check_fetched(tool, "the users", response->error_code, response->error_message)) return false;
+    struct describe_user_scram_credentials_response *response;
+    if (!TOOL_ASK_FOR(tool, response, admin_describe_users(tool->client, CLIENT_ANY_NODE, NULL, false, &response)) ||
+        !check_fetched(tool, "the users", response->error_code, response->error_message))
+        return false;
     for (int32_t u = 0; u < response->results_count; u++) {
         const struct describe_user_scram_credentials_response_results *user = &response->results[u];
         struct state_entry entry = {.kind = STATE_USER,

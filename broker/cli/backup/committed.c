@@ -1,67 +1,27 @@
 /* The committed offsets of groups, into a manifest and out of it. */
 #include "broker/cli/backup/backup_internal.h"
+#include "broker/client/group_questions.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/reader.h"
 
-#define OFFSETS_TOPIC         "__consumer_offsets"
 #define REPLACEMENT_CHARACTER "\xef\xbf\xbd"
 /* A commit is one record batch, which must fit max.message.bytes of the offsets topic. */
 #define COMMIT_PARTITIONS_MAX 100
 
 /* ---- which groups there are ---------------------------------------------------------------------------------------- */
 
-/* Whether the broker has the same leader epochs of the offsets topic as the route, and so the same leaders. */
-static bool agrees_on_coordinators(struct job *job, const struct topic_route *route, int32_t broker)
-{
-    const struct metadata_response *answer = job_ask_metadata(job, broker, OFFSETS_TOPIC);
-    if (!answer) return false;
-    bool agrees = answer->topics->partitions_count == route->count;
-    for (int32_t i = 0; agrees && i < route->count; i++) {
-        const struct metadata_response_partitions *told = &answer->topics->partitions[i];
-        agrees = told->partition_index >= 0 && told->partition_index < route->count &&
-                 told->leader_epoch == route->leaders[told->partition_index].epoch;
-    }
-    return agrees || job_fail(job, "coordinators are moving");
-}
-
-/* A broker lists the groups that it coordinates at that moment. Without the two checks a group that moves from a broker that is asked later
- * to one that was asked earlier would be in no list. */
-static enum attempt list_groups_of(struct job *job, const struct topic_route *route, int32_t broker, struct writer *names)
-{
-    struct list_groups_request request = {0};
-    if (!agrees_on_coordinators(job, route, broker)) return ATTEMPT_AGAIN;
-    const struct list_groups_response *answer = job_ask(job, broker, API_LIST_GROUPS, &request);
-    if (!answer || !agrees_on_coordinators(job, route, broker)) return ATTEMPT_AGAIN;
-    for (int32_t i = 0; i < answer->groups_count; i++) {
-        if (slice_equal_str(answer->groups[i].protocol_type, "share")) continue; /* it has no committed offsets, and refuses the question */
-        writer_uvarint(names, answer->groups[i].group_id.n);
-        writer_bytes(names, answer->groups[i].group_id);
-    }
-    return job_judge(job, answer->error_code, SLICE_NULL);
-}
-
-static bool is_first_of_its_leader(const struct topic_route *route, int32_t partition)
-{
-    for (int32_t p = 0; p < partition; p++)
-        if (route->leaders[p].id == route->leaders[partition].id) return false;
-    return true;
-}
-
 /* Writes each name behind its length. */
 static enum attempt step_list_groups(struct job *job, void *context)
 {
     struct writer *names = context;
-    buf_unref(writer_take(names));
-    const struct metadata_response *answer = job_ask_whole_metadata(job, OFFSETS_TOPIC);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->topics->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return ATTEMPT_DONE; /* the cluster never had a group */
-    enum attempt attempt = job_judge(job, answer->topics->error_code, SLICE_NULL);
-    struct topic_route route =
-        topic_route_make(job_scratch(job), OFFSETS_TOPIC, answer->topics->topic_id, answer->topics->partitions_count);
-    for (int32_t p = 0; attempt == ATTEMPT_DONE && p < route.count; p++) {
-        if (!job_find_leader(job, &route, p)) return ATTEMPT_AGAIN;
-        if (is_first_of_its_leader(&route, p)) attempt = list_groups_of(job, &route, route.leaders[p].id, names);
+    struct group_listing *groups = NULL;
+    size_t count = 0;
+    enum attempt attempt = job_outcome(job, admin_agreed_groups(job->client, &groups, &count));
+    for (size_t i = 0; attempt == ATTEMPT_DONE && i < count; i++) {
+        if (slice_equal_str(groups[i].protocol_type, "share")) continue; /* it has no committed offsets, and refuses the question */
+        writer_uvarint(names, groups[i].group.n);
+        writer_bytes(names, groups[i].group);
     }
     return attempt;
 }
@@ -71,19 +31,12 @@ static enum attempt step_list_groups(struct job *job, void *context)
 /* Asks for all offsets of the group. NULL: *attempt says what follows. */
 static const struct offset_fetch_response_groups *ask_committed(struct job *job, struct slice group, enum attempt *attempt)
 {
-    struct offset_fetch_request_groups asked = {.group_id = group, .member_epoch = -1, .topics_count = -1};
-    struct offset_fetch_request request;
-    CODEC_INIT(offset_fetch_request, &request);
-    request.groups = &asked;
-    request.groups_count = 1;
-    const struct offset_fetch_response *answer = job_ask_coordinator(job, group, API_OFFSET_FETCH, &request);
-    *attempt = ATTEMPT_AGAIN;
-    if (!answer) return NULL;
-    *attempt = answer->groups_count == 1 ? job_judge(job, answer->groups->error_code, SLICE_NULL) : job_misfit(job, API_OFFSET_FETCH);
-    for (int32_t t = 0; *attempt == ATTEMPT_DONE && t < answer->groups->topics_count; t++)
-        for (int32_t p = 0; *attempt == ATTEMPT_DONE && p < answer->groups->topics[t].partitions_count; p++)
-            *attempt = job_judge(job, answer->groups->topics[t].partitions[p].error_code, SLICE_NULL);
-    return *attempt == ATTEMPT_DONE ? answer->groups : NULL;
+    struct offset_fetch_response_groups *answer;
+    *attempt = job_outcome(job, admin_fetch_offsets(job->client, CLIENT_COORDINATOR, group, &answer));
+    for (int32_t t = 0; *attempt == ATTEMPT_DONE && t < answer->topics_count; t++)
+        for (int32_t p = 0; *attempt == ATTEMPT_DONE && p < answer->topics[t].partitions_count; p++)
+            *attempt = job_judge(job, answer->topics[t].partitions[p].error_code, SLICE_NULL);
+    return *attempt == ATTEMPT_DONE ? answer : NULL;
 }
 
 /* Leaves out partitions that were added after the backup began. */
@@ -148,33 +101,16 @@ struct group_to_restore {
     size_t done; /* offsets that are committed */
 };
 
-/* DescribeGroups calls a group of the consumer protocol Dead. ListGroups knows its state, and every broker serves that. Kafka's filter
- * spells one state of streams groups in a way of its own. */
-static enum attempt check_no_new_members(struct job *job, struct slice name)
-{
-    struct slice states[] = {SLICE_LITERAL("Assigning"), SLICE_LITERAL("Reconciling"), SLICE_LITERAL("Stable"), SLICE_LITERAL("NotReady"),
-                             SLICE_LITERAL("not_ready")};
-    struct list_groups_request request = {.states_filter = states, .states_filter_count = ARRAY_COUNT(states)};
-    const struct list_groups_response *answer = job_ask_coordinator(job, name, API_LIST_GROUPS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    for (int32_t i = 0; i < answer->groups_count; i++)
-        if (slice_equal(answer->groups[i].group_id, name)) return JOB_GIVE_UP(job, "it has members: stop them, or use --no-offsets");
-    return job_judge(job, answer->error_code, SLICE_NULL);
-}
-
 static enum attempt step_check_group(struct job *job, void *context)
 {
     const struct group_to_restore *group = context;
     struct slice name = pb_slice(group->saved->name);
-    struct describe_groups_request request = {.groups = &name, .groups_count = 1};
-    const struct describe_groups_response *described = job_ask_coordinator(job, name, API_DESCRIBE_GROUPS, &request);
-    if (!described) return ATTEMPT_AGAIN;
-    if (described->groups_count != 1) return job_misfit(job, API_DESCRIBE_GROUPS);
-    if (described->groups->error_code) return job_judge(job, described->groups->error_code, SLICE_NULL);
-    if (described->groups->members_count > 0)
-        return JOB_GIVE_UP(job, "it has members (%d): stop them, or use --no-offsets", described->groups->members_count);
-    enum attempt attempt = slice_equal_str(described->groups->group_state, "Dead") ? check_no_new_members(job, name) : ATTEMPT_DONE;
+    struct group_description described;
+    int16_t error = group_describe(job->client, name, &described);
+    enum attempt attempt = error == KAFKA_GROUP_ID_NOT_FOUND ? ATTEMPT_DONE : job_outcome(job, error);
     if (attempt != ATTEMPT_DONE) return attempt;
+    if (!error && described.group->members_count > 0)
+        return JOB_GIVE_UP(job, "it has members (%d): stop them, or use --no-offsets", described.group->members_count);
     const struct offset_fetch_response_groups *committed = ask_committed(job, name, &attempt);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         if (slice_equal_str(committed->topics[t].name, group->topic))
@@ -199,7 +135,7 @@ static enum attempt step_commit(struct job *job, void *context)
     struct group_to_restore *group = context;
     size_t count = min_size(group->saved->n_offsets - group->done, COMMIT_PARTITIONS_MAX);
     struct offset_commit_request_topics topic = {.name = slice_str(group->topic), .partitions_count = (int32_t)count};
-    struct offset_commit_request request;
+    struct offset_commit_response *answer;
     topic.partitions = CODEC_NEW(job_scratch(job), offset_commit_request_partitions, count);
     for (size_t i = 0; i < count; i++) {
         const Skiff__BackupOffset *saved = group->saved->offsets[group->done + i];
@@ -207,17 +143,10 @@ static enum attempt step_commit(struct job *job, void *context)
         topic.partitions[i].committed_offset = saved->offset;
         topic.partitions[i].committed_metadata = pb_slice(saved->metadata);
     }
-    CODEC_INIT(offset_commit_request, &request);
-    request.group_id = pb_slice(group->saved->name);
-    request.topics = &topic;
-    request.topics_count = 1;
-    const struct offset_commit_response *answer = job_ask_coordinator(job, request.group_id, API_OFFSET_COMMIT, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->topics_count != 1 || answer->topics->partitions_count != topic.partitions_count) return job_misfit(job, API_OFFSET_COMMIT);
-    for (size_t i = 0; i < count; i++)
-        if (answer->topics->partitions[i].error_code) return job_judge(job, answer->topics->partitions[i].error_code, SLICE_NULL);
-    group->done += count;
-    return ATTEMPT_DONE;
+    enum attempt attempt =
+        job_outcome(job, admin_commit_offsets(job->client, CLIENT_COORDINATOR, pb_slice(group->saved->name), &topic, 1, &answer));
+    if (attempt == ATTEMPT_DONE) group->done += count;
+    return attempt;
 }
 
 bool committed_restore(struct job *job, const Skiff__BackupTopic *topic)

@@ -6,14 +6,11 @@
 #define SKIFF_BROKER_CLI_BACKUP_JOB_H
 
 #include "broker/cli/backup/backup.h"
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "gen/kmsg.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
-
-#define JOB_BROKER_WAIT_MS 8000 /* for the timeout field of requests: less than the job waits for an answer */
-#define JOB_RESOURCE_TOPIC 2    /* in requests about settings */
 
 struct job {
     const struct backup_options *options;
@@ -21,7 +18,6 @@ struct job {
     struct client *client;
     struct store_reader *store; /* NULL: the source is no object store */
     uint64_t connects;          /* how often the brokers were looked up */
-    struct router router;
     const char *cluster_id;
     int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
     struct progress *progress;           /* of the topic that is being copied or checked, or NULL */
@@ -53,27 +49,17 @@ enum attempt job_judge(struct job *job, int16_t error, struct slice message);
 /* These two set the reason and return ATTEMPT_AGAIN and ATTEMPT_FAILED. */
 #define JOB_AGAIN(job, ...)   (job_fail(job, __VA_ARGS__), ATTEMPT_AGAIN)
 #define JOB_GIVE_UP(job, ...) (job_fail(job, __VA_ARGS__), ATTEMPT_FAILED)
-/* Fails because an answer is not about what was asked. */
-enum attempt job_misfit(struct job *job, int16_t api_key);
+/* What follows from the result of a function of admin.h. Sets the reason. */
+enum attempt job_outcome(struct job *job, int16_t error);
 
-/* ---- questions, for steps. NULL or false: the reason is set, and the step returns ATTEMPT_AGAIN. ---- */
-
-#define JOB_ANY_BROKER (-1)
-const void *job_ask(struct job *job, int32_t broker, int16_t api_key, const void *request);
-const void *job_ask_coordinator(struct job *job, struct slice group, int16_t api_key, const void *request);
-/* `topic` NULL: all topics. Otherwise the answer has exactly one. */
-const struct metadata_response *job_ask_metadata(struct job *job, int32_t broker, const char *topic);
-/* The same from any broker, if most brokers answer and none knows more partitions. One that is cut off misses new topics. */
-const struct metadata_response *job_ask_whole_metadata(struct job *job, const char *topic);
+/* ---- leaders, for steps. False: the reason is set, and the step returns ATTEMPT_AGAIN. ---- */
 
 /* Who leads the partitions of one topic. */
 struct topic_route {
     const char *name;
     struct uuid id;
     int32_t count;
-    struct route_leader {
-        int32_t id, epoch;
-    } * leaders;
+    struct partition_leader *leaders;
     uint64_t connects; /* of the job when the leaders were looked up */
 };
 struct topic_route topic_route_make(struct arena *arena, const char *name, struct uuid id, int32_t count);

@@ -4,7 +4,6 @@
 #include "common/array.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
-#include "proto/private_api.h"
 
 #include <time.h>
 
@@ -128,20 +127,14 @@ static struct create_topics_request_topics plan_new_topic(struct job *job, const
 static const struct create_topics_response_topics *ask_creation(struct job *job, struct create_topics_request_topics *topic, bool is_trial,
                                                                 enum attempt *attempt)
 {
-    struct create_topics_request request = {
-        .topics = topic, .topics_count = 1, .timeout_ms = JOB_BROKER_WAIT_MS, .validate_only = is_trial};
-    const struct create_topics_response *answer = job_ask(job, JOB_ANY_BROKER, API_CREATE_TOPICS, &request);
-    *attempt = ATTEMPT_AGAIN;
-    if (!answer) return NULL;
-    if (answer->topics_count != 1)
-        *attempt = job_misfit(job, API_CREATE_TOPICS);
-    else if (answer->topics->error_code == KAFKA_TOPIC_ALREADY_EXISTS)
+    struct create_topics_response *answer;
+    int16_t error = admin_create_topics(job->client, CLIENT_ANY_NODE, topic, 1, is_trial, &answer);
+    if (error == KAFKA_TOPIC_ALREADY_EXISTS)
         *attempt = JOB_GIVE_UP(job, "it exists, and a restore overwrites nothing: delete it, or choose the others with --topic");
-    else if (answer->topics->error_code == KAFKA_INVALID_REPLICATION_FACTOR)
-        *attempt =
-            JOB_GIVE_UP(job, "%s Start more brokers, or use --replication-factor.", job_printable(job, answer->topics->error_message));
+    else if (error == KAFKA_INVALID_REPLICATION_FACTOR)
+        *attempt = JOB_GIVE_UP(job, "%s Start more brokers, or use --replication-factor.", client_reason(job->client));
     else
-        *attempt = job_judge(job, answer->topics->error_code, answer->topics->error_message);
+        *attempt = job_outcome(job, error);
     return *attempt == ATTEMPT_DONE ? answer->topics : NULL;
 }
 
@@ -192,15 +185,13 @@ static enum attempt step_try_tiering(struct job *job, void *context)
 {
     struct topic_to_restore *topic = context;
     struct create_topics_request_topics wanted = plan_new_topic(job, topic);
-    struct create_topics_request request = {.topics = &wanted, .topics_count = 1, .timeout_ms = JOB_BROKER_WAIT_MS, .validate_only = true};
+    struct create_topics_response *answer;
     wanted.configs_count = 0;
     put_new_setting(&wanted, SLICE_LITERAL("retention.ms"), SLICE_LITERAL("-1"));
     put_new_setting(&wanted, SLICE_LITERAL("retention.bytes"), SLICE_LITERAL("-1"));
     put_new_setting(&wanted, SLICE_LITERAL(TIERED_SETTING), SLICE_LITERAL("true"));
-    const struct create_topics_response *answer = job_ask(job, JOB_ANY_BROKER, API_CREATE_TOPICS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->topics_count != 1) return job_misfit(job, API_CREATE_TOPICS);
-    int16_t error = answer->topics->error_code;
+    int16_t error = admin_create_topics(job->client, CLIENT_ANY_NODE, &wanted, 1, true, &answer);
+    if (!answer) return job_outcome(job, error);
     topic->lacks_tiering = error == KAFKA_INVALID_CONFIG;
     if (topic->lacks_tiering)
         terminal_printf(
@@ -277,16 +268,7 @@ static enum attempt step_settle_topic(struct job *job, void *context)
 {
     const struct topic_to_restore *topic = context;
     struct create_topics_request_topics wanted = plan_new_topic(job, topic);
-    struct alter_configs_request_resources resource = {
-        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = wanted.name, .configs_count = wanted.configs_count};
-    struct alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    resource.configs = CODEC_NEW(job_scratch(job), alter_configs_request_configs, (size_t)wanted.configs_count);
-    for (int32_t i = 0; i < wanted.configs_count; i++)
-        resource.configs[i] = (struct alter_configs_request_configs){.name = wanted.configs[i].name, .value = wanted.configs[i].value};
-    const struct alter_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_ALTER_CONFIGS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->responses_count != 1) return job_misfit(job, API_ALTER_CONFIGS);
-    return job_judge(job, answer->responses->error_code, answer->responses->error_message);
+    return job_outcome(job, admin_replace_topic_configs(job->client, CLIENT_ANY_NODE, &wanted));
 }
 
 /* ---- the whole ----------------------------------------------------------------------------------------------------- */
@@ -304,14 +286,11 @@ static enum attempt step_check_brokers(struct job *job, void *context)
 {
     size_t count = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
-    struct api_versions_request request;
     (void)context;
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL("1");
     for (size_t i = 0; i < count; i++) {
-        const struct api_versions_response *answer = job_ask(job, nodes[i].id, API_API_VERSIONS, &request);
-        if (!answer) return ATTEMPT_AGAIN;
+        struct api_versions_response *answer;
+        int16_t error = admin_api_versions(job->client, nodes[i].id, &answer);
+        if (error) return job_outcome(job, error);
         if (slice_is_null(answer->skiff_version))
             return JOB_GIVE_UP(
                 job,

@@ -41,12 +41,7 @@ struct upload {
 static enum attempt step_become_producer(struct job *job, void *context)
 {
     struct upload *u = context;
-    struct init_producer_id_request request = {.producer_id = NO_PRODUCER_ID, .producer_epoch = NO_PRODUCER_EPOCH};
-    const struct init_producer_id_response *answer = job_ask(job, JOB_ANY_BROKER, API_INIT_PRODUCER_ID, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    u->producer_id = answer->producer_id;
-    u->producer_epoch = answer->producer_epoch;
-    return job_judge(job, answer->error_code, SLICE_NULL);
+    return job_outcome(job, admin_init_producer(job->client, CLIENT_ANY_NODE, SLICE_NULL, &u->producer_id, &u->producer_epoch));
 }
 
 /* A batch is out of order if it is stored already, or if one before it was refused. So another error tells more. */
@@ -65,17 +60,13 @@ static enum attempt judge_uploaded(struct job *job, const struct upload *u, cons
 static enum attempt step_upload(struct job *job, void *context)
 {
     struct upload *u = context;
-    struct produce_request_partition_data *parts = CODEC_NEW(job_scratch(job), produce_request_partition_data, (size_t)u->count);
-    for (int32_t i = 0; i < u->count; i++)
-        parts[i] = (struct produce_request_partition_data){.index = u->partition, .records = buf_slice(u->batches[i])};
-    struct produce_request_topic_data topic = {.topic_id = u->route->id, .partition_data = parts, .partition_data_count = u->count};
-    struct produce_request request = {
-        .acks = -1, .timeout_ms = JOB_BROKER_WAIT_MS, .topic_data = &topic, .topic_data_count = 1, .is_restore = true};
+    struct slice *batches = arena_calloc(job_scratch(job), (size_t)u->count, sizeof *batches);
+    struct admin_partition partition = {.topic_id = u->route->id, .index = u->partition};
+    struct produce_response_partition_responses *got;
+    for (int32_t i = 0; i < u->count; i++) batches[i] = buf_slice(u->batches[i]);
     if (!job_find_leader(job, u->route, u->partition)) return ATTEMPT_AGAIN;
-    const struct produce_response *answer = job_ask(job, u->route->leaders[u->partition].id, API_PRODUCE, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->responses_count != 1 || answer->responses->partition_responses_count != u->count) return job_misfit(job, API_PRODUCE);
-    return judge_uploaded(job, u, answer->responses->partition_responses);
+    int16_t error = admin_produce(job->client, u->route->leaders[u->partition].id, partition, batches, u->count, true, &got);
+    return got ? judge_uploaded(job, u, got) : job_outcome(job, error);
 }
 
 static void clear_upload(struct upload *u)
@@ -168,7 +159,7 @@ static enum attempt remove_gaps_at(struct job *job, const struct gap_removal *re
 {
     const struct topic_route *route = removal->route;
     struct delete_records_request_topics topic = {.name = slice_str(route->name)};
-    struct delete_records_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = JOB_BROKER_WAIT_MS};
+    struct delete_records_response_partitions *answer;
     topic.partitions = CODEC_NEW(job_scratch(job), delete_records_request_partitions, (size_t)route->count);
     for (int32_t p = 0; p < route->count; p++) {
         int64_t start = removal->topic->partitions[p]->start_offset;
@@ -176,15 +167,9 @@ static enum attempt remove_gaps_at(struct job *job, const struct gap_removal *re
         topic.partitions[topic.partitions_count++] = (struct delete_records_request_partitions){.partition_index = p, .offset = start};
         is_done[p] = true;
     }
-    const struct delete_records_response *answer = job_ask(job, leader, API_DELETE_RECORDS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->topics_count != 1 || answer->topics->partitions_count != topic.partitions_count) return job_misfit(job, API_DELETE_RECORDS);
-    for (int32_t i = 0; i < topic.partitions_count; i++) {
-        int16_t error = answer->topics->partitions[i].error_code;
-        if (error == KAFKA_OFFSET_OUT_OF_RANGE) return JOB_AGAIN(job, "the high watermark of a new leader is still behind");
-        if (error) return job_judge(job, error, SLICE_NULL);
-    }
-    return ATTEMPT_DONE;
+    int16_t error = admin_delete_records(job->client, leader, &topic, &answer);
+    if (error == KAFKA_OFFSET_OUT_OF_RANGE) return JOB_AGAIN(job, "the high watermark of a new leader is still behind");
+    return job_outcome(job, error);
 }
 
 static enum attempt step_remove_gaps(struct job *job, void *context)

@@ -42,17 +42,16 @@ static void discount_moves(const Skiff__Backup *backup, const struct list_partit
 static enum attempt step_list_topics(struct job *job, void *context)
 {
     Skiff__Backup *backup = context;
-    struct list_partition_reassignments_request all = {.timeout_ms = JOB_BROKER_WAIT_MS, .topics_count = -1};
-    const struct metadata_response *answer = job_ask_whole_metadata(job, NULL);
-    const struct list_partition_reassignments_response *moves = job_ask(job, JOB_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &all);
-    if (!answer || !moves) return ATTEMPT_AGAIN;
-    if (moves->error_code) return job_judge(job, moves->error_code, moves->error_message);
+    struct metadata_response *answer;
+    struct list_partition_reassignments_response *moves;
+    int16_t error = admin_agreed_metadata(job->client, SLICE_NULL, &answer);
+    if (error || (error = admin_list_reassignments(job->client, CLIENT_ANY_NODE, &moves))) return job_outcome(job, error);
     backup->cluster_id = pb_lend(job->cluster_id);
     backup->topics = manifest_list(job, (size_t)answer->topics_count);
     for (int32_t t = 0; t < answer->topics_count; t++) {
         if (answer->topics[t].is_internal) continue;
         Skiff__BackupTopic *topic = answer->topics[t].partitions_count > 0 ? note_topic(job, &answer->topics[t]) : NULL;
-        if (!topic || !manifest_is_topic_name(topic->name)) return job_misfit(job, API_METADATA);
+        if (!topic || !manifest_is_topic_name(topic->name)) return JOB_GIVE_UP(job, "the response to Metadata does not match the request");
         backup->topics[backup->n_topics++] = topic;
     }
     if (!manifest_choose(job, backup, "the cluster")) return ATTEMPT_FAILED;
@@ -70,16 +69,12 @@ static bool is_throttle_setting(struct slice name)
 static enum attempt step_save_settings(struct job *job, void *context)
 {
     Skiff__BackupTopic *topic = context;
-    struct describe_configs_request_resources asked = {
-        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = slice_str(topic->name), .configuration_keys_count = -1};
-    struct describe_configs_request request = {.resources = &asked, .resources_count = 1};
-    const struct describe_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
-    if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
-    topic->settings = manifest_list(job, (size_t)answer->results->configs_count);
-    for (int32_t i = 0; i < answer->results->configs_count; i++) {
-        const struct describe_configs_response_configs *told = &answer->results->configs[i];
+    struct describe_configs_response_results *answer;
+    int16_t error = admin_topic_configs(job->client, CLIENT_ANY_NODE, slice_str(topic->name), &answer);
+    if (error) return job_outcome(job, error);
+    topic->settings = manifest_list(job, (size_t)answer->configs_count);
+    for (int32_t i = 0; i < answer->configs_count; i++) {
+        const struct describe_configs_response_configs *told = &answer->configs[i];
         if (slice_is_null(told->value) || is_throttle_setting(told->name)) continue;
         Skiff__BackupSetting *setting = MANIFEST_NEW(job, backup_setting);
         setting->name = arena_text(&job->arena, told->name);

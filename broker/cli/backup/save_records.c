@@ -18,7 +18,6 @@
 
 #define FETCH_BYTES     (1 << 20)
 #define FETCH_WAIT_MS   500
-#define READ_COMMITTED  1
 #define COPIES_MAX      4
 #define OFFSET_LATEST   (-1)
 #define OFFSET_EARLIEST (-2)
@@ -39,14 +38,15 @@ struct download {
 static enum attempt ask_log_offset(struct job *job, struct download *d, int64_t which, int64_t *offset)
 {
     if (!job_find_leader(job, d->route, d->partition)) return ATTEMPT_AGAIN;
-    struct route_leader leader = d->route->leaders[d->partition];
+    struct partition_leader leader = d->route->leaders[d->partition];
     struct list_offsets_request_partitions partition = {
         .partition_index = d->partition, .current_leader_epoch = leader.epoch, .timestamp = which};
     struct list_offsets_request_topics topic = {.name = slice_str(d->topic->name), .partitions = &partition, .partitions_count = 1};
-    struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1};
-    const struct list_offsets_response *answer = job_ask(job, leader.id, API_LIST_OFFSETS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->topics_count != 1 || answer->topics->partitions_count != 1) return job_misfit(job, API_LIST_OFFSETS);
+    struct list_offsets_response *answer;
+    int16_t error = admin_list_offsets(job->client, leader.id, &topic, 1, ADMIN_READ_UNCOMMITTED, &answer);
+    if (error) return job_outcome(job, error);
+    if (answer->topics_count != 1 || answer->topics->partitions_count != 1)
+        return JOB_GIVE_UP(job, "the response to ListOffsets does not match the request");
     *offset = answer->topics->partitions->offset;
     return job_judge(job, answer->topics->partitions->error_code, SLICE_NULL);
 }
@@ -160,7 +160,7 @@ static enum attempt save_batch(struct job *job, struct download *d, const struct
     if (batch->count < 0 || batch->count - 1 > batch->last_offset_delta)
         return JOB_GIVE_UP(job, "the batch at offset %lld has an impossible number of records", (long long)batch->base_offset);
     int64_t next = record_batch_next_offset(batch);
-    if (next <= d->next_offset) return job_misfit(job, API_FETCH);
+    if (next <= d->next_offset) return JOB_GIVE_UP(job, "the response to Fetch does not match the request");
     /* The end was between two batches when it was noted, and only an unclean leader writes below it later. */
     if (next > d->out.saved->end_offset || batch->partition_leader_epoch > d->out.saved->leader_epoch)
         return give_up_on_lost_records(job, d);
@@ -192,28 +192,18 @@ static enum attempt step_download(struct job *job, void *context)
 {
     struct download *d = context;
     if (!job_find_leader(job, d->route, d->partition)) return ATTEMPT_AGAIN;
-    struct route_leader leader = d->route->leaders[d->partition];
-    struct fetch_request_partitions partition;
-    struct fetch_request_topics topic = {.topic_id = d->route->id, .partitions = &partition, .partitions_count = 1};
-    struct fetch_request request;
-    CODEC_INIT(fetch_request_partitions, &partition);
-    partition.partition = d->partition;
-    partition.current_leader_epoch = leader.epoch;
-    partition.fetch_offset = d->next_offset;
-    partition.last_fetched_epoch = d->last_epoch;
-    partition.partition_max_bytes = FETCH_BYTES;
-    CODEC_INIT(fetch_request, &request);
-    request.max_wait_ms = FETCH_WAIT_MS;
-    request.min_bytes = 1;
-    request.isolation_level = READ_COMMITTED;
-    request.topics = &topic;
-    request.topics_count = 1;
-    const struct fetch_response *answer = job_ask(job, leader.id, API_FETCH, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->error_code) return job_judge(job, answer->error_code, SLICE_NULL);
-    if (answer->responses_count == 0) return JOB_AGAIN(job, "a quota throttles the backup");
-    if (answer->responses_count != 1 || answer->responses->partitions_count != 1) return job_misfit(job, API_FETCH);
-    const struct fetch_response_partitions *got = answer->responses->partitions;
+    struct partition_leader leader = d->route->leaders[d->partition];
+    struct admin_fetch fetch = {.partition = {.topic_id = d->route->id, .index = d->partition},
+                                .leader_epoch = leader.epoch,
+                                .last_fetched_epoch = d->last_epoch,
+                                .offset = d->next_offset,
+                                .bytes = FETCH_BYTES,
+                                .wait_ms = FETCH_WAIT_MS,
+                                .is_read_committed = true};
+    struct fetch_response_partitions *got;
+    int16_t error = admin_fetch(job->client, leader.id, fetch, &got);
+    if (error == KAFKA_THROTTLING_QUOTA_EXCEEDED) return JOB_AGAIN(job, "a quota throttles the backup");
+    if (!got) return job_outcome(job, error);
     if (got->error_code == KAFKA_OFFSET_OUT_OF_RANGE || got->diverging_epoch.end_offset >= 0) return follow_log_start(job, d);
     if (got->error_code) return job_judge(job, got->error_code, SLICE_NULL);
     if (got->records.n == 0 && got->last_stable_offset <= d->next_offset && got->high_watermark > d->next_offset)

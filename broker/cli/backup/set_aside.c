@@ -95,10 +95,11 @@ static enum attempt step_name_aside_topic(struct job *job, void *context)
     char id[UUID_TEXT_SIZE];
     uuid_text(aside->topic_id, id);
     if (strcmp(aside->topic, id) != 0) return ATTEMPT_DONE;
-    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, NULL);
+    struct metadata_response *answer;
+    int16_t error = admin_metadata(job->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &answer);
     for (int32_t i = 0; answer && i < answer->topics_count; i++)
         if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = arena_text(&job->arena, answer->topics[i].name);
-    return answer ? ATTEMPT_DONE : ATTEMPT_AGAIN;
+    return job_outcome(job, error);
 }
 
 static enum attempt step_find_aside_topic(struct job *job, void *context)
@@ -106,13 +107,12 @@ static enum attempt step_find_aside_topic(struct job *job, void *context)
     struct aside_restore *r = context;
     bool is_own = job->options->topic_count == 0;
     const char *name = is_own ? r->aside.topic : job->options->topics[0];
-    const struct metadata_response *answer = job_ask_metadata(job, JOB_ANY_BROKER, name);
-    if (!answer) return ATTEMPT_AGAIN;
-    const struct metadata_response_topics *topic = answer->topics;
-    if (topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+    struct metadata_response_topics *topic;
+    int16_t error = admin_describe_topic(job->client, CLIENT_ANY_NODE, slice_str(name), &topic);
+    if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
         return JOB_GIVE_UP(job, "cluster %s has no topic %s: check --bootstrap-server, or create a topic and name it with --topic",
                            job->cluster_id, job_printable(job, slice_str(name)));
-    if (topic->error_code) return job_judge(job, topic->error_code, SLICE_NULL);
+    if (error) return job_outcome(job, error);
     if (is_own && !uuid_equal(topic->topic_id, r->aside.topic_id))
         return JOB_GIVE_UP(job,
                            "the records are of another topic than %s of cluster %s, which has a different id. --topic %s puts them there",
@@ -127,16 +127,11 @@ static enum attempt step_find_aside_topic(struct job *job, void *context)
 static enum attempt step_refuse_compacted(struct job *job, void *context)
 {
     const char *name = ((const struct aside_restore *)context)->route.name;
-    struct slice key = SLICE_LITERAL("cleanup.policy");
-    struct describe_configs_request_resources asked = {
-        .resource_type = JOB_RESOURCE_TOPIC, .resource_name = slice_str(name), .configuration_keys = &key, .configuration_keys_count = 1};
-    struct describe_configs_request request = {.resources = &asked, .resources_count = 1};
-    const struct describe_configs_response *answer = job_ask(job, JOB_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->results_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
-    if (answer->results->error_code) return job_judge(job, answer->results->error_code, answer->results->error_message);
-    if (answer->results->configs_count != 1) return job_misfit(job, API_DESCRIBE_CONFIGS);
-    if (!strstr(arena_text(&job->arena, answer->results->configs->value), "compact")) return ATTEMPT_DONE;
+    struct slice policy;
+    int16_t error = admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, slice_str(name), "cleanup.policy", &policy);
+    if (error) return job_outcome(job, error);
+    if (!policy.p) return JOB_GIVE_UP(job, "the broker does not tell the cleanup.policy of %s", name);
+    if (!strstr(arena_text(&job->arena, policy), "compact")) return ATTEMPT_DONE;
     return JOB_GIVE_UP(job,
                        "%s is compacted: these records would replace newer values of their keys, and bring deleted keys back. Restore "
                        "them to a new topic with --topic and compare, or accept that with --topic %s",
@@ -146,12 +141,7 @@ static enum attempt step_refuse_compacted(struct job *job, void *context)
 static enum attempt step_get_producer_id(struct job *job, void *context)
 {
     struct aside_restore *r = context;
-    struct init_producer_id_request request = {.producer_id = NO_PRODUCER_ID, .producer_epoch = NO_PRODUCER_EPOCH};
-    const struct init_producer_id_response *answer = job_ask(job, JOB_ANY_BROKER, API_INIT_PRODUCER_ID, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    r->producer_id = answer->producer_id;
-    r->producer_epoch = answer->producer_epoch;
-    return job_judge(job, answer->error_code, SLICE_NULL);
+    return job_outcome(job, admin_init_producer(job->client, CLIENT_ANY_NODE, SLICE_NULL, &r->producer_id, &r->producer_epoch));
 }
 
 /* ---- how far it got ---- */
@@ -182,17 +172,13 @@ static bool open_aside_progress(struct job *job, struct aside_restore *r)
 static enum attempt step_produce_aside(struct job *job, void *context)
 {
     struct aside_restore *r = context;
-    struct produce_request_partition_data part = {.index = r->aside.partition, .records = buf_slice(r->sending)};
-    struct produce_request_topic_data topic = {.topic_id = r->route.id, .partition_data = &part, .partition_data_count = 1};
-    struct produce_request request = {
-        .acks = -1, .timeout_ms = JOB_BROKER_WAIT_MS, .topic_data = &topic, .topic_data_count = 1, .is_restore = true};
-    if (!job_find_leader(job, &r->route, part.index)) return ATTEMPT_AGAIN;
-    const struct produce_response *answer = job_ask(job, r->route.leaders[part.index].id, API_PRODUCE, &request);
-    if (!answer) return ATTEMPT_AGAIN;
-    if (answer->responses_count != 1 || answer->responses->partition_responses_count != 1) return job_misfit(job, API_PRODUCE);
-    const struct produce_response_partition_responses *got = answer->responses->partition_responses;
-    if (r->restored == 0) r->first_offset = got->base_offset;
-    return job_judge(job, got->error_code, got->error_message);
+    struct admin_partition partition = {.topic_id = r->route.id, .index = r->aside.partition};
+    struct slice batch = buf_slice(r->sending);
+    struct produce_response_partition_responses *got;
+    if (!job_find_leader(job, &r->route, partition.index)) return ATTEMPT_AGAIN;
+    int16_t error = admin_produce(job->client, r->route.leaders[partition.index].id, partition, &batch, 1, true, &got);
+    if (got && r->restored == 0) r->first_offset = got->base_offset;
+    return job_outcome(job, error);
 }
 
 /* Takes over the reference, which may be NULL. `end`: the old offset behind the batch. */

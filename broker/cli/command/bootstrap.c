@@ -8,7 +8,6 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 
 #include <stdio.h>
 
@@ -17,7 +16,6 @@
 #define FIRST_ROUND_MS           2000  /* for each address, so that a silent host does not hide those behind it */
 #define BROKER_PORT              9092
 #define ZOOKEEPER_PORT           2181
-#define DESCRIBE_CLUSTER_VERSION 1
 #define ADDRESSES_MAX            256
 
 #define TEXT(client, ...) ((const char *)arena_printf(client_arena(client), __VA_ARGS__).p)
@@ -69,9 +67,8 @@ static bool read_client_config(const struct cli_command *command, struct bootstr
 /* A node with zookeeper.connect in its config has its controller listener at that address. Returns "" if no brokers are named there. */
 static const char *brokers_named_at(struct client *client, struct slice host, uint16_t port)
 {
-    struct describe_cluster_request request = {.endpoint_type = CLIENT_BROKERS};
-    const struct describe_cluster_response *answer =
-        client_ask_address(client, host, port, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    struct describe_cluster_response *answer;
+    (void)admin_describe_cluster(client, client_node_at(client, host, port), CLIENT_BROKERS, false, &answer);
     const char *list = "";
     for (int32_t i = 0; answer && i < min_i32(answer->brokers_count, ADDRESSES_MAX); i++)
         list = append_address(client, list, answer->brokers[i].host, answer->brokers[i].port);

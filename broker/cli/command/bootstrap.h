@@ -3,7 +3,7 @@
 #define SKIFF_BROKER_CLI_COMMAND_BOOTSTRAP_H
 
 #include "broker/cli/command/client_config.h"
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 
 #define BOOTSTRAP_NO_WAIT (-1)
 

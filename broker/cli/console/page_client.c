@@ -3,7 +3,6 @@
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/console/page_internal.h"
 #include "broker/client/credentials.h"
-#include "proto/api.h"
 
 #define HURRY_AFTER_MS 3000 /* a node that is cut off from many brokers must still answer in time */
 #define HURRIED_MS     250
@@ -61,16 +60,13 @@ static bool keep_answering_brokers(struct page_job *job)
 {
     size_t count = 0, kept = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
-    struct client_node *answering = arena_calloc(job->arena, count, sizeof *answering);
-    struct api_versions_request request = {0};
     int64_t began_ms = page_now_ms(job);
     client_complain(job->client, "all are fenced");
     for (size_t i = 0; i < count; i++) {
-        struct client_node node = nodes[i];
         if (page_now_ms(job) - began_ms > HURRY_AFTER_MS) client_set_timeout(job->client, HURRIED_MS);
-        if (client_ask_address(job->client, slice_str(node.host), node.port, API_API_VERSIONS, 0, &request)) answering[kept++] = node;
+        kept += admin_probe(job->client, nodes[i].id) == KAFKA_NONE;
     }
-    client_set_nodes(job->client, answering, kept);
+    client_forget_silent_nodes(job->client);
     job->lacks_brokers = kept < count;
     return kept > 0;
 }

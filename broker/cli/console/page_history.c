@@ -2,15 +2,11 @@
  * shows a user only what that user may describe. */
 #include "broker/cli/console/page_internal.h"
 #include "common/checked.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/history.h"
-#include "proto/private_api.h"
 
 #include <stdlib.h>
 
-#define API_VERSIONS_VERSION     3
-#define DESCRIBE_CLUSTER_VERSION 2
 #define POINT_COUNT              (HISTORY_MINUTES + 1) /* the last one is the present */
 #define SHORTEST_SPAN_MS         2000                  /* a broker's present value may be a second old */
 
@@ -57,9 +53,8 @@ static void note_history_gap(struct page_history *history, int32_t node, const s
 static void note_absent_brokers(struct page_history *history)
 {
     struct client *client = history->job->client;
-    struct describe_cluster_request request = {.endpoint_type = CLIENT_BROKERS, .include_fenced_brokers = true};
-    const struct describe_cluster_response *response =
-        router_ask_any(&(struct router){.client = client}, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    struct describe_cluster_response *response;
+    (void)admin_describe_cluster(client, CLIENT_ANY_NODE, CLIENT_BROKERS, true, &response);
     for (int32_t i = 0; response && i < response->brokers_count; i++)
         if (!client_find_node(client, response->brokers[i].broker_id)) note_history_gap(history, response->brokers[i].broker_id, NULL);
 }
@@ -78,18 +73,12 @@ static void keep_history_series(struct page_history *history, const struct api_v
 static bool collect_history(struct page_history *history, enum history_scope scope, struct slice name)
 {
     struct client *client = history->job->client;
-    struct api_versions_request request;
     size_t count = 0;
     bool is_first = history->began_ms == INT64_MAX;
     const struct client_node *nodes = client_nodes(client, &count);
-    const struct api_versions_response **responses = arena_calloc(history->job->arena, count, sizeof(void *));
-    CODEC_INIT(api_versions_request, &request);
-    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = SLICE_LITERAL(PRIVATE_HISTORY_VERSION);
-    request.skiff_history_scope = (int8_t)scope;
-    request.skiff_history_name = name;
+    struct api_versions_response **responses = arena_calloc(history->job->arena, count, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
-        responses[i] = client_ask(client, nodes[i].id, API_API_VERSIONS, API_VERSIONS_VERSION, &request);
+        (void)admin_read_history(client, nodes[i].id, scope, name, &responses[i]);
         if (responses[i] && responses[i]->skiff_history_is_denied) return false;
         if (responses[i]) keep_history_series(history, responses[i]);
     }

@@ -5,14 +5,11 @@
 /* Needs no metadata, so a cluster without links pays one small request. NULL: it has failed. */
 static const Skiff__LinkAnswer *list_page_links(struct page_job *job)
 {
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(job->client, &count);
-    struct describe_cluster_request *request = CODEC_NEW(job->arena, describe_cluster_request, 1);
-    request->skiff_link = SLICE_LITERAL("");
-    const struct describe_cluster_response *response = count ? client_ask(job->client, nodes->id, API_DESCRIBE_CLUSTER, 0, request) : NULL;
-    if (!response) return NULL;
-    client_complain(job->client, "broker %d shows no links. %.*s", nodes->id, SLICE_ARG(response->error_message));
-    return pb_unpack_in(job->arena, &skiff__link_answer__descriptor, response->skiff_link);
+    const Skiff__LinkAnswer *links;
+    int32_t broker = client_any_node(job->client);
+    if (admin_query_links(job->client, broker, 0, PB_NEW(job->arena, link_query), &links) && !client_failure(job->client))
+        client_complain(job->client, "broker %d shows no links. %s", broker, client_reason(job->client));
+    return links;
 }
 
 const struct link_view *page_load_links(struct page_job *job, size_t *count)

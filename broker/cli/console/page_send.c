@@ -3,12 +3,8 @@
 #include "broker/cli/console/page_internal.h"
 #include "broker/cli/schemas/record_codec.h"
 #include "common/str.h"
-#include "proto/api.h"
 #include "proto/records/record_batch.h"
 
-#define PRODUCE_VERSION 9
-#define ACKS_ALL        (-1)
-#define ACKS_WAIT_MS    (PAGE_RECORDS_MS - 1000) /* the broker's answer says more than our own timeout */
 #define MURMUR_SEED     0x9747b28cu
 #define MURMUR_FACTOR   0x5bd1e995u
 
@@ -97,17 +93,6 @@ static struct buf *build_posted_batch(struct page_job *job, struct slice key, in
     return record_batch_builder_finish(&builder);
 }
 
-static const struct produce_response_partition_responses *produce_posted_batch(struct page_job *job, const struct group_row *row,
-                                                                               struct slice batch)
-{
-    struct produce_request_partition_data partition = {.index = row->partition, .records = batch};
-    struct produce_request_topic_data topic = {.name = row->topic, .partition_data = &partition, .partition_data_count = 1};
-    struct produce_request request = {.acks = ACKS_ALL, .timeout_ms = ACKS_WAIT_MS, .topic_data = &topic, .topic_data_count = 1};
-    const struct produce_response *response = client_ask(job->client, row->leader, API_PRODUCE, PRODUCE_VERSION, &request);
-    if (!response || response->responses_count != 1 || response->responses[0].partition_responses_count != 1) return NULL;
-    return response->responses[0].partition_responses;
-}
-
 /* HTTP_TIMED_OUT stands for every error that may come after the append. */
 static unsigned status_of_refusal(int16_t error)
 {
@@ -140,7 +125,10 @@ void page_send_record(struct page_job *job)
     int64_t timestamp = env_wall_ms(client_env(job->client));
     struct buf *batch = build_posted_batch(job, key, timestamp);
     if (!batch) return;
-    const struct produce_response_partition_responses *answer = produce_posted_batch(job, rows.at, buf_slice(batch));
+    struct admin_partition partition = {.topic = rows.at->topic, .index = rows.at->partition};
+    struct slice bytes = buf_slice(batch);
+    struct produce_response_partition_responses *answer;
+    (void)admin_produce(job->client, rows.at->leader, partition, &bytes, 1, false, &answer);
     buf_unref(batch);
     if (!answer || answer->error_code) {
         fail_posted_record(job, answer);

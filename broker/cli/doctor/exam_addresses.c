@@ -1,5 +1,6 @@
 /* A client uses the bootstrap address once, and from then on the addresses that the brokers advertise. This follows it on that way. */
 #include "broker/cli/doctor/exam_internal.h"
+#include "broker/client/admin.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
@@ -8,8 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define METADATA_VERSION         9
-#define DESCRIBE_CONFIGS_VERSION 2
 #define OWN_ID_BEHIND            "broker id, expected "
 
 /* Who has answered at an address. */
@@ -24,17 +23,11 @@ struct visit {
 /* No answer of Kafka's protocol says who gives it. But a broker describes only its own settings, and names itself when it refuses. */
 static int32_t ask_own_node_id(struct exam *exam, const char *host, uint16_t port, int32_t guess)
 {
-    struct slice key = SLICE_LITERAL("broker.id");
-    struct describe_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_BROKER,
-                                                          .resource_name = slice_str(EXAM_TEXT(exam, "%d", guess)),
-                                                          .configuration_keys = &key,
-                                                          .configuration_keys_count = 1};
-    struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
-    const struct describe_configs_response *answer =
-        client_ask_address(exam->client, slice_str(host), port, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
-    if (!answer || answer->results_count != 1) return EXAM_NO_NODE;
-    if (!answer->results[0].error_code) return guess;
-    const char *named = strstr(EXAM_TEXT(exam, "%.*s", SLICE_ARG(answer->results[0].error_message)), OWN_ID_BEHIND);
+    struct client *client = exam->client;
+    struct slice name = slice_str(EXAM_TEXT(exam, "%d", guess)), value;
+    if (!admin_read_setting(client, client_node_at(client, slice_str(host), port), CONFIG_RESOURCE_BROKER, name, "broker.id", &value))
+        return guess;
+    const char *named = client_failure(client) ? NULL : strstr(client_reason(client), OWN_ID_BEHIND);
     return named ? (int32_t)strtol(named + strlen(OWN_ID_BEHIND), NULL, 10) : EXAM_NO_NODE;
 }
 
@@ -43,9 +36,8 @@ static struct visit *visit_address(struct exam *exam, const char *host, uint16_t
     struct visit *visit = arena_alloc(client_arena(exam->client), sizeof *visit);
     visit->host = host;
     visit->address = EXAM_TEXT(exam, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
-    struct metadata_request request = {0};
-    const struct metadata_response *answer =
-        client_ask_address(exam->client, slice_str(host), port, API_METADATA, METADATA_VERSION, &request);
+    struct metadata_response *answer;
+    (void)admin_metadata(exam->client, client_node_at(exam->client, slice_str(host), port), NULL, 0, &answer);
     visit->err = answer ? ERR_OK : client_failure(exam->client);
     visit->cluster_id = answer ? answer->cluster_id : SLICE_NULL;
     visit->node = answer ? ask_own_node_id(exam, host, port, guess) : EXAM_NO_NODE;

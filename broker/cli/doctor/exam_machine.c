@@ -6,7 +6,6 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 
-#define DESCRIBE_LOG_DIRS_VERSION 4
 #define SKEW_MS_MAX               2000
 #define FILES_SHARE_MAX           0.8
 #define FILES_LIMIT_MIN           4096
@@ -184,16 +183,16 @@ void exam_config(struct exam *exam, int32_t node, const struct api_versions_resp
 void exam_machine(struct exam *exam, const struct client_node *node)
 {
     int64_t asked_ms = env_wall_ms(client_env(exam->client));
-    const struct api_versions_response *facts = client_ask_facts(exam->client, slice_str(node->host), node->port);
-    if (!facts) {
+    struct api_versions_response *facts;
+    struct describe_log_dirs_response *dirs;
+    if (admin_node_facts(exam->client, node->id, &facts)) {
         add_silent_node(exam, node->id);
         return;
     }
     examine_version(exam, node->id, view_version_of(facts));
     if (facts->skiff_clock_ms > 0) examine_clock(exam, node->id, facts->skiff_clock_ms, asked_ms);
-    const struct describe_log_dirs_response *dirs =
-        client_ask(exam->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &(struct describe_log_dirs_request){0});
-    if (dirs && dirs->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return; /* exam_cluster() says so, once */
+    if (admin_describe_log_dirs(exam->client, node->id, false, &dirs) == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        return; /* exam_cluster() says so, once */
     if (facts->skiff_clock_ms <= 0)
         exam_add(exam, FINDING_WARNING, "not-checked", node->id,
                  EXAM_TEXT(exam, "node %d does not report its clock and its open files", node->id),

@@ -1,7 +1,6 @@
 #include "broker/cli/faults/fault_client.h"
 
 #include "common/checked.h"
-#include "proto/private_api.h"
 
 static void merge_fault_rules(struct arena *arena, struct fault_result *result, const Skiff__FaultResponse *response)
 {
@@ -26,14 +25,12 @@ static struct fault_result ask_each_broker(struct client *client, Skiff__FaultRe
     size_t count = 0;
     const struct client_node *nodes = client_nodes(client, &count);
     for (size_t i = 0; i < count; i++) {
-        const Skiff__FaultResponse *response = nodes[i].is_silent ? NULL
-                                                                  : client_ask_private(client, nodes[i].id, PRIVATE_API_FAULTS,
-                                                                                       &request.base, &skiff__fault_response__descriptor);
+        const Skiff__FaultResponse *response = NULL;
+        if (!nodes[i].is_silent) (void)admin_send_fault(client, nodes[i].id, &request, &response);
         result.is_partial |= !response;
         if (!response) continue;
         result.error = response->error;
         result.member = response->member;
-        if (result.error) client_complain(client, "%s", response->error_message);
         if (client_is_coordinator_moving((int16_t)result.error)) continue;
         if (result.error || request.body_case == SKIFF__FAULT_REQUEST__BODY_ACTION) break;
         merge_fault_rules(client_arena(client), &result, response);

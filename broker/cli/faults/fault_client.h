@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_FAULTS_FAULT_CLIENT_H
 #define SKIFF_BROKER_CLI_FAULTS_FAULT_CLIENT_H
 
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "gen/faults.pb-c.h"
 #include "proto/errors.h"
 

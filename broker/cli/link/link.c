@@ -98,7 +98,7 @@ static int connect_and_run_link(struct link_run *run, const struct cli_texts *to
     if (!run->client) return cli_failed(command, "%s", reason);
     run->arena = client_arena(run->client);
     run->own = (struct link_cluster){.client = run->client};
-    run->source = (struct link_cluster){run->client, &run->own, .via_broker = ANY_BROKER};
+    run->source = link_cluster_behind(&run->own);
     run->selection =
         (struct link_selection){is_list ? "" : command->words[0], link_texts_of(run->arena, topics), .pattern_count = topics->count};
     bool has_succeeded = run_link_verb(run);

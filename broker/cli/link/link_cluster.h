@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_CLI_LINK_LINK_CLUSTER_H
 #define SKIFF_BROKER_CLI_LINK_LINK_CLUSTER_H
 
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "broker/link/core/source_view.h"
 #include "controller/metadata/links.h"
 #include "proto/codec_build.h"
@@ -13,27 +13,26 @@
 #define ANY_BROKER      (-1)
 
 struct link_cluster {
-    struct client *client;
+    struct client *client;    /* a relayed one with `via` */
     struct link_cluster *via; /* NULL: the client reaches it */
     int32_t via_broker;
     const Skiff__Link *link; /* with `via` */
     struct source_view view;
     const char *address; /* of the broker that has given the view */
-    bool is_unreachable; /* the last request got no response */
 };
 
+/* The cluster at the other end of a link of `via`. */
+struct link_cluster link_cluster_behind(struct link_cluster *via);
 /* Loads the view, also anew. */
 NODISCARD bool link_cluster_load(struct link_cluster *cluster);
 void link_cluster_deinit(struct link_cluster *cluster);
 const char *link_address_text(struct arena *arena, struct slice host, int32_t port);
-/* Uses the highest version that the cluster has, up to `version_max`. */
-void *link_cluster_request(struct link_cluster *cluster, int32_t broker_id, int16_t api_key, int16_t version_max, const void *request);
+/* The `node` for a request to that broker with the cluster's client. */
+int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id);
 const Skiff__LinkAnswer *link_cluster_query(struct link_cluster *cluster, int32_t broker_id, uint32_t shard, const Skiff__LinkQuery *query);
 /* Returns the cluster's error, or KAFKA_NETWORK_EXCEPTION. */
 enum kafka_error link_cluster_change(struct link_cluster *cluster, const Skiff__LinkChange *change);
 
-#define OFFSET_LOG_END (-1)
-#define OFFSET_START   (-2)
 struct topic_offsets {
     const char *name; /* in */
     int64_t *of;

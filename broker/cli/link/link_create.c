@@ -4,11 +4,9 @@
 #include "common/limits.h"
 #include "common/str.h"
 #include "controller/metadata/features.h"
-#include "proto/private_api.h"
 
 #include <unistd.h>
 
-#define SOFTWARE_NAME_VERSION 3 /* of ApiVersions */
 #define CREATE_POLL_MS        50
 
 /* ---- options ---- */
@@ -108,12 +106,9 @@ static bool do_all_brokers_reach(struct link_run *run, struct link_cluster *sour
 /* *level is the cluster's skiff.version, or -1 for another Kafka. */
 static bool find_skiff_level(struct link_run *run, struct link_cluster *cluster, int32_t *level)
 {
-    struct api_versions_request *request = CODEC_NEW(run->arena, api_versions_request, 1);
-    request->client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request->client_software_version = SLICE_LITERAL("link");
-    const struct api_versions_response *response =
-        link_cluster_request(cluster, ANY_BROKER, API_API_VERSIONS, SOFTWARE_NAME_VERSION, request);
-    if (!response) return link_run_fail(run, "a cluster's version is unknown");
+    struct api_versions_response *response;
+    if (admin_api_versions(cluster->client, link_cluster_node(cluster, ANY_BROKER), &response))
+        return link_run_fail(run, "a cluster's version is unknown");
     *level = slice_is_null(response->skiff_version) ? -1 : 0;
     CODEC_EACH (feature, response, finalized_features)
         if (slice_equal_str(feature->name, FEATURE_SKIFF)) *level = feature->max_version_level;
@@ -240,7 +235,7 @@ static void add_reversed_topic(const struct link_run *run, const struct linked_v
 /* Adds the topics whose link has ended. After a failover the other cluster may have gone on taking records, as in a drill. */
 static bool plan_reversal(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct link_lines *losses)
 {
-    const struct topic_offsets *ends = link_run_offsets(run, &run->source, OFFSET_LOG_END);
+    const struct topic_offsets *ends = link_run_offsets(run, &run->source, OFFSETS_LATEST);
     if (!ends) return false;
     change->n_topics = losses->count = 0;
     LINKED_EACH (topic, &run->view) {
@@ -255,7 +250,7 @@ static bool plan_reversal(struct link_run *run, const struct link_view *theirs, 
 bool link_reverse(struct link_run *run)
 {
     Skiff__LinkChange *change = link_run_new_change(run, LINK_CREATE);
-    struct link_cluster back = {.client = run->client, .via = &run->source};
+    struct link_cluster back = link_cluster_behind(&run->source);
     struct link_view theirs;
     struct link_lines losses = {0};
     int32_t level = -1;

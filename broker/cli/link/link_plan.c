@@ -8,8 +8,6 @@
 #include "common/os/terminal.h"
 #include "controller/metadata/config_resource.h"
 
-#define LIST_GROUPS_VERSION 2
-
 struct link_plan {
     struct link_run *run;
     Skiff__LinkChange *change;
@@ -69,13 +67,10 @@ static void try_first_batches(struct link_plan *plan, const struct topic_offsets
 static const char *remark_on_settings(const struct link_plan *plan, struct slice topic)
 {
     struct link_run *run = plan->run;
-    struct describe_configs_request_resources wanted = {
-        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic, .configuration_keys_count = -1};
-    struct describe_configs_request request = {.resources = &wanted, .resources_count = 1};
-    const struct describe_configs_response *response =
-        link_cluster_request(&run->source, ANY_BROKER, API_DESCRIBE_CONFIGS, LINK_CONFIGS_VERSION, &request);
-    if (!response || response->results_count != 1) return "its settings could not be read";
-    const char *remark = link_choose_settings(run->arena, plan->change->link, response->results, PB_NEW(run->arena, link_topic_change));
+    struct describe_configs_response_results *settings;
+    (void)admin_topic_configs(run->source.client, link_cluster_node(&run->source, ANY_BROKER), topic, &settings);
+    if (!settings) return "its settings could not be read";
+    const char *remark = link_choose_settings(run->arena, plan->change->link, settings, PB_NEW(run->arena, link_topic_change));
     return remark ? remark : "";
 }
 
@@ -121,9 +116,9 @@ static void print_planned_topics(struct link_plan *plan)
 static void print_planned_groups(struct link_run *run, const Skiff__Link *link)
 {
     CODEC_EACH (broker, run->source.view.metadata, brokers) {
-        const struct list_groups_response *response =
-            link_cluster_request(&run->source, broker->node_id, API_LIST_GROUPS, LIST_GROUPS_VERSION, &(struct list_groups_request){0});
-        if (!response || response->error_code) link_print(run, "the groups of the source's broker %d could not be listed", broker->node_id);
+        struct list_groups_response *response;
+        if (admin_list_groups(run->source.client, link_cluster_node(&run->source, broker->node_id), &response))
+            link_print(run, "the groups of the source's broker %d could not be listed", broker->node_id);
         for (int32_t i = 0; response && i < response->groups_count; i++)
             if (link_patterns_match(link->groups, link->n_groups, response->groups[i].group_id))
                 link_print(run, "group %.*s: its offsets in these topics follow", SLICE_ARG(response->groups[i].group_id));
@@ -132,9 +127,8 @@ static void print_planned_groups(struct link_run *run, const Skiff__Link *link)
 
 static void print_what_stays_behind(struct link_run *run, const Skiff__Link *link)
 {
-    const struct describe_user_scram_credentials_response *users =
-        link_cluster_request(&run->source, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
-                             &(struct describe_user_scram_credentials_request){.users_count = -1});
+    struct describe_user_scram_credentials_response *users;
+    (void)admin_describe_users(run->source.client, link_cluster_node(&run->source, ANY_BROKER), NULL, false, &users);
     for (int32_t i = 0; users && i < users->results_count; i++)
         link_print(run, "user %.*s needs a password here", SLICE_ARG(users->results[i].user));
     link_print(run, "not copied: passwords%s, transactional ids, settings of brokers and groups%s%s",
@@ -146,9 +140,9 @@ bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_co
 {
     struct link_plan plan = {.run = run, .change = change};
     int32_t brokers = run->own.view.metadata->brokers_count;
-    plan.starts = list_planned_offsets(&plan, &run->source, OFFSET_START);
-    plan.ends = plan.starts ? list_planned_offsets(&plan, &run->source, OFFSET_LOG_END) : NULL;
-    plan.own_ends = plan.ends ? list_planned_offsets(&plan, &run->own, OFFSET_LOG_END) : NULL;
+    plan.starts = list_planned_offsets(&plan, &run->source, OFFSETS_EARLIEST);
+    plan.ends = plan.starts ? list_planned_offsets(&plan, &run->source, OFFSETS_LATEST) : NULL;
+    plan.own_ends = plan.ends ? list_planned_offsets(&plan, &run->own, OFFSETS_LATEST) : NULL;
     if (!plan.own_ends) return link_run_fail(run, "nothing was changed");
     print_planned_topics(&plan);
     if (cli_has(run->command, "--dry-run")) print_planned_groups(run, change->link);

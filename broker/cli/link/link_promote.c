@@ -124,7 +124,7 @@ static bool has_all_of_source(struct promotion *p)
     if (!link_run_load_source(run)) return false;
     if (p->is_read_only && !link_view_load(&stopped, &run->source, &(struct link_selection){run->selection.name, .wants_read_only = true}))
         return link_run_fail(run, NOT_PROMOTED);
-    const struct topic_offsets *ends = link_run_offsets(run, &run->source, OFFSET_LOG_END);
+    const struct topic_offsets *ends = link_run_offsets(run, &run->source, OFFSETS_LATEST);
     if (!ends) return false;
     MAP_FOR_EACH (&run->source.view.by_name, const struct metadata_response_topics, source) {
         const char *name = arena_text(run->arena, source->name);
@@ -143,7 +143,7 @@ static bool has_all_of_source(struct promotion *p)
 /* These are no reasons to refuse, because an operator has chosen them, or may have. */
 static bool print_known_differences(struct link_run *run)
 {
-    const struct topic_offsets *starts = link_run_offsets(run, &run->source, OFFSET_START);
+    const struct topic_offsets *starts = link_run_offsets(run, &run->source, OFFSETS_EARLIEST);
     if (starts) link_print_missing_starts(run, starts);
     for (size_t i = 0; run->view.sync && i < run->view.sync->n_notes; i++) link_print(run, "note: %s", run->view.sync->notes[i]);
     return starts != NULL;
@@ -169,12 +169,12 @@ static bool stop_source(struct promotion *p)
         if (p->is_read_only) return !error || link_run_fail(run, NOT_PROMOTED);
     }
     if (run->view.link->is_skiff) {
-        if (run->source.is_unreachable) return link_run_fail(run, NOT_PROMOTED);
+        if (client_failure(run->client)) return link_run_fail(run, NOT_PROMOTED);
         (void)link_run_fail(run, "the source stays writable, so its producers must be stopped");
     }
     p->quiet_ms = run->quiet_s ? run->quiet_s * 1000 : LINK_QUIET_MS;
     p->first = run->view;
-    p->first_ends = link_run_offsets(run, &run->source, OFFSET_LOG_END);
+    p->first_ends = link_run_offsets(run, &run->source, OFFSETS_LATEST);
     return p->first_ends != NULL;
 }
 

@@ -46,7 +46,7 @@ static bool plan_resync(struct link_run *run, const struct linked_view *topic, S
                    topic->name);
         return true;
     }
-    if (!link_cluster_offsets(&run->source, &starts, 1, OFFSET_START) || !link_cluster_offsets(&run->source, &ends, 1, OFFSET_LOG_END))
+    if (!link_cluster_offsets(&run->source, &starts, 1, OFFSETS_EARLIEST) || !link_cluster_offsets(&run->source, &ends, 1, OFFSETS_LATEST))
         return link_run_fail(run, "nothing was changed");
     bool is_replaced = is_other_cluster || !linked_has_source(topic->linked, source->topic_id);
     for (int32_t i = 0; i < topic->count; i++) {

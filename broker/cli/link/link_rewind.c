@@ -1,16 +1,18 @@
 /* Lowers group offsets to where logs are about to be cut. Other records will get the offsets above, and those groups would skip them. */
 #include "broker/cli/link/link_run_internal.h"
+#include "broker/client/group_questions.h"
 
 #include <stdlib.h>
-
-#define LIST_GROUPS_VERSION   2
-#define OFFSET_FETCH_VERSION  5
-#define OFFSET_COMMIT_VERSION 6
 
 struct group_rewind {
     struct link_run *run;
     struct link_cluster *cluster;
     struct map cuts; /* topic -> Skiff__LinkTopicChange */
+};
+
+struct lowered_offsets {
+    struct offset_commit_request_topics *topics;
+    int32_t topics_count;
 };
 
 static int compare_cut_index(const void *index, const void *cut)
@@ -19,8 +21,8 @@ static int compare_cut_index(const void *index, const void *cut)
     return (a > b) - (a < b);
 }
 
-static void add_lowered_offsets(const struct group_rewind *r, const struct offset_fetch_response_topics *topic,
-                                struct offset_commit_request *commit)
+static void add_lowered_offsets(const struct group_rewind *r, const struct offset_fetch_response_groups_topics *topic,
+                                struct lowered_offsets *commit)
 {
     const Skiff__LinkTopicChange *change = map_get(&r->cuts, topic->name);
     struct offset_commit_request_topics entry = {.name = topic->name};
@@ -35,52 +37,46 @@ static void add_lowered_offsets(const struct group_rewind *r, const struct offse
     if (entry.partitions_count > 0) *CODEC_ADD(r->run->arena, commit, topics, offset_commit_request_topics) = entry;
 }
 
-static bool is_rewind_accepted(const struct group_rewind *r, int16_t error)
+static bool rewind_group(const struct group_rewind *r, const struct group_listing *listed)
 {
-    if (error) client_complain(r->run->client, "%s", error == KAFKA_UNKNOWN_MEMBER_ID ? "stop its consumers" : kafka_error_name(error));
+    struct client *client = r->cluster->client;
+    struct offset_fetch_response_groups *offsets;
+    struct offset_commit_response *response;
+    struct lowered_offsets commit = {0};
+    if (admin_fetch_offsets(client, listed->coordinator, listed->group, &offsets)) return false;
+    CODEC_EACH (topic, offsets, topics) add_lowered_offsets(r, topic, &commit);
+    if (commit.topics_count == 0) return true;
+    int16_t error = admin_commit_offsets(client, listed->coordinator, listed->group, commit.topics, commit.topics_count, &response);
+    if (error == KAFKA_UNKNOWN_MEMBER_ID) client_complain(client, "stop its consumers");
+    if (!error) link_print(r->run, "group %.*s is set back to the cut", SLICE_ARG(listed->group));
     return !error;
 }
 
-static bool rewind_group(const struct group_rewind *r, int32_t coordinator, struct slice group)
+/* A login that may not describe the offsets topic cannot tell whether a group moves meanwhile. */
+static bool list_every_group(struct link_cluster *cluster, struct group_listing **groups, size_t *count)
 {
-    struct offset_commit_request *commit = CODEC_NEW(r->run->arena, offset_commit_request, 1);
-    const struct offset_fetch_response *offsets =
-        link_cluster_request(r->cluster, coordinator, API_OFFSET_FETCH, OFFSET_FETCH_VERSION,
-                             &(struct offset_fetch_request){.group_id = group, .topics_count = -1});
-    if (!offsets || !is_rewind_accepted(r, offsets->error_code)) return false;
-    commit->group_id = group;
-    CODEC_EACH (topic, offsets, topics) add_lowered_offsets(r, topic, commit);
-    if (commit->topics_count == 0) return true;
-    const struct offset_commit_response *response =
-        link_cluster_request(r->cluster, coordinator, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION, commit);
-    if (!response) return false;
-    CODEC_EACH (topic, response, topics)
-        CODEC_EACH (partition, topic, partitions)
-            if (!is_rewind_accepted(r, partition->error_code)) return false;
-    link_print(r->run, "group %.*s is set back to the cut", SLICE_ARG(group));
-    return true;
-}
-
-static bool rewind_groups_of(const struct group_rewind *r, int32_t broker_id)
-{
-    const struct list_groups_response *listed =
-        link_cluster_request(r->cluster, broker_id, API_LIST_GROUPS, LIST_GROUPS_VERSION, &(struct list_groups_request){0});
-    if (!listed || !is_rewind_accepted(r, listed->error_code))
-        return link_run_fail(r->run, "nothing was cut, because the groups are unknown");
-    CODEC_EACH (group, listed, groups)
-        if (!slice_equal_str(group->protocol_type, "share") && !rewind_group(r, broker_id, group->group_id))
-            return link_run_fail(
-                r->run, ARENA_TEXT(r->run->arena, "nothing was cut, because group %.*s cannot be set back", SLICE_ARG(group->group_id)));
-    return true;
+    struct client *client = cluster->client;
+    int64_t began_us = client_now_us(client);
+    int16_t error = KAFKA_NONE;
+    client_learn_brokers(client, cluster->view.metadata);
+    (void)link_cluster_node(cluster, ANY_BROKER); /* which also chooses the broker that relays */
+    do error = admin_agreed_groups(client, groups, count);
+    while (kafka_error_is_retriable(error) && client_may_try_again(client, began_us));
+    return error == KAFKA_TOPIC_AUTHORIZATION_FAILED ? group_list(client, groups, count) : !error;
 }
 
 bool link_rewind_groups(struct link_run *run, struct link_cluster *cluster, const Skiff__LinkChange *change)
 {
     struct group_rewind r = {.run = run, .cluster = cluster};
-    bool is_done = true;
+    struct group_listing *groups = NULL;
+    size_t count = 0;
+    bool is_done = list_every_group(cluster, &groups, &count) || link_run_fail(run, "nothing was cut, because the groups are unknown");
     map_init(&r.cuts, 0);
     for (size_t i = 0; i < change->n_topics; i++) map_put(&r.cuts, slice_str(change->topics[i]->name), change->topics[i]);
-    CODEC_EACH (broker, cluster->view.metadata, brokers) is_done = is_done && rewind_groups_of(&r, broker->node_id);
+    for (size_t i = 0; is_done && i < count; i++)
+        is_done = slice_equal_str(groups[i].protocol_type, "share") || rewind_group(&r, &groups[i]) ||
+                  link_run_fail(
+                      run, ARENA_TEXT(run->arena, "nothing was cut, because group %.*s cannot be set back", SLICE_ARG(groups[i].group)));
     map_deinit(&r.cuts);
     return is_done;
 }

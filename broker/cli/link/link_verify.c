@@ -195,8 +195,8 @@ bool link_verify(struct link_run *run)
 {
     struct verification v = {.run = run};
     struct link_lines findings = {0};
-    v.starts = link_run_load_source(run) ? link_run_offsets(run, &run->source, OFFSET_START) : NULL;
-    v.ends = v.starts ? link_run_offsets(run, &run->source, OFFSET_LOG_END) : NULL;
+    v.starts = link_run_load_source(run) ? link_run_offsets(run, &run->source, OFFSETS_EARLIEST) : NULL;
+    v.ends = v.starts ? link_run_offsets(run, &run->source, OFFSETS_LATEST) : NULL;
     if (!v.ends) return false;
     struct progress *progress = progress_begin("comparing partitions");
     for (size_t t = 0; t < run->view.topic_count; t++)

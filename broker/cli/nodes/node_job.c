@@ -10,14 +10,12 @@
 #include "common/limits.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 #include "proto/errors.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-#define ALTER_CONFIGS_VERSION 1
 #define PAUSE_MIN_US          250000
 #define PAUSE_MAX_US          5000000
 #define PATIENCE_US           30000000 /* for a hindrance to pass, such as an election or a restart */
@@ -66,34 +64,23 @@ static enum round_end end_blocked(struct run *run, enum round_end end, const str
 
 /* ---- changes --------------------------------------------------------------------------------------------------------- */
 
-static const void *send_change(struct run *run, int16_t api_key, int16_t version, const void *request)
+/* A later round sees the change, or sends it again. */
+static enum round_end end_with_answer(struct run *run, const char *what, int16_t error)
 {
     run->has_written = true;
-    return client_ask(run->view.client, run->view.source, api_key, version, request);
-}
-
-/* A later round sees the change, or sends it again. */
-static enum round_end end_with_answer(struct run *run, const char *what, int16_t error, struct slice message)
-{
+    if (client_failure(run->view.client)) return end_unanswered(run);
     bool was_made_before = error == KAFKA_BROKER_ID_NOT_REGISTERED || error == KAFKA_VOTER_NOT_FOUND;
     if (error == KAFKA_NONE || was_made_before) return end_round(run, ROUND_HINDERED, "%s was accepted, but does not last", what);
-    if (message.n == 0) message = slice_str(kafka_error_message(error));
-    return end_round(run, kafka_error_is_retriable(error) ? ROUND_HINDERED : ROUND_FAILED, "%s was refused: %.*s (%s)", what,
-                     SLICE_ARG(message), kafka_error_name(error));
+    return end_round(run, kafka_error_is_retriable(error) ? ROUND_HINDERED : ROUND_FAILED, "%s was refused: %s (%s)", what,
+                     client_reason(run->view.client), kafka_error_name(error));
 }
 
 /* The list is never written as a whole, so that commands about different brokers can run at once. */
 static enum round_end change_drain_orders(struct run *run, enum config_operation operation, struct slice items)
 {
-    struct incremental_alter_configs_request_configs config = {
-        .name = slice_str(config_table[CONFIG_DRAINED_BROKERS].name), .config_operation = (int8_t)operation, .value = items};
-    struct incremental_alter_configs_request_resources resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = &config, .configs_count = 1};
-    struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
-    const struct incremental_alter_configs_response *response =
-        send_change(run, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request);
-    if (!response || response->responses_count != 1) return end_unanswered(run);
-    return end_with_answer(run, "the change of drained.brokers", response->responses[0].error_code, response->responses[0].error_message);
+    int16_t error =
+        admin_alter_cluster_setting(run->view.client, run->view.source, config_table[CONFIG_DRAINED_BROKERS].name, operation, items);
+    return end_with_answer(run, "the change of drained.brokers", error);
 }
 
 static struct slice orders_of_job(const struct run *run)
@@ -127,19 +114,14 @@ static enum round_end take_node_vote(struct run *run, const struct view_node *no
 {
     struct slice refusal = node_check_quorum(&run->view, node);
     if (refusal.n) return end_round(run, ROUND_HINDERED, "%.*s", SLICE_ARG(refusal));
-    struct remove_raft_voter_request request = {
-        .cluster_id = run->view.cluster_id, .voter_id = node->id, .voter_directory_id = node->voter_directory};
-    const struct remove_raft_voter_response *response = send_change(run, API_REMOVE_RAFT_VOTER, 0, &request);
     run->has_taken_vote = true;
-    return response ? end_with_answer(run, "the removal of the vote", response->error_code, response->error_message) : end_unanswered(run);
+    return end_with_answer(run, "the removal of the vote",
+                           admin_remove_voter(run->view.client, run->view.source, node->id, node->voter_directory));
 }
 
 static enum round_end unregister_node(struct run *run)
 {
-    struct unregister_broker_request request = {.broker_id = run->job->id};
-    const struct unregister_broker_response *response = send_change(run, API_UNREGISTER_BROKER, 0, &request);
-    return response ? end_with_answer(run, "the removal of the broker", response->error_code, response->error_message)
-                    : end_unanswered(run);
+    return end_with_answer(run, "the removal of the broker", admin_unregister_broker(run->view.client, run->view.source, run->job->id));
 }
 
 /* ---- the jobs -------------------------------------------------------------------------------------------------------- */

@@ -11,7 +11,6 @@
 #include <uv.h>
 
 #define WAIT_PAUSE_NS           250000000
-#define DESCRIBE_QUORUM_VERSION 2
 #define REASON_BYTES            512
 
 struct wait_options {
@@ -90,10 +89,8 @@ static bool run_cluster_info(struct tool *tool)
 /* A controller without a vote and without a broker is in no view. */
 static bool is_following_quorum(struct client *client, const struct cluster_view *view, int32_t id)
 {
-    struct describe_quorum_request request = view_quorum_request(client_arena(client));
-    const struct describe_quorum_response *answer =
-        client_ask(client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
-    if (!answer || answer->topics_count != 1 || answer->topics->partitions_count != 1) return false;
+    struct describe_quorum_response *answer;
+    if (admin_describe_quorum(client, view->source, &answer)) return false;
     const struct describe_quorum_response_partitions *log = answer->topics->partitions;
     bool has_listener = false, is_observer = false;
     for (int32_t i = 0; i < answer->nodes_count; i++)

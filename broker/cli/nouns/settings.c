@@ -162,7 +162,7 @@ static bool show_or_change_settings(struct tool *tool, enum config_owner owner, 
     if (is_change) return settings_change(tool, owner, name, &edit);
     bool is_named = tool->command.word_count > first;
     /* Only a broker knows the values that are not set for the cluster. */
-    if (!*name && (is_named || tool_has(tool, "--all"))) name = TEXT_OF(tool->arena, "%d", router_node(&tool->router));
+    if (!*name && (is_named || tool_has(tool, "--all"))) name = TEXT_OF(tool->arena, "%d", client_any_node(tool->client));
     const struct describe_configs_response_results *all = config_edit_read(tool, owner, name);
     if (all && !is_named) settings_print(tool, all, tool_has(tool, "--all"));
     return all && (!is_named || print_named_settings(tool, all, first));

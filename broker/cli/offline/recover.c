@@ -3,7 +3,7 @@
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/command/options.h"
 #include "broker/cli/offline/recover_report.h"
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "broker/process/config_file.h"
 #include "broker/process/quorum_config.h"
 #include "common/array.h"
@@ -15,7 +15,6 @@
 #include "controller/quorum/raft_recovery.h"
 #include "controller/quorum/rollback_proof.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,7 +23,6 @@
 #include <unistd.h>
 
 #define QUESTION_TIMEOUT_MS  2000
-#define ENDPOINT_CONTROLLERS 2
 
 static const char USAGE[] =
     "usage: skiff recover --config FILE [--lost ID,...] [--from DIR] [--dry-run] [--yes]\n\n"
@@ -103,10 +101,10 @@ static int choose_lost_nodes(struct recover_run *run)
 /* The active controller of this cluster as the controller at that address knows it, or RAFT_NOBODY. */
 static int32_t ask_for_active_controller(const struct recover_run *run, const struct raft_node_voter *address)
 {
-    struct describe_cluster_request request = {.endpoint_type = ENDPOINT_CONTROLLERS};
     struct client *client = client_create_unconnected(QUESTION_TIMEOUT_MS);
-    const struct describe_cluster_response *answer =
-        client_ask_address(client, slice_str(address->host), address->port, API_DESCRIBE_CLUSTER, 1, &request);
+    struct describe_cluster_response *answer;
+    (void)admin_describe_cluster(client, client_node_at(client, slice_str(address->host), address->port), CLIENT_CONTROLLERS, false,
+                                 &answer);
     int32_t id = answer && slice_equal_str(answer->cluster_id, run->image.cluster_id) ? answer->controller_id : RAFT_NOBODY;
     client_destroy(client);
     return id;

@@ -5,7 +5,6 @@
 #include "common/mem.h"
 #include "common/str.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 
 #define FAILURES_TOLD_MAX        10
 #define LAST_FLUSH_US            3000000
@@ -14,9 +13,6 @@
 #define JAVA_BATCH_BYTES         16384
 #define RDKAFKA_BATCH_BYTES      1000000
 #define LIMIT_WAIT_MS            2000
-#define DESCRIBE_CONFIGS_VERSION 4
-#define METADATA_VERSION         9
-#define TOPIC_RESOURCE           2
 #define RECORD_OVERHEAD          8
 #define IDEMPOTENT_IN_FLIGHT     5
 
@@ -43,11 +39,11 @@ static const struct send_failure {
 
 static bool has_replica_of_topic(struct client *client, int32_t node, const char *name)
 {
-    struct metadata_request request = {.topics = &(struct metadata_request_topics){.name = slice_str(name)}, .topics_count = 1};
-    const struct metadata_response *answer = client_ask(client, node, API_METADATA, METADATA_VERSION, &request);
-    for (int32_t p = 0; answer && answer->topics_count == 1 && p < answer->topics->partitions_count; p++)
-        for (int32_t r = 0; r < answer->topics->partitions[p].replica_nodes_count; r++)
-            if (answer->topics->partitions[p].replica_nodes[r] == node) return true;
+    struct metadata_response_topics *topic;
+    (void)admin_describe_topic(client, node, slice_str(name), &topic);
+    for (int32_t p = 0; topic && p < topic->partitions_count; p++)
+        for (int32_t r = 0; r < topic->partitions[p].replica_nodes_count; r++)
+            if (topic->partitions[p].replica_nodes[r] == node) return true;
     return false;
 }
 
@@ -60,7 +56,8 @@ static const char *explain_lacking_replicas(struct console *console, const char 
     const struct client_node *nodes =
         client_connect(client, console->bootstrap.addresses, CLIENT_BROKERS) ? client_nodes(client, &count) : NULL;
     for (size_t i = 0; i < count; i++) {
-        const struct api_versions_response *facts = client_ask_facts(client, slice_str(nodes[i].host), nodes[i].port);
+        struct api_versions_response *facts;
+        (void)admin_node_facts(client, nodes[i].id, &facts);
         if (facts && facts->skiff_clock_ms > 0 && !text)
             text = "start the missing brokers, or ask skiff doctor why replicas are not in sync";
         if (facts && facts->skiff_full_log_dirs_count > 0 && has_replica_of_topic(client, nodes[i].id, topic))
@@ -147,23 +144,13 @@ static void set_java_producer_defaults(struct pairs *settings)
 static void fit_batches_to_topic(const struct sender *sender)
 {
     struct pairs *settings = &sender->console->settings;
-    struct slice key = SLICE_LITERAL("max.message.bytes");
-    struct describe_configs_request_resources resource = {.resource_type = TOPIC_RESOURCE,
-                                                          .resource_name = slice_str(sender->topic),
-                                                          .configuration_keys = &key,
-                                                          .configuration_keys_count = 1};
-    struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
-    const struct describe_configs_response *answer = NULL;
     struct client *client = client_create_unconnected(LIMIT_WAIT_MS);
+    struct slice value = SLICE_NULL;
     int64_t limit = 0;
-    size_t count = 0;
-    bool is_connected = client_connect(client, sender->console->bootstrap.addresses, CLIENT_BROKERS);
-    const struct client_node *nodes = client_nodes(client, &count);
-    if (is_connected && count)
-        answer = client_ask(client, nodes[client_seed_index(client)].id, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
-    bool is_known = answer && answer->results_count == 1 && answer->results->configs_count == 1 &&
-                    str_parse_i64(answer->results->configs->value, &limit);
-    if (is_known && limit > 0 && limit < pairs_number(settings, "batch.size", RDKAFKA_BATCH_BYTES))
+    if (client_connect(client, sender->console->bootstrap.addresses, CLIENT_BROKERS))
+        (void)admin_read_setting(client, client_any_node(client), CONFIG_RESOURCE_TOPIC, slice_str(sender->topic), "max.message.bytes",
+                                 &value);
+    if (str_parse_i64(value, &limit) && limit > 0 && limit < pairs_number(settings, "batch.size", RDKAFKA_BATCH_BYTES))
         pairs_set(settings, "batch.size", CONSOLE_TEXT(sender->console, "%lld", (long long)limit));
     client_destroy(client);
 }

@@ -2,10 +2,7 @@
 
 #include "broker/cli/admin/names.h"
 #include "gen/kmsg.h"
-#include "proto/api.h"
 #include "proto/errors.h"
-
-#define METADATA_VERSION 9
 
 static const char *find_access_setting(const void *user, const char *name)
 {
@@ -14,11 +11,11 @@ static const char *find_access_setting(const void *user, const char *name)
     return NULL;
 }
 
-static void report_missing_topic(const struct topic_access *access, struct console *console, struct router *router)
+static void report_missing_topic(const struct topic_access *access, struct console *console)
 {
     struct names topics = {.arena = &console->arena};
-    const struct metadata_response *all =
-        router_ask_any(router, API_METADATA, METADATA_VERSION, &(struct metadata_request){.topics_count = -1});
+    struct metadata_response *all;
+    (void)admin_metadata(access->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &all);
     for (int32_t i = 0; all && i < all->topics_count; i++) names_add(&topics, arena_text(&console->arena, all->topics[i].name));
     const char *nearest = names_nearest(&topics, access->topic);
     if (nearest)
@@ -29,14 +26,12 @@ static void report_missing_topic(const struct topic_access *access, struct conso
 
 static bool count_topic_partitions(struct topic_access *access, struct console *console)
 {
-    struct router router = {.client = access->client, .index = client_seed_index(access->client)};
-    struct metadata_request request = {.topics = &(struct metadata_request_topics){.name = slice_str(access->topic)}, .topics_count = 1};
-    const struct metadata_response *response = router_ask_any(&router, API_METADATA, METADATA_VERSION, &request);
-    if (!response || response->topics_count != 1) return !cli_failed(console->command, "%s", client_reason(access->client));
-    int16_t error = response->topics->error_code;
-    access->partition_count = response->topics->partitions_count;
+    struct metadata_response_topics *topic;
+    int16_t error = admin_describe_topic(access->client, CLIENT_ANY_NODE, slice_str(access->topic), &topic);
+    if (!topic) return !cli_failed(console->command, "%s", client_reason(access->client));
+    access->partition_count = topic->partitions_count;
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-        report_missing_topic(access, console, &router);
+        report_missing_topic(access, console);
     else if (!access->partition_count)
         cli_note(console->command, "topic %s: %s", access->topic, kafka_error_message(error));
     else if (access->partition >= access->partition_count)

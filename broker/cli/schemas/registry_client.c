@@ -1,5 +1,6 @@
 #include "broker/cli/schemas/registry_client.h"
 
+#include "broker/client/admin.h"
 #include "broker/client/credentials.h"
 #include "broker/registry/core/document.h"
 #include "common/config/listeners.h"
@@ -209,7 +210,8 @@ static bool choose_broker_registry(struct registry_client *registry)
     const struct client_node *nodes = client ? client_nodes(client, &count) : NULL;
     while (registry->brokers_asked < count) {
         const struct client_node *node = &nodes[(client_seed_index(client) + registry->brokers_asked++) % count];
-        const struct api_versions_response *facts = client_ask_facts(client, slice_str(node->host), node->port);
+        struct api_versions_response *facts;
+        (void)admin_node_facts(client, node->id, &facts);
         if (!facts && registry->is_absent) (void)fail_registry_request(registry, "no schema registry is found: %s", client_reason(client));
         if (!facts || !facts->skiff_registry_port) continue;
         enum security_protocol protocol = (enum security_protocol)facts->skiff_registry_protocol;

@@ -7,18 +7,11 @@
 #include "common/str.h"
 #include "controller/control/move_plan.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
 
 #include <stdlib.h>
 
-#define DESCRIBE_CLUSTER_VERSION   2
-#define DESCRIBE_CONFIGS_VERSION   4
-#define DESCRIBE_LOG_DIRS_VERSION  5
-#define DESCRIBE_QUORUM_VERSION    2
-#define LIST_REASSIGNMENTS_VERSION 0
-#define METADATA_VERSION           9
 #define TOPICS_PER_REQUEST         1000
 #define VOTER_SILENCE_MS           3000 /* a voter that the active controller has not heard for longer counts as down */
 
@@ -45,11 +38,8 @@ static struct view_node *find_or_add_view_node(struct cluster_view *view, int32_
 
 static bool load_view_brokers(struct cluster_view *view)
 {
-    struct describe_cluster_request request;
-    CODEC_INIT(describe_cluster_request, &request);
-    request.include_fenced_brokers = true;
-    const struct describe_cluster_response *response =
-        client_ask(view->client, view->source, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, &request);
+    struct describe_cluster_response *response;
+    (void)admin_describe_cluster(view->client, view->source, CLIENT_BROKERS, true, &response);
     if (!response) return false;
     view->cluster_id = response->cluster_id;
     for (int32_t i = 0; i < response->brokers_count; i++) {
@@ -92,24 +82,13 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
             !view_node(view, log->observers[i].replica_id) && log->observers[i].last_fetch_timestamp > latest_ms - VOTER_SILENCE_MS;
 }
 
-struct describe_quorum_request view_quorum_request(struct arena *arena)
-{
-    struct describe_quorum_request request = {.topics = CODEC_NEW(arena, describe_quorum_request_topics, 1), .topics_count = 1};
-    request.topics->topic_name = SLICE_LITERAL("__cluster_metadata");
-    request.topics->partitions = CODEC_NEW(arena, describe_quorum_request_partitions, 1);
-    request.topics->partitions_count = 1;
-    return request;
-}
-
 void view_load_quorum(struct cluster_view *view)
 {
-    struct describe_quorum_request request = view_quorum_request(client_arena(view->client));
-    const struct describe_quorum_response *response =
-        client_ask(view->client, view->source, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &request);
-    view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    if (!response || response->error_code || response->topics_count != 1 || response->topics[0].partitions_count != 1) return;
-    const struct describe_quorum_response_partitions *log = &response->topics[0].partitions[0];
-    if (log->error_code) return;
+    struct describe_quorum_response *response;
+    int16_t error = admin_describe_quorum(view->client, view->source, &response);
+    view->is_denied |= error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    if (error) return;
+    const struct describe_quorum_response_partitions *log = response->topics->partitions;
     view->active_controller = log->leader_id;
     add_view_voters(view, log);
     for (int32_t i = 0; i < response->nodes_count; i++) {
@@ -138,10 +117,9 @@ static struct view_partition *find_view_partition(const struct cluster_view *vie
 static bool load_view_partitions(struct cluster_view *view)
 {
     struct arena *arena = client_arena(view->client);
-    struct metadata_request request = {.topics_count = -1};
-    const struct metadata_response *response = client_ask(view->client, view->source, API_METADATA, METADATA_VERSION, &request);
+    struct metadata_response *response;
     size_t count = 0;
-    if (!response) return false;
+    if (admin_metadata(view->client, view->source, NULL, ADMIN_ALL, &response)) return false;
     for (int32_t t = 0; t < response->topics_count; t++) count += (size_t)response->topics[t].partitions_count;
     view->partitions = arena_calloc(arena, count, sizeof *view->partitions);
     for (int32_t t = 0; t < response->topics_count; t++)
@@ -162,9 +140,9 @@ static bool load_view_partitions(struct cluster_view *view)
 
 static const struct list_partition_reassignments_response *ask_view_reassignments(const struct cluster_view *view)
 {
-    struct list_partition_reassignments_request request;
-    CODEC_INIT(list_partition_reassignments_request, &request);
-    return client_ask(view->client, view->source, API_LIST_PARTITION_REASSIGNMENTS, LIST_REASSIGNMENTS_VERSION, &request);
+    struct list_partition_reassignments_response *response;
+    (void)admin_list_reassignments(view->client, view->source, &response);
+    return response;
 }
 
 static void add_view_reassignments(struct cluster_view *view, const struct list_partition_reassignments_response *response)
@@ -234,12 +212,11 @@ static void add_view_logs(struct cluster_view *view, struct view_node *node, con
 
 static void load_view_sizes(struct cluster_view *view, struct view_node *node)
 {
-    struct describe_log_dirs_request request = {.topics_count = -1};
-    const struct describe_log_dirs_response *response =
-        client_ask(view->client, node->id, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
+    struct describe_log_dirs_response *response;
+    int16_t error = admin_describe_log_dirs(view->client, node->id, true, &response);
     node->has_answered = response != NULL;
-    view->is_denied |= response && response->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    if (!response || response->error_code) return;
+    view->is_denied |= error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    if (error || !response) return;
     node->log_dirs = response;
     node->bytes = 0;
     node->free_bytes = plan_free_bytes(response);
@@ -254,18 +231,11 @@ static void load_view_sizes(struct cluster_view *view, struct view_node *node)
 /* ---- versions and settings ------------------------------------------------------------------------------------------- */
 
 /* Null: the broker does not answer. Empty: it has no such setting. */
-static struct slice ask_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *name)
+static struct slice ask_broker_setting(const struct cluster_view *view, int32_t broker_id, const char *key)
 {
-    struct slice key = slice_str(name);
-    struct describe_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_BROKER,
-                                                          .resource_name = arena_printf(client_arena(view->client), "%d", broker_id),
-                                                          .configuration_keys = &key,
-                                                          .configuration_keys_count = 1};
-    struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
-    const struct describe_configs_response *response =
-        client_ask(view->client, broker_id, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
-    if (!response || response->results_count != 1) return SLICE_NULL;
-    return response->results[0].configs_count == 1 ? response->results[0].configs[0].value : SLICE_LITERAL("");
+    struct slice name = arena_printf(client_arena(view->client), "%d", broker_id), value;
+    (void)admin_read_setting(view->client, broker_id, CONFIG_RESOURCE_BROKER, name, key, &value);
+    return client_failure(view->client) || value.p ? value : SLICE_LITERAL("");
 }
 
 /* Comes before the partitions: if these show a drained broker without replicas, it cannot have got one since. */
@@ -287,20 +257,13 @@ static void set_view_min_isr(struct cluster_view *view, const struct describe_co
 
 bool view_load_min_isr(struct cluster_view *view)
 {
-    struct slice key = SLICE_LITERAL("min.insync.replicas");
-    struct describe_configs_request request = {0};
-    request.resources = arena_calloc(client_arena(view->client), TOPICS_PER_REQUEST, sizeof *request.resources);
+    struct slice *names = arena_calloc(client_arena(view->client), TOPICS_PER_REQUEST, sizeof *names);
+    struct admin_configs_query query = {.type = CONFIG_RESOURCE_TOPIC, .names = names, .key = "min.insync.replicas"};
     for (size_t at = 0; at < view->partition_count;) {
-        for (request.resources_count = 0; at < view->partition_count && request.resources_count < TOPICS_PER_REQUEST; at++) {
-            if (view->partitions[at].index > 0) continue;
-            request.resources[request.resources_count++] =
-                (struct describe_configs_request_resources){.resource_type = CONFIG_RESOURCE_TOPIC,
-                                                            .resource_name = view->partitions[at].topic,
-                                                            .configuration_keys = &key,
-                                                            .configuration_keys_count = 1};
-        }
-        const struct describe_configs_response *response =
-            client_ask(view->client, view->source, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request);
+        struct describe_configs_response *response;
+        for (query.count = 0; at < view->partition_count && query.count < TOPICS_PER_REQUEST; at++)
+            if (view->partitions[at].index == 0) names[query.count++] = view->partitions[at].topic;
+        (void)admin_describe_configs(view->client, view->source, query, &response);
         if (!response) return false;
         for (int32_t i = 0; i < response->results_count; i++) set_view_min_isr(view, &response->results[i]);
     }
@@ -318,9 +281,9 @@ struct slice view_version_of(const struct api_versions_response *response)
 /* The client may know a better address for a broker than the advertised one. */
 static const struct api_versions_response *ask_node_facts(struct client *client, const struct view_node *node)
 {
-    const struct client_node *known = client_find_node(client, node->id);
-    if (known) return client_ask_facts(client, slice_str(known->host), known->port);
-    return client_ask_facts(client, node->host, (uint16_t)node->port);
+    struct api_versions_response *facts;
+    (void)admin_node_facts(client, client_find_node(client, node->id) ? node->id : client_node_at(client, node->host, node->port), &facts);
+    return facts;
 }
 
 void view_load_versions(struct cluster_view *view)
@@ -340,8 +303,8 @@ void view_load_versions(struct cluster_view *view)
 
 bool view_is_in_sync_by_own_account(const struct cluster_view *view, int32_t broker_id)
 {
-    struct metadata_request request = {.topics_count = -1};
-    const struct metadata_response *response = client_ask(view->client, broker_id, API_METADATA, METADATA_VERSION, &request);
+    struct metadata_response *response;
+    (void)admin_metadata(view->client, broker_id, NULL, ADMIN_ALL, &response);
     for (int32_t t = 0; response && t < response->topics_count; t++)
         for (int32_t i = 0; i < response->topics[t].partitions_count; i++) {
             const struct metadata_response_partitions *partition = &response->topics[t].partitions[i];

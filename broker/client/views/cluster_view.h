@@ -3,7 +3,7 @@
 #ifndef SKIFF_BROKER_CLIENT_VIEWS_CLUSTER_VIEW_H
 #define SKIFF_BROKER_CLIENT_VIEWS_CLUSTER_VIEW_H
 
-#include "broker/client/client.h"
+#include "broker/client/admin.h"
 #include "controller/metadata/image.h"
 #include "gen/kmsg.h"
 
@@ -60,8 +60,6 @@ NODISCARD bool view_load(struct cluster_view *view, struct client *client);
 /* The two halves of view_load(). Without an active controller the second one waits for the client's timeout. */
 NODISCARD bool view_load_without_quorum(struct cluster_view *view, struct client *client);
 void view_load_quorum(struct cluster_view *view);
-/* The request about the metadata log. */
-struct describe_quorum_request view_quorum_request(struct arena *arena);
 /* Asks each running node for its version, its roles and its facts. */
 void view_load_versions(struct cluster_view *view);
 struct api_versions_response;

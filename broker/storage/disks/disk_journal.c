@@ -176,7 +176,7 @@ static bool may_write_frame(const struct log_dir *dir)
     return dir->journal.is_in_use && !dir->journal.is_writing && dir->is_online && !dir->disks->is_stopped;
 }
 
-static void write_frame(struct log_dir *dir)
+static void write_journal_frame(struct log_dir *dir)
 {
     struct log_dir_journal *journal = &dir->journal;
     begin_journal_write(dir, on_frame_written);
@@ -192,13 +192,13 @@ void log_dir_start_frame(struct log_dir *dir)
     if (flush_group_waits(&dir->journal.group, dir, &dir->journal.to_write) || awaits_burst) return;
     fill_frame(dir);
     if (!journal_has_news(dir->journal.ring)) return;
-    write_frame(dir);
+    write_journal_frame(dir);
     if (MUTANT("journal_entry_counts_before_write")) end_frame_flushes(dir, ERR_OK, env_now_us(dir->env));
 }
 
 void log_dir_retry_frame(struct log_dir *dir)
 {
-    if (may_write_frame(dir) && dir->journal.lacks_space) write_frame(dir);
+    if (may_write_frame(dir) && dir->journal.lacks_space) write_journal_frame(dir);
 }
 
 /* ---- write-backs ---- */

@@ -49,7 +49,7 @@ int64_t commit_time_after_losses(const struct group_shard *shard, const struct k
 }
 
 /* The new record would overtake a commit that is under way or staged, so such a key waits. Returns whether any offset is too high. */
-static bool lower_offsets_of_group(struct group_shard *shard, struct group *group)
+static bool lower_lost_offsets_of_group(struct group_shard *shard, struct group *group)
 {
     struct group_batch *batch = NULL;
     struct map under_way;
@@ -80,7 +80,7 @@ void lower_lost_offsets(struct group_shard *shard)
     struct list_node *first = list_first(&shard->batches);
     bool must_repeat = first && CONTAINER_OF(first, struct group_batch, node)->append.token <= shard->losses.last_token;
     MAP_FOR_EACH (&shard->groups, struct group, group)
-        must_repeat |= group->is_deleting || group_awaits_offsets(shard, group) || lower_offsets_of_group(shard, group);
+        must_repeat |= group->is_deleting || group_awaits_offsets(shard, group) || lower_lost_offsets_of_group(shard, group);
     if (must_repeat) timer_set(shard, &shard->losses.timer, LOWER_AGAIN_MS);
 }
 

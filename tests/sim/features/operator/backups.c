@@ -1,6 +1,7 @@
 /* The operator of backups.h. The archive is in a temporary folder of the real file system. */
 #include "tests/sim/features/operator/backups.h"
 
+#include "broker/client/client_internal.h"
 #include "common/checked.h"
 #include "tests/sim/cluster/faults_internal.h"
 #include "tests/sim/kernel/sim_internal.h"
@@ -73,7 +74,7 @@ static void delete_copy(struct cluster *cluster, struct client *client)
     if (!copy) return;
     struct delete_topics_request_topics topic = {.name = SLICE_NULL, .topic_id = copy->id};
     const struct delete_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = 1000};
-    (void)router_ask_any(&(struct router){.client = client}, API_DELETE_TOPICS, 6, &request);
+    (void)client_ask(client, CLIENT_ANY_NODE, VERSIONS(DELETE_TOPICS, 6, 6), &request);
 }
 
 /* The broker does not learn of the copy, and still answers the backup that follows. */

@@ -65,6 +65,7 @@ static void wait_in_tool(void)
 struct io *__wrap_io_create(const struct logger *logger);
 struct env *__wrap_io_env(struct io *io);
 void __wrap_io_run(struct io *io);
+void __wrap_io_catch_up(struct io *io);
 void __wrap_io_stop(struct io *io);
 void __wrap_io_drop_operations(struct io *io);
 void __wrap_io_destroy(struct io *io);
@@ -82,6 +83,7 @@ bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *con
 struct io *__wrap_io_create(const struct logger *logger) { return (void)logger, (struct io *)tool.env; }
 struct env *__wrap_io_env(struct io *io) { return (struct env *)io; }
 void __wrap_io_run(struct io *io) { (void)io, wait_in_tool(); }
+void __wrap_io_catch_up(struct io *io) { (void)io; }
 void __wrap_io_stop(struct io *io) { (void)io, tool.is_woken = true; }
 void __wrap_io_drop_operations(struct io *io) { (void)io; }
 void __wrap_io_destroy(struct io *io) { (void)io; }

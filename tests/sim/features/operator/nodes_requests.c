@@ -1,7 +1,7 @@
 /* Requests that other tools than Skiff's may send: M-REFUSED (nodes.h). The wrong ones are so whenever they arrive. */
 #include "tests/sim/features/operator/nodes.h"
 
-#include "broker/client/views/cluster_view.h"
+#include "broker/client/client_internal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 
@@ -12,8 +12,14 @@
 
 struct asker {
     struct cluster *cluster;
-    struct router router;
+    struct client *client;
 };
+
+static struct asker asker_of(struct cluster *cluster, struct client *client)
+{
+    client_try_only_once(client);
+    return (struct asker){cluster, client};
+}
 
 static void expect_refusal(const struct asker *asker, const char *what, int16_t error, int16_t expected)
 {
@@ -30,7 +36,7 @@ static void add_wrong_voter(struct asker *asker, const char *what, struct add_ra
     struct add_raft_voter_request_listeners listener = {.name = SLICE_LITERAL("CONTROLLER"), .host = SLICE_LITERAL("node0"), .port = 1};
     request.listeners = &listener;
     request.timeout_ms = WAIT_MS;
-    const struct add_raft_voter_response *response = router_ask_any(&asker->router, API_ADD_RAFT_VOTER, 1, &request);
+    const struct add_raft_voter_response *response = client_ask(asker->client, CLIENT_ANY_NODE, VERSIONS(ADD_RAFT_VOTER, 1, 1), &request);
     /* A learner may have got its vote meanwhile. */
     if (response && response->error_code != KAFKA_DUPLICATE_VOTER) expect_refusal(asker, what, response->error_code, expected);
 }
@@ -52,7 +58,8 @@ static void change_wrong_voters(struct asker *asker, const struct describe_quoru
     add.cluster_id = SLICE_LITERAL("another");
     add_wrong_voter(asker, "a voter of another cluster", add, KAFKA_INCONSISTENT_CLUSTER_ID);
     const struct remove_raft_voter_request removal = {.voter_id = quorum->leader_id, .voter_directory_id = unknown};
-    const struct remove_raft_voter_response *response = router_ask_any(&asker->router, API_REMOVE_RAFT_VOTER, 0, &removal);
+    const struct remove_raft_voter_response *response =
+        client_ask(asker->client, CLIENT_ANY_NODE, VERSIONS(REMOVE_RAFT_VOTER, 0, 0), &removal);
     if (response) expect_refusal(asker, "the removal of another disk's vote", response->error_code, KAFKA_VOTER_NOT_FOUND);
 }
 
@@ -67,8 +74,8 @@ static void move_active_controller(struct asker *asker, const struct describe_qu
             request.voter_directory_id = quorum->current_voters[i].replica_directory_id;
     for (int32_t age = 0; age < 2; age++) {
         request.current_leader_epoch = quorum->leader_epoch - age;
-        const struct update_raft_voter_response *response =
-            client_ask_address(asker->router.client, address->host, address->port, API_UPDATE_RAFT_VOTER, 0, &request);
+        const struct update_raft_voter_response *response = client_ask(
+            asker->client, client_node_at(asker->client, address->host, address->port), VERSIONS(UPDATE_RAFT_VOTER, 0, 0), &request);
         if (response)
             expect_refusal(asker, "a wrong address of a voter", response->error_code,
                            age ? KAFKA_FENCED_LEADER_EPOCH : KAFKA_INVALID_REQUEST);
@@ -84,7 +91,7 @@ static int16_t ask_to_reassign(struct asker *asker, const char *name, struct alt
     const struct alter_partition_reassignments_request request = {
         .timeout_ms = 1000, .allow_replication_factor_change = may_change_factor, .topics = &topic, .topics_count = 1};
     const struct alter_partition_reassignments_response *response =
-        router_ask_any(&asker->router, API_ALTER_PARTITION_REASSIGNMENTS, 1, &request);
+        client_ask(asker->client, CLIENT_ANY_NODE, VERSIONS(ALTER_PARTITION_REASSIGNMENTS, 1, 1), &request);
     if (!response) return KAFKA_REQUEST_TIMED_OUT;
     if (response->error_code) return response->error_code;
     return response->responses[0].partitions[0].error_code;
@@ -103,7 +110,7 @@ static void change_wrong_partitions(struct asker *asker, const struct workload_t
     expect_refusal(asker, "a move of no partition", ask_to_reassign(asker, topic->name, partition, true), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     struct elect_leaders_request_topic_partitions named = {.topic = slice_str(topic->name), .partitions = &index, .partitions_count = 1};
     const struct elect_leaders_request election = {.topic_partitions = &named, .topic_partitions_count = 1, .timeout_ms = 1000};
-    const struct elect_leaders_response *response = router_ask_any(&asker->router, API_ELECT_LEADERS, 2, &election);
+    const struct elect_leaders_response *response = client_ask(asker->client, CLIENT_ANY_NODE, VERSIONS(ELECT_LEADERS, 2, 2), &election);
     if (response && !response->error_code)
         expect_refusal(asker, "an election in no partition", response->replica_election_results[0].partition_result[0].error_code,
                        KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
@@ -111,10 +118,9 @@ static void change_wrong_partitions(struct asker *asker, const struct workload_t
 
 void nodes_send_wrong_requests(struct cluster *cluster, struct client *client)
 {
-    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
-    const struct describe_quorum_request request = view_quorum_request(client_arena(client));
-    const struct describe_quorum_response *response = router_ask_any(&asker.router, API_DESCRIBE_QUORUM, 2, &request);
-    if (!response || response->topics_count != 1 || response->topics[0].partitions[0].error_code) return;
+    struct asker asker = asker_of(cluster, client);
+    struct describe_quorum_response *response;
+    if (admin_describe_quorum(client, CLIENT_ANY_NODE, &response)) return;
     const struct describe_quorum_response_partitions *quorum = response->topics[0].partitions;
     change_wrong_voters(&asker, quorum);
     for (int32_t i = 0; i < response->nodes_count; i++)
@@ -125,9 +131,9 @@ void nodes_send_wrong_requests(struct cluster *cluster, struct client *client)
 /* Q-LEADER judges those who are elected. */
 void nodes_elect_preferred_leaders(struct cluster *cluster, struct client *client)
 {
-    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
+    struct asker asker = asker_of(cluster, client);
     const struct elect_leaders_request request = {.topic_partitions_count = -1, .timeout_ms = 1000};
-    const struct elect_leaders_response *response = router_ask_any(&asker.router, API_ELECT_LEADERS, 2, &request);
+    const struct elect_leaders_response *response = client_ask(asker.client, CLIENT_ANY_NODE, VERSIONS(ELECT_LEADERS, 2, 2), &request);
     for (int32_t t = 0; response && t < response->replica_election_results_count; t++)
         for (int32_t i = 0; i < response->replica_election_results[t].partition_result_count; i++) {
             const int16_t error = response->replica_election_results[t].partition_result[i].error_code;
@@ -137,7 +143,7 @@ void nodes_elect_preferred_leaders(struct cluster *cluster, struct client *clien
 
 void nodes_shrink_offsets_topic(struct cluster *cluster, struct client *client)
 {
-    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
+    struct asker asker = asker_of(cluster, client);
     int32_t brokers[] = {(int32_t)cluster->workload.first_broker, (int32_t)cluster->workload.first_broker + 1};
     const struct alter_partition_reassignments_request_partitions partition = {.replicas = brokers, .replicas_count = 2};
     (void)ask_to_reassign(&asker, "__consumer_offsets", partition, true);
@@ -145,9 +151,10 @@ void nodes_shrink_offsets_topic(struct cluster *cluster, struct client *client)
 
 void nodes_cancel_blocked_reassignments(struct cluster *cluster, struct client *client)
 {
-    struct asker asker = {cluster, {.client = client, .is_single_try = true}};
+    struct asker asker = asker_of(cluster, client);
     const struct list_partition_reassignments_request request = {.timeout_ms = 1000, .topics_count = -1};
-    const struct list_partition_reassignments_response *list = router_ask_any(&asker.router, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
+    const struct list_partition_reassignments_response *list =
+        client_ask(asker.client, CLIENT_ANY_NODE, VERSIONS(LIST_PARTITION_REASSIGNMENTS, 0, 0), &request);
     for (int32_t t = 0; list && t < list->topics_count; t++) {
         char name[256];
         (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(list->topics[t].name));

@@ -1,0 +1,82 @@
+/* Requests about settings. See admin.h. */
+#include "broker/client/client_internal.h"
+
+int16_t admin_describe_configs(struct client *client, int32_t node, struct admin_configs_query query,
+                               struct describe_configs_response **out)
+{
+    struct slice key = slice_str(query.key);
+    struct describe_configs_request request = {.resources_count = query.count, .include_synonyms = query.has_synonyms};
+    request.resources = arena_calloc(client_arena(client), (size_t)query.count, sizeof *request.resources);
+    for (int32_t i = 0; i < query.count; i++)
+        request.resources[i] = (struct describe_configs_request_resources){.resource_type = (int8_t)query.type,
+                                                                           .resource_name = query.names[i],
+                                                                           .configuration_keys = &key,
+                                                                           .configuration_keys_count = query.key ? 1 : -1};
+    struct describe_configs_response *response = client_ask(client, node, REQUEST_DESCRIBE_CONFIGS, &request);
+    *out = NULL;
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_CONFIGS, response, response->results_count == query.count);
+    *out = response;
+    RETURN_FIRST_ERROR(client, response, results);
+}
+
+int16_t admin_topic_configs(struct client *client, int32_t node, struct slice topic, struct describe_configs_response_results **out)
+{
+    struct admin_configs_query query = {.type = CONFIG_RESOURCE_TOPIC, .names = &topic, .count = 1};
+    struct describe_configs_response *response;
+    int16_t error = admin_describe_configs(client, node, query, &response);
+    *out = response ? response->results : NULL;
+    return error;
+}
+
+int16_t admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
+                           struct slice *value)
+{
+    struct admin_configs_query query = {.type = type, .names = &name, .count = 1, .key = key};
+    struct describe_configs_response *response;
+    int16_t error = admin_describe_configs(client, node, query, &response);
+    *value = !error && response && response->results->configs_count == 1 ? response->results->configs->value : SLICE_NULL;
+    return error;
+}
+
+int16_t admin_alter_configs(struct client *client, int32_t node, struct incremental_alter_configs_request_resources *resources,
+                            int32_t count, bool only_validates, struct incremental_alter_configs_response **out)
+{
+    struct incremental_alter_configs_request request = {.resources = resources, .resources_count = count, .validate_only = only_validates};
+    struct incremental_alter_configs_response *response =
+        (only_validates ? client_ask : client_change)(client, node, REQUEST_ALTER_CONFIGS, &request);
+    *out = NULL;
+    REQUIRE_FIT(client, REQUEST_ALTER_CONFIGS, response, response->responses_count == count);
+    *out = response;
+    RETURN_FIRST_ERROR(client, response, responses);
+}
+
+int16_t admin_alter_cluster_setting(struct client *client, int32_t node, const char *key, enum config_operation operation,
+                                    struct slice value)
+{
+    struct incremental_alter_configs_request_configs config = {
+        .name = slice_str(key), .config_operation = (int8_t)operation, .value = value};
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = &config, .configs_count = 1};
+    struct incremental_alter_configs_response *response;
+    return admin_alter_configs(client, node, &resource, 1, false, &response);
+}
+
+int16_t admin_replace_topic_configs(struct client *client, int32_t node, const struct create_topics_request_topics *topic)
+{
+    struct alter_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name};
+    CODEC_EACH (config, topic, configs)
+        *CODEC_ADD(client_arena(client), &resource, configs, alter_configs_request_configs) =
+            (struct alter_configs_request_configs){.name = config->name, .value = config->value};
+    const struct alter_configs_response *response =
+        client_change(client, node, REQUEST_REPLACE_CONFIGS, &(struct alter_configs_request){.resources = &resource, .resources_count = 1});
+    REQUIRE_FIT(client, REQUEST_REPLACE_CONFIGS, response, response->responses_count == 1);
+    RETURN_FIRST_ERROR(client, response, responses);
+}
+
+int16_t admin_list_config_resources(struct client *client, int32_t node, enum config_resource type,
+                                    struct list_config_resources_response **out)
+{
+    struct list_config_resources_request request = {.resource_types = &(int8_t){(int8_t)type}, .resource_types_count = 1};
+    *out = client_ask(client, node, REQUEST_LIST_CONFIG_RESOURCES, &request);
+    return ERROR_OF(client, *out);
+}

@@ -1,0 +1,94 @@
+/* Requests about ACLs, quotas and users. See admin.h. */
+#include "broker/client/client_internal.h"
+#include "common/array.h"
+
+/* DescribeAcls and DeleteAcls give the fields of a filter the same names. */
+#define ACL_FILTER(acl)                                                                                                                    \
+    .resource_type_filter = (acl)->resource, .resource_name_filter = (acl)->name, .pattern_type_filter = (acl)->pattern,                   \
+    .principal_filter = (acl)->principal, .host_filter = (acl)->host, .operation = (acl)->operation, .permission_type = (acl)->permission
+
+int16_t admin_describe_acls(struct client *client, int32_t node, const struct acl *filter, struct acl **acls, size_t *count)
+{
+    const struct describe_acls_response *response =
+        client_ask(client, node, REQUEST_DESCRIBE_ACLS, &(struct describe_acls_request){ACL_FILTER(filter)});
+    size_t capacity = 0;
+    *acls = NULL;
+    *count = 0;
+    for (int32_t r = 0; response && r < response->resources_count; r++) {
+        const struct describe_acls_response_resources *of = &response->resources[r];
+        CODEC_EACH (entry, of, acls) {
+            ARRAY_GROW_IN(client_arena(client), *acls, *count, capacity, 16);
+            (*acls)[(*count)++] = (struct acl){of->resource_type, of->pattern_type, entry->operation, entry->permission_type,
+                                               of->resource_name, entry->principal, entry->host};
+        }
+    }
+    return ERROR_AND_MESSAGE_OF(client, response);
+}
+
+int16_t admin_create_acls(struct client *client, int32_t node, const struct acl *acls, size_t count)
+{
+    struct create_acls_request request = {.creations = CODEC_NEW(client_arena(client), create_acls_request_creations, count)};
+    for (const struct acl *acl = acls; acl < acls + count; acl++)
+        request.creations[request.creations_count++] = (struct create_acls_request_creations){.resource_type = acl->resource,
+                                                                                              .resource_name = acl->name,
+                                                                                              .resource_pattern_type = acl->pattern,
+                                                                                              .principal = acl->principal,
+                                                                                              .host = acl->host,
+                                                                                              .operation = acl->operation,
+                                                                                              .permission_type = acl->permission};
+    const struct create_acls_response *response = client_change(client, node, REQUEST_CREATE_ACLS, &request);
+    REQUIRE_FIT(client, REQUEST_CREATE_ACLS, response, response->results_count == request.creations_count);
+    RETURN_FIRST_ERROR(client, response, results);
+}
+
+int16_t admin_delete_acls(struct client *client, int32_t node, const struct acl *filters, size_t count, int32_t *removed_count)
+{
+    struct delete_acls_request request = {.filters = CODEC_NEW(client_arena(client), delete_acls_request_filters, count)};
+    for (size_t i = 0; i < count; i++)
+        request.filters[request.filters_count++] = (struct delete_acls_request_filters){ACL_FILTER(&filters[i])};
+    const struct delete_acls_response *response = client_change(client, node, REQUEST_DELETE_ACLS, &request);
+    *removed_count = 0;
+    REQUIRE_FIT(client, REQUEST_DELETE_ACLS, response, response->filter_results_count == request.filters_count);
+    CODEC_EACH (result, response, filter_results) *removed_count += result->matching_acls_count;
+    RETURN_FIRST_ERROR(client, response, filter_results);
+}
+
+int16_t admin_describe_quotas(struct client *client, int32_t node, struct describe_client_quotas_request_components *components,
+                              int32_t count, bool is_strict, struct describe_client_quotas_response **out)
+{
+    struct describe_client_quotas_request request = {.components = components, .components_count = count, .strict = is_strict};
+    *out = client_ask(client, node, REQUEST_DESCRIBE_QUOTAS, &request);
+    return ERROR_AND_MESSAGE_OF(client, *out);
+}
+
+int16_t admin_alter_quota(struct client *client, int32_t node, struct alter_client_quotas_request_entries *entry, bool only_validates)
+{
+    struct alter_client_quotas_request request = {.entries = entry, .entries_count = 1, .validate_only = only_validates};
+    const struct alter_client_quotas_response *response =
+        (only_validates ? client_ask : client_change)(client, node, REQUEST_ALTER_QUOTAS, &request);
+    REQUIRE_FIT(client, REQUEST_ALTER_QUOTAS, response, response->entries_count == 1);
+    RETURN_FIRST_ERROR(client, response, entries);
+}
+
+int16_t admin_describe_users(struct client *client, int32_t node, struct describe_user_scram_credentials_request_users *user,
+                             bool compares_passwords, struct describe_user_scram_credentials_response **out)
+{
+    struct describe_user_scram_credentials_request request = {
+        .users = user, .users_count = user ? 1 : -1, .skiff_compares_passwords = compares_passwords};
+    struct describe_user_scram_credentials_response *response = client_ask(client, node, REQUEST_DESCRIBE_USERS, &request);
+    *out = NULL;
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_USERS, response, !user || response->error_code || response->results_count == 1);
+    *out = response;
+    return client_judge(client, response->error_code, response->error_message);
+}
+
+int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_scram_credentials_request_upsertions *credential)
+{
+    bool is_deletion = slice_is_null(credential->salted_password);
+    struct alter_user_scram_credentials_request_deletions deletion = {.name = credential->name, .mechanism = credential->mechanism};
+    struct alter_user_scram_credentials_request request = {
+        .deletions = &deletion, .deletions_count = is_deletion, .upsertions = credential, .upsertions_count = !is_deletion};
+    const struct alter_user_scram_credentials_response *response = client_change(client, node, REQUEST_ALTER_USERS, &request);
+    REQUIRE_FIT(client, REQUEST_ALTER_USERS, response, response->results_count == 1);
+    RETURN_FIRST_ERROR(client, response, results);
+}

@@ -1,0 +1,59 @@
+/* Requests that only Skiff serves. See admin.h. */
+#include "broker/client/client_internal.h"
+#include "proto/private_api.h"
+
+#define LINK_CHANGE_MS 10000 /* less than a broker waits for a source that it relays to */
+
+static int16_t ask_in_api_versions(struct client *client, int32_t node, const char *subject, struct api_versions_request request,
+                                   struct api_versions_response **out)
+{
+    request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
+    request.client_software_version = slice_str(subject);
+    request.node_id = -1;
+    *out = client_ask(client, node, REQUEST_API_VERSIONS, &request);
+    return ERROR_OF(client, *out);
+}
+
+int16_t admin_node_facts(struct client *client, int32_t node, struct api_versions_response **out)
+{
+    return ask_in_api_versions(client, node, PRIVATE_DOCTOR_VERSION, (struct api_versions_request){0}, out);
+}
+
+int16_t admin_list_connections(struct client *client, int32_t node, struct api_versions_response **out)
+{
+    return ask_in_api_versions(client, node, PRIVATE_CONNECTIONS_VERSION, (struct api_versions_request){0}, out);
+}
+
+int16_t admin_read_history(struct client *client, int32_t node, enum history_scope scope, struct slice name,
+                           struct api_versions_response **out)
+{
+    struct api_versions_request request = {.skiff_history_scope = (int8_t)scope, .skiff_history_name = name};
+    return ask_in_api_versions(client, node, PRIVATE_HISTORY_VERSION, request, out);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): a relayed request is a query to the broker that relays it */
+int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, const Skiff__LinkQuery *query, const Skiff__LinkAnswer **out)
+{
+    struct arena *arena = client_arena(client);
+    struct describe_cluster_request request = {
+        .endpoint_type = CLIENT_BROKERS, .skiff_link = pb_pack_in(arena, &query->base), .skiff_shard = (int32_t)shard};
+    const struct describe_cluster_response *response = client_ask(client, node, REQUEST_LINK_QUERY, &request);
+    *out = response ? pb_unpack_in(arena, &skiff__link_answer__descriptor, response->skiff_link) : NULL;
+    if (*out || !response || response->error_code) return ERROR_AND_MESSAGE_OF(client, response);
+    return client_judge(client, KAFKA_UNSUPPORTED_VERSION,
+                        SLICE_LITERAL("that broker has no links: it is not Skiff, or an older one. Send the command to the destination"));
+}
+
+int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)
+{
+    struct update_features_request request = {.timeout_ms = LINK_CHANGE_MS, .skiff_link = pb_pack_in(client_arena(client), &change->base)};
+    const struct update_features_response *response = client_change(client, node, REQUEST_LINK_CHANGE, &request);
+    return ERROR_AND_MESSAGE_OF(client, response);
+}
+
+int16_t admin_send_fault(struct client *client, int32_t node, const Skiff__FaultRequest *request, const Skiff__FaultResponse **out)
+{
+    *out = client_ask_private(client, node, PRIVATE_API_FAULTS, &request->base, &skiff__fault_response__descriptor);
+    if (!*out) return client_error(client);
+    return client_judge(client, (int16_t)(*out)->error, slice_str((*out)->error_message));
+}

@@ -1,0 +1,88 @@
+/* What the files of the client share. Other folders cannot include this, so no command can send a request of its own or name a version. */
+#ifndef SKIFF_BROKER_CLIENT_CLIENT_INTERNAL_H
+#define SKIFF_BROKER_CLIENT_CLIENT_INTERNAL_H
+
+#include "broker/client/admin.h"
+#include "broker/client/versions_internal.h"
+#include "proto/codec_build.h"
+#include "proto/net/dialer.h"
+
+#define CLIENT_NAME          "skiff"
+#define CLIENT_REASON_BYTES  1024
+#define CLIENT_ADDRESSES     8
+#define CLIENT_FIRST_ADDRESS (CLIENT_COORDINATOR + 1)
+
+/* What a client has in common with those that are relayed through it. */
+struct client_core {
+    struct logger logger;
+    struct io *io;
+    struct dialer dialer;
+    struct arena arena;
+    struct env_timer pause;
+    int64_t timeout_us;
+    void *(*begin_wait)(int32_t node, const char *api);
+    void (*end_wait)(void *wait);
+    int16_t error;
+    enum err failure;
+    char reason[CLIENT_REASON_BYTES];
+};
+
+struct client {
+    struct client_core *core;
+    struct client_node *nodes; /* on the heap; in the arena if the client is relayed */
+    size_t node_count, seed_index, route;
+    struct client_node addresses[CLIENT_ADDRESSES]; /* a ring */
+    size_t addresses_used;
+    int32_t last_node; /* the one that has got the last request */
+    struct slice cluster_id, rollback;
+    bool tries_once, has_changed;
+    struct client *via; /* NULL: it is not relayed */
+    int32_t via_node;
+    const char *via_config_path;
+};
+
+/* ---- connection.c: one request to one node. NULL: there is no response, and the failure is set. ---- */
+
+void *client_ask_node(struct client *client, struct client_node *node, struct request_versions kind, const void *request);
+void *client_ask_private(struct client *client, int32_t node, int16_t api_key, const ProtobufCMessage *request,
+                         const ProtobufCMessageDescriptor *response_type);
+/* Learns the node's versions, unless this connection has done that. */
+NODISCARD bool client_negotiate(struct client *client, struct client_node *node);
+void client_disconnect(struct client_node *node);
+/* Sets the failure and its code, but not the reason. Returns the code. */
+int16_t client_fail(struct client *client, enum err failure, int16_t error);
+/* Fails because a response is not about what was asked. */
+int16_t client_misfit(struct client *client, struct request_versions kind);
+
+/* ---- routing.c ---- */
+
+/* NULL: `node` names none, and the failure is set. For CLIENT_ANY_NODE it is the one that would be tried first. */
+struct client_node *client_resolve(struct client *client, int32_t node);
+/* Returns the response, or NULL. Not for CLIENT_COORDINATOR. */
+void *client_ask(struct client *client, int32_t node, struct request_versions kind, const void *request);
+/* The same for a request that changes the metadata: see admin_await_changes(). */
+void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request);
+/* For a request about one group. Returns the last response that came, or NULL. client_error() is that of the group. */
+void *client_ask_group(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request);
+/* For the TimeoutMs of a request: shorter than the client's, so that the broker's own explanation arrives. */
+int32_t client_request_timeout_ms(const struct client *client);
+
+/* The error of a request whose response may be NULL, without and with a message. */
+#define ERROR_OF(client, response) ((response) ? client_judge(client, (response)->error_code, SLICE_NULL) : client_error(client))
+#define ERROR_AND_MESSAGE_OF(client, response)                                                                                             \
+    ((response) ? client_judge(client, (response)->error_code, (response)->error_message) : client_error(client))
+/* Returns from the function unless a response has come and `fits`. */
+#define REQUIRE_FIT(client, kind, response, fits)                                                                                          \
+    do {                                                                                                                                   \
+        if (!(response)) return client_error(client);                                                                                      \
+        if (!(fits)) return client_misfit(client, kind);                                                                                   \
+    } while (0)
+/* Returns from the function with the first error in a list of the response. */
+#define RETURN_FIRST_ERROR(client, response, list)                                                                                         \
+    do {                                                                                                                                   \
+        CODEC_EACH (item, response, list)                                                                                                  \
+            if (item->error_code) return client_judge(client, item->error_code, item->error_message);                                      \
+        return KAFKA_NONE;                                                                                                                 \
+    } while (0)
+
+#endif

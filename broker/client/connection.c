@@ -1,0 +1,221 @@
+/* One request to one node: the connection, the choice of the version, and the way through a link's broker. */
+#include "broker/client/client_internal.h"
+#include "broker/client/credentials.h"
+#include "common/assert.h"
+#include "common/checked.h"
+#include "common/io/io.h"
+#include "proto/net/channel.h"
+#include "proto/private_api.h"
+
+#define FRAME_BYTES_MAX (100 << 20)
+
+/* A request under way, on the stack of the function that waits for it. */
+struct question {
+    struct channel_call call;
+    struct client_core *core;
+    enum err err;
+    struct slice body;
+};
+
+/* ---- failures ---- */
+
+int16_t client_fail(struct client *client, enum err failure, int16_t error)
+{
+    client->core->failure = failure;
+    client->core->error = error;
+    return error;
+}
+
+int16_t client_misfit(struct client *client, struct request_versions kind)
+{
+    client_complain(client, "the response to %s does not match the request", api_name(kind.api_key));
+    return client_fail(client, ERR_INVALID, KAFKA_UNKNOWN_SERVER_ERROR);
+}
+
+static void explain_silence(struct client *client, const struct client_node *node, const char *api, enum err err)
+{
+    const char *refusal = client->core->dialer.failure;
+    int16_t error = KAFKA_NETWORK_EXCEPTION;
+    if (err == ERR_TIMEOUT) error = KAFKA_REQUEST_TIMED_OUT;
+    if (err == ERR_LOGIN) error = KAFKA_SASL_AUTHENTICATION_FAILED;
+    client_fail(client, err, error);
+    if ((err == ERR_TLS || err == ERR_LOGIN) && *refusal)
+        client_complain(client, "%s", refusal);
+    else if (err == ERR_RESET && !credentials_get() && client->node_count == 0)
+        client_complain(client, "%s:%u has closed the connection: if it requires TLS or SASL, give the settings with --command-config",
+                        node->host, node->port);
+    else if (err == ERR_REFUSED || err == ERR_UNRESOLVED || err == ERR_TIMEOUT)
+        client_complain(client, "nobody answers at %s:%u: %s: is the node running, and is that its address?", node->host, node->port,
+                        err_text(err));
+    else
+        client_complain(client, "%s was not answered by %s:%u: %s", api, node->host, node->port, err_text(err));
+}
+
+static void *refuse_as_unserved(struct client *client, const struct client_node *node, int16_t api_key, int16_t version)
+{
+    if (node->id >= 0)
+        client_complain(client, "node %d does not serve %s (version %d)", node->id, api_name(api_key), version);
+    else
+        client_complain(client, "%s:%u does not serve %s (version %d)", node->host, node->port, api_name(api_key), version);
+    client_fail(client, ERR_INVALID, KAFKA_UNSUPPORTED_VERSION);
+    return NULL;
+}
+
+/* ---- the exchange of bytes ---- */
+
+static void on_client_answered(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+{
+    struct question *question = call->user;
+    (void)frame, (void)now_us;
+    question->err = err;
+    if (!err) question->body = arena_copy(&question->core->arena, body);
+    io_stop(question->core->io);
+}
+
+static enum err open_connection(struct client_core *core, struct client_node *node)
+{
+    struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &node->channel};
+    const struct credentials *credentials = credentials_get();
+    struct dialer *dialer = &core->dialer;
+    *dialer->failure = '\0';
+    if (credentials && !dialer->login.user) dialer->login = credentials->login;
+    if (credentials && !credentials_renew()) dialer->login.password = credentials->login.password;
+    if (credentials && credentials->has_tls && !dialer->tls &&
+        env_tls_create(dialer->env, &credentials->tls, &dialer->tls, dialer->failure))
+        return ERR_TLS;
+    io_catch_up(core->io); /* a token may have taken long */
+    if (!node->channel)
+        node->channel = channel_open(dialer->env, credentials ? dialer : NULL, node->host, node->port, CLIENT_NAME, core->timeout_us,
+                                     FRAME_BYTES_MAX, &handler);
+    return ERR_OK;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): a request passes through two clusters at most */
+static bool relay(struct client *client, const struct client_node *node, struct channel_call call, struct slice *body)
+{
+    struct arena *arena = client_arena(client);
+    Skiff__LinkQuery *query = PB_NEW(arena, link_query);
+    const Skiff__LinkAnswer *answer = NULL;
+    query->relay = PB_NEW(arena, link_relay);
+    query->relay->config_path = pb_lend(client->via_config_path);
+    query->relay->address = pb_lend(ARENA_TEXT(arena, strchr(node->host, ':') ? "[%s]:%u" : "%s:%u", node->host, node->port));
+    query->relay->api_key = call.api_key;
+    query->relay->api_version = call.api_version;
+    query->relay->body = pb_lend_bytes(*body);
+    int16_t error = admin_query_links(client->via, client->via_node, 0, query, &answer);
+    if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
+    if (!error) *body = pb_slice(answer->relayed);
+    return !error;
+}
+
+/* Takes the reference to `request`. False: the failure is set. */
+static bool exchange(struct client *client, struct client_node *node, struct channel_call call, struct buf *request, struct slice *response)
+{
+    struct client_core *core = client->core;
+    struct question question = {.call = call, .core = core, .body = buf_slice(request)};
+    const char *api = call.api_key < API_PRIVATE_FIRST ? api_name(call.api_key) : "A request of Skiff's own";
+    void *wait = core->begin_wait && node->id >= 0 ? core->begin_wait(node->id, api) : NULL;
+    question.call.done = on_client_answered;
+    question.call.user = &question;
+    if (client->via) {
+        node->is_silent = !relay(client, node, call, &question.body);
+        buf_unref(request);
+    } else if ((question.err = open_connection(core, node)) == ERR_OK) {
+        struct env_piece piece = env_piece_buf(request);
+        channel_send(node->channel, &question.call, &piece, 1, core->timeout_us);
+        io_run(core->io);
+        node->is_silent = question.err != ERR_OK;
+    } else {
+        node->is_silent = true;
+        buf_unref(request);
+    }
+    if (wait) core->end_wait(wait);
+    if (question.err) explain_silence(client, node, api, question.err);
+    if (!node->is_silent) client_fail(client, ERR_OK, KAFKA_NONE);
+    *response = question.body;
+    return !node->is_silent;
+}
+
+/* ---- requests ---- */
+
+static void *ask_in_version(struct client *client, struct client_node *node, struct request_versions kind, int16_t version,
+                            const void *request)
+{
+    int16_t api_key = kind.api_key;
+    struct channel_call call = {
+        .api_key = api_key, .api_version = version, .is_flexible = api_request_header_version(api_key, version) == 2};
+    struct slice body;
+    struct writer w;
+    writer_init(&w, 256);
+    enum err err = codec_encode(api_request(api_key), version, request, &w);
+    ASSERT(err != ERR_INVALID || version < kind.max);
+    if (err) writer_deinit(&w);
+    if (err == ERR_INVALID) return refuse_as_unserved(client, node, api_key, kind.max);
+    if (err) {
+        client_complain(client, "the %s request is too large: a name or value may have %d bytes at most", api_name(api_key), INT16_MAX);
+        client_fail(client, err, KAFKA_INVALID_REQUEST);
+        return NULL;
+    }
+    if (!exchange(client, node, call, writer_take(&w), &body)) return NULL;
+    void *response = codec_decode_response(client_arena(client), api_key, version, body);
+    node->is_silent = !response;
+    if (!response) explain_silence(client, node, api_name(api_key), ERR_CORRUPT);
+    return response;
+}
+
+bool client_negotiate(struct client *client, struct client_node *node)
+{
+    io_catch_up(client->core->io);
+    /* A node that has closed the connection may have come back as another release. */
+    if (node->has_versions && (node->channel || client->via)) return true;
+    struct api_versions_request request;
+    CODEC_INIT(api_versions_request, &request);
+    struct arena_mark mark = arena_mark(client_arena(client));
+    const struct api_versions_response *response = ask_in_version(client, node, REQUEST_API_VERSIONS, REQUEST_API_VERSIONS.min, &request);
+    node->has_versions = response != NULL;
+    for (size_t key = 0; key < CLIENT_API_KEYS; key++) node->versions[key].max = -1;
+    for (int32_t i = 0; response && i < response->api_keys_count; i++) {
+        const struct api_versions_response_api_keys *api = &response->api_keys[i];
+        if (api->api_key < 0 || api->api_key >= CLIENT_API_KEYS) continue;
+        node->versions[api->api_key].min = (int8_t)min_i32(api->min_version, INT8_MAX);
+        node->versions[api->api_key].max = (int8_t)min_i32(api->max_version, INT8_MAX);
+    }
+    arena_rewind(client_arena(client), mark);
+    return node->has_versions;
+}
+
+void *client_ask_node(struct client *client, struct client_node *node, struct request_versions kind, const void *request)
+{
+    ASSERT(kind.api_key < CLIENT_API_KEYS && kind.min <= kind.max);
+    client->last_node = node->id;
+    if (kind.is_unnegotiated) return ask_in_version(client, node, kind, kind.max, request);
+    if (!client_negotiate(client, node)) return NULL;
+    int16_t version = (int16_t)min_i32(kind.max, node->versions[kind.api_key].max);
+    if (version < max_i32(kind.min, node->versions[kind.api_key].min)) return refuse_as_unserved(client, node, kind.api_key, kind.max);
+    return ask_in_version(client, node, kind, version, request);
+}
+/* NOLINTEND(misc-no-recursion) */
+
+void *client_ask_private(struct client *client, int32_t node, int16_t api_key, const ProtobufCMessage *request,
+                         const ProtobufCMessageDescriptor *response_type)
+{
+    struct client_node *known = client_resolve(client, node);
+    struct slice body;
+    if (!known) return NULL;
+    bool has_come =
+        exchange(client, known, (struct channel_call){.api_key = api_key, .api_version = PRIVATE_API_VERSION}, pb_pack(request), &body);
+    void *response = has_come ? pb_unpack(response_type, body, client_arena(client)) : NULL;
+    if (has_come && !response) client_fail(client, ERR_CORRUPT, KAFKA_NETWORK_EXCEPTION);
+    known->is_silent = !response;
+    if (!response)
+        client_complain(client, "%s:%u has not answered: %s: is it running, with this version of Skiff?", known->host, known->port,
+                        err_text(client_failure(client)));
+    return response;
+}
+
+void client_disconnect(struct client_node *node)
+{
+    if (node->channel) channel_close(node->channel);
+    node->channel = NULL;
+    node->has_versions = false;
+}
