@@ -1,4 +1,5 @@
-/* Tables for the docs, as Markdown, from the lists in the code; and the worker that a node starts for an HTTP request. */
+/* Tables for the docs, as Markdown, from the lists in the code; the names of the settings, for the image; and the worker that a node starts
+ * for an HTTP request. */
 #include "broker/cli/command/cli.h"
 #include "broker/cli/server_cluster.h"
 #include "broker/handlers/dispatch.h"
@@ -118,6 +119,8 @@ int command_internal(int argc, char **argv)
         print_api_table();
     else if (strcmp(what, "config-table") == 0)
         print_config_table();
+    else if (strcmp(what, "config-names") == 0)
+        for (size_t i = 0; i < CONFIG_COUNT; i++) (void)puts(config_table[i].name);
     else if (strcmp(what, "topic-table") == 0)
         print_resource_table(topic_config_table, TOPIC_CONFIG_COUNT);
     else if (strcmp(what, "group-table") == 0)

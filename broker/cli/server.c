@@ -32,6 +32,8 @@ static int run_server_command(const char *tree, bool is_temporary, int argc, cha
         {"--config", "FILE", "a server.properties with Kafka's names", .texts = &files},
         {"--override", "NAME=VALUE", "this setting, whatever the file says; may be given several times", .texts = &overrides},
         {"--check-config", "FILE", "say whether a node could start here with FILE; writes nothing, opens no port", .texts = &files},
+        {"--strict", NULL, "with --check-config: fail if a setting does not exist", .flag = &server.is_strict,
+         .only_with = "--check-config"},
         {"--port", "PORT", "of a node without a config; 0: a free port, and data that is removed on exit", .text = &server.port},
         {"--nodes", "N", "a cluster with registry and console, from --port (9092) on; its data is removed on exit", .integer = &node_count,
          .min = 1, .max = VOTERS_MAX},

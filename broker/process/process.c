@@ -752,6 +752,8 @@ static int only_check_config(struct process *process)
 {
     if (!config_check(&process->config, &process->logger)) return 1;
     release_lines(process, LOG_WARN);
+    if (process->options.is_strict && process->config.has_unknown_name)
+        return !refuse_start("%s has settings that do not exist: correct or remove those above", process->options.file);
     (void)printf("%s is good: node %d, %s, data in %.*s\n", process->options.file, config_node_id(&process->config),
                  config_text(&process->config, CONFIG_PROCESS_ROLES), SLICE_ARG(config_log_dirs(&process->config)));
     for (const struct config_finding *each = process->config.findings; each; each = each->next)

@@ -10,7 +10,7 @@ struct server_options {
     const char *port; /* NULL: no --port */
     const char **overrides; /* NAME=VALUE */
     size_t override_count;
-    bool is_check, prints_bootstrap, exits_with_parent;
+    bool is_check, is_strict, prints_bootstrap, exits_with_parent;
     bool allows_faults, prints_json;
     bool has_implicit_console; /* set by server_options_read(): admin.http.listener is a default */
     bool is_temporary;       /* a node of --nodes, whose data goes with its supervisor */

@@ -124,6 +124,7 @@ static void note_unknown(struct config *config, const char *where, struct slice 
 {
     if (note_family(config, where, key)) return;
     const struct setting *nearest = setting_nearest(config_table, CONFIG_COUNT, key);
+    config->has_unknown_name = true;
     if (nearest)
         warn_config(config, "%s: there is no setting %.*s; did you mean %s?", where, SLICE_ARG(key), nearest->name);
     else

@@ -48,6 +48,7 @@ struct config {
     void (*on_warning)(void *user, const char *line);
     void *user;
     char error[CONFIG_LINE_MAX]; /* why the last call failed */
+    bool has_unknown_name;
     bool has_zookeeper;          /* a setting of ZooKeeper other than zookeeper.connect is there */
     bool is_legacy;              /* zookeeper.connect alone says which cluster this node belongs to; set by config_finish() */
     /* The memory that the system allows this process; 0: no limit. To be set before config_finish(), since a default depends on it. */

@@ -18,12 +18,12 @@ unpack() { # FOLDER CONFIG-MAP HELM-ARGUMENT...
   mkdir -p "$1/chart" && ln -sfn ../node/chart "$1/installed"
   data=$(render_json --set replicas=1 "${@:3}" | jq --arg name "ConfigMap/$2" '.[$name].data' |
     sed -E "s#/(etc|run)/skiff|/var/lib/kafka/data#$work/$1#g")
+  [[ $data == '{'* ]] || return 1
   for file in $(jq -r 'keys[]' <<<"$data"); do jq -r --arg file "$file" '.[$file]' <<<"$data" >"$1/chart/$file"; done
 }
 
-hook() { # NAME VALUES
-  unpack "$1" "kafka-skiff-$1" --set-json "$2" && SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh"
-}
+run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh"; } # NAME
+hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                 # NAME VALUES
 
 unpack node kafka-skiff
 POD_NAME=kafka-skiff-0 SKIFF_COMMAND_CONFIG=node/client.properties bash node/chart/node.sh >node.log 2>&1 &
@@ -45,3 +45,10 @@ check "a rollback passes" hook apply "$first"
 check "and restores the retention" shows 'PartitionCount: 4.*retention.ms=-1' tool topics --describe
 check "a quota is set" hook apply 'quotas=[{"clientId": "batch", "config": {"producer_byte_rate": 10485760}}]'
 check "and the cluster has it" shows 'producer_byte_rate: 10M' tool export --only quotas
+must "a user with a password" tool configs --alter --user=-ann --add-config 'SCRAM-SHA-256=[password=a]'
+must "has a quota, too" tool configs --alter --user=-ann --add-config producer_byte_rate=1000
+echo "remove_user -ann" >apply/chart/removals.sh # the chart takes users only together with SASL
+for run in first second; do
+  check "the $run run removes the user" run_hook apply
+  prints_nothing "who has no password then" tool user list --json
+done

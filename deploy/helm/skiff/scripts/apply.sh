@@ -7,11 +7,12 @@ await() { # WHAT COMMAND...: Helm's --timeout is the limit
   until "${@:2}"; do sleep 1; done
 }
 
-has_wanted_brokers() {
-  [[ $(skiff cluster list-endpoints | awk 'NR > 1 { print $1 }' | sort -n) == "$(seq 0 $((REPLICAS - 1)))" ]]
+has_wanted_brokers() { [[ $(skiff cluster list-endpoints --json | json_values id | sort -n) == "$(seq 0 $((REPLICAS - 1)))" ]]; }
+has_new_default() { [[ $(skiff node config 0 default.replication.factor --json | json_values value) == "$REPLICATION_FACTOR" ]]; }
+has_no_moves() {
+  local moves
+  moves=$(skiff reassign-partitions --list --json) && [[ -z $moves ]]
 }
-has_new_default() { [[ $(skiff configs --describe --broker 0 --all) == *" default.replication.factor=$REPLICATION_FACTOR "* ]]; }
-has_no_moves() { [[ $(skiff reassign-partitions --list) == 'No partition reassignments found.' ]]; }
 
 # A broker that is unregistered while drained may come back only with an empty volume. Kubernetes keeps the volume, and would give it to
 # the next pod with this index.
@@ -26,19 +27,14 @@ unregister() { # ID...
 
 # The controller does the same for internal topics by itself.
 replicate_topics() {
-  local described plan topics topic
-  described=$(skiff topics --describe --exclude-internal | awk '$2 != "_schemas"')
-  plan=$(awk -v factor="$REPLICATION_FACTOR" -v brokers="$REPLICAS" '$7 == "Replicas:" && split($8, ids, ",") < factor {
-    printf "%s{\"topic\":\"%s\",\"partition\":%d,\"replicas\":[", (count++ ? "," : ""), $2, $4
-    for (i = 0; i < factor; i++) printf "%s%d", (i ? "," : ""), (count + i) % brokers
-    print "]}"
-  }' <<<"$described")
-  [[ $plan ]] || return 0
-  # The balancer would skip these topics from now on, as if an operator had chosen their brokers.
-  topics=$(awk '$7 == "ReplicationFactor:" && !/balancer.enable=/ { print $2 }' <<<"$described")
-  for topic in $topics; do skiff configs --alter --topic="$topic" --add-config balancer.enable=true; done
-  echo "{\"partitions\":[$plan]}" >/run/skiff/plan.json
-  skiff reassign-partitions --execute --additional --reassignment-json-file /run/skiff/plan.json
+  local topics topic settings
+  topics=$(skiff topic list --json | topic_factors | awk -v factor="$REPLICATION_FACTOR" '$2 < factor && $1 != "_schemas" { print $1 }')
+  for topic in $topics; do
+    # The balancer would skip the topic from now on, as if an operator had chosen its brokers.
+    settings=$(skiff topic config --json -- "$topic" | json_values setting)
+    grep -qxF balancer.enable <<<"$settings" || skiff topic config -- "$topic" balancer.enable=true
+    skiff topic move --replication-factor "$REPLICATION_FACTOR" -- "$topic"
+  done
 }
 
 # The votes come last: as long as one is missing, the next run of this hook resumes here.
@@ -51,11 +47,9 @@ grow_from_one_node() {
 }
 
 remove_user() { # NAME
-  local described mechanism
-  described=$(skiff configs --describe --user="$1")
-  for mechanism in SCRAM-SHA-256 SCRAM-SHA-512; do
-    [[ $described != *$mechanism=iterations* ]] || skiff configs --alter --user="$1" --delete-config "$mechanism"
-  done
+  local described
+  described=$(skiff configs --describe --user="$1" --json)
+  [[ $described != *'"SCRAM-SHA-'???'":'* ]] || skiff user delete --yes -- "$1"
 }
 
 check_config
@@ -63,10 +57,10 @@ await "exactly the brokers 0 to $((REPLICAS - 1)) are up" has_wanted_brokers
 surplus=$(surplus_nodes)
 read -ra ids <<<"$surplus"
 unregister "${ids[@]}"
-voter_count=$(skiff quorum status | grep -cE '^ *[0-9]+ +(leader|voter) ')
+voter_count=$(voters | wc -l)
 ((voter_count >= VOTERS)) || grow_from_one_node
 # A config file's value counts only when the cluster forms.
-skiff configs --alter --broker-defaults --add-config "min.insync.replicas=$MIN_INSYNC_REPLICAS"
+skiff cluster config "min.insync.replicas=$MIN_INSYNC_REPLICAS"
 skiff apply /etc/skiff/chart/cluster.json
 # shellcheck source=/dev/null
 . /etc/skiff/chart/removals.sh

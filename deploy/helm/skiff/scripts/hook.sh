@@ -6,17 +6,29 @@
 
 # A node only warns of an unknown setting, and nobody reads the log of a hook that has passed.
 check_config() {
-  local report
+  local report strict=(--strict) status=0
   write_configs 0
-  report=$(skiff server --check-config /run/skiff/server.properties 2>&1) || fail "$report"
-  ! grep -o 'there is no setting [^;]*' <<<"$report" || fail "config takes the names of broker settings: correct or remove those above"
+  skiff server --check-config /run/skiff/server.properties --strict &>/dev/null || status=$?
+  ((status != 2)) || strict=() # an older image does not have the option
+  report=$(skiff server --check-config /run/skiff/server.properties "${strict[@]}" 2>&1) || fail "$report"
 }
 
-# Lines of "ID ROLES STATE QUORUM ...", also for nodes that are down.
-list_nodes() { skiff node list | grep -E '^ *[0-9]+ '; }
+# Prints each value of that member in the JSON on stdin, a line each, and the items of a list likewise. The image has no jq. It is only
+# for numbers, and for names that need no escapes.
+json_values() { # MEMBER
+  { grep -oE "\"$1\":(\[[^]]*\]|[^,}]*)" || true; } | cut -d: -f2- | tr -d '"[]' | tr , '\n'
+}
 
-# The ids of the nodes that have no pod in this release.
-surplus_nodes() { list_nodes | awk -v replicas="$REPLICAS" '$1 >= replicas { print $1 }' | xargs; }
+# Those of the ids on stdin that have no pod in this release.
+without_pod() { awk -v replicas="$REPLICAS" '$1 >= replicas' | xargs; }
+
+# Also nodes that are down.
+surplus_nodes() { skiff node list --json | json_values id | without_pod; }
+
+voters() { skiff quorum status --json | json_values voters; }
+
+# Turns the JSON of `skiff topic list` into lines of "TOPIC REPLICATION-FACTOR".
+topic_factors() { json_values '(topic|replication_factor)' | paste -d ' ' - -; }
 
 # All at once, so that no replica moves to a broker that is about to leave. A failure undoes all drains.
 drain() { # ID...

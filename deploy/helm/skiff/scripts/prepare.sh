@@ -13,10 +13,10 @@ check_transition() { # TLS|SASL SETTING
 }
 
 check_shrinking() {
-  local voters topics
-  voters=$(list_nodes | awk -v replicas="$REPLICAS" '$1 >= replicas && $4 != "-" { print $1 }' | xargs)
-  [[ -z $voters ]] || fail "replicas=$REPLICAS would remove the controllers $voters: keep at least 3 nodes"
-  topics=$(skiff topics --describe | awk -v replicas="$REPLICAS" '$7 == "ReplicationFactor:" && $8 > replicas { print $2, "has", $8 }')
+  local leaving topics
+  leaving=$(voters | without_pod)
+  [[ -z $leaving ]] || fail "replicas=$REPLICAS would remove the controllers $leaving: keep at least 3 nodes"
+  topics=$(skiff topic list --all --json | topic_factors | awk -v replicas="$REPLICAS" '$2 > replicas { print $1, "has", $2 }')
   [[ -z $topics ]] || fail "replicas=$REPLICAS is below a replication factor. Keep more nodes, or reassign these topics: $topics"
 }
 
@@ -26,7 +26,7 @@ check_transition TLS ssl.transition
 check_transition SASL sasl.transition
 
 if ! surplus=$(surplus_nodes); then
-  [[ $REPLICAS == 1 || $(list_nodes 2>&1) != *'Authentication failed'* ]] ||
+  [[ $REPLICAS == 1 || $(skiff node list --json 2>&1 | json_values error) != SASL_AUTHENTICATION_FAILED ]] ||
     fail "a restarted node could not log in at the others: restore the old password, and see the chart's README.md on replacing it"
   ((REPLICAS >= $(<"$installed/replicas"))) || fail "the cluster does not respond, so it cannot shrink: repair it first"
   echo "The cluster does not respond. The upgrade goes on, because it may be the repair."

@@ -99,7 +99,7 @@ restore_listener_names() {
 # A node with data goes on, because earlier releases have started it with these variables.
 check_variables() {
   local known name setting unknown=()
-  known=$(skiff internal config-table | cut -d'|' -f2)
+  known=" $(skiff internal config-names | xargs) "
   for name in "${!variable_of[@]}"; do
     setting=$name
     if [[ $name =~ ^listener\.name\.[^.]+\.((plain|scram-sha-...|gssapi|oauthbearer)\.)?(.*) ]]; then setting=${BASH_REMATCH[3]}; fi
