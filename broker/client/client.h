@@ -59,6 +59,11 @@ bool client_may_try_again(struct client *client, int64_t began_us);
 /* `begin` is called before each wait for a node, and `end` afterwards, with what `begin` has returned. */
 void client_watch_waits(struct client *client, void *(*begin)(int32_t node, const char *api), void (*end)(void *wait));
 
+/* Makes all clients of this process call `watch` before each request that changes something in their cluster. */
+void client_watch_changes(void (*watch)(struct client *client));
+/* For a change that goes to this client's cluster in another way, such as through librdkafka. */
+void client_announce_change(struct client *client);
+
 /* ---- failures ---- */
 
 /* The Kafka error of the last request. */

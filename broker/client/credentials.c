@@ -2,6 +2,7 @@
 
 #include "broker/client/bearer_token.h"
 #include "broker/client/secret_sources.h"
+#include "common/array.h"
 #include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
 #include "common/config/properties.h"
@@ -28,11 +29,61 @@ struct client_settings {
     struct identity *identity;
 };
 
+/* Files of kcat, and of the clients for Python, Go and .NET, have librdkafka's names. */
+static const struct {
+    enum config_key key;
+    const char *name;
+} LIBRDKAFKA_NAMES[] = {{CONFIG_SSL_TRUSTSTORE_LOCATION, "ssl.ca.location"},
+                        {CONFIG_SSL_TRUSTSTORE_CERTIFICATES, "ssl.ca.pem"},
+                        {CONFIG_SSL_KEYSTORE_CERTIFICATE_CHAIN, "ssl.certificate.pem"},
+                        {CONFIG_SSL_KEYSTORE_KEY, "ssl.key.pem"},
+                        {CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID, "sasl.oauthbearer.client.id"},
+                        {CONFIG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET, "sasl.oauthbearer.client.secret"}};
+
+static const char *find_client_text(const struct client_settings *settings, const char *name)
+{
+    const char *value = settings->find(settings->user, name);
+    return value ? arena_text(settings->identity->texts, str_trim(slice_str(value))) : NULL;
+}
+
 static const char *find_client_setting(const void *user, enum config_key key)
 {
-    const struct client_settings *settings = user;
-    const char *value = settings->find(settings->user, config_table[key].name);
-    return value ? arena_text(settings->identity->texts, str_trim(slice_str(value))) : config_table[key].default_text;
+    const char *value = find_client_text(user, config_table[key].name);
+    for (size_t i = 0; i < ARRAY_COUNT(LIBRDKAFKA_NAMES) && !value; i++)
+        if (LIBRDKAFKA_NAMES[i].key == key) value = find_client_text(user, LIBRDKAFKA_NAMES[i].name);
+    return value ? value : config_table[key].default_text;
+}
+
+/* In a file with both kinds of names, Java's win. */
+static const char *take_client_tls(const struct client_settings *settings, struct tls_options *tls)
+{
+    static const struct {
+        enum tls_text text;
+        const char *name;
+    } FILES[] = {{TLS_KEYSTORE_CERTIFICATE_CHAIN, "ssl.certificate.location"}, {TLS_KEYSTORE_KEY, "ssl.key.location"}};
+    const char *identification = find_client_text(settings, "ssl.endpoint.identification.algorithm");
+    tls_options_fill(tls, find_client_setting, settings);
+    if (identification && strcmp(identification, "none") == 0) tls->checks_host = false;
+    if (slice_equal_str(slice_str(tls->texts[TLS_TRUSTSTORE_LOCATION]), "probe")) tls->texts[TLS_TRUSTSTORE_LOCATION] = NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(FILES) && !tls->texts[TLS_KEYSTORE_LOCATION]; i++) {
+        const char *path = find_client_text(settings, FILES[i].name);
+        struct slice text;
+        if (!path || tls->texts[FILES[i].text]) continue;
+        const char *wrong = system_reader.read(path, settings->identity->texts, &text);
+        if (wrong) return ARENA_TEXT(settings->identity->texts, "%s=%s: %s", FILES[i].name, path, wrong);
+        tls->texts[FILES[i].text] = arena_text(settings->identity->texts, text);
+    }
+    return NULL;
+}
+
+/* librdkafka's names for what Java has in a JAAS entry. */
+static const char *take_client_password(const struct client_settings *settings, enum sasl_mechanism mechanism, const char *user)
+{
+    const char *password = find_client_text(settings, "sasl.password");
+    if (mechanism >= SASL_OAUTHBEARER) return "sasl.username needs sasl.mechanism=PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
+    if (!*user || !password || !*password) return "sasl.username and sasl.password must both have a value";
+    settings->identity->now.login = (struct sasl_login){.mechanism = mechanism, .user = user, .password = password};
+    return crypto_load() ? NULL : CRYPTO_MISSING;
 }
 
 static const char *read_client_jaas_file(struct identity *identity, enum sasl_mechanism mechanism, struct jaas_entry **entry)
@@ -95,11 +146,14 @@ static const char *take_client_login(const struct client_settings *settings)
 {
     struct identity *identity = settings->identity;
     const char *name = settings->find(settings->user, "sasl.mechanism"), *text = find_client_setting(settings, CONFIG_SASL_JAAS_CONFIG);
+    const char *user = text ? NULL : find_client_text(settings, "sasl.username");
+    if (!name) name = settings->find(settings->user, "sasl.mechanisms");
     enum sasl_mechanism mechanism = name ? sasl_mechanism_find(str_trim(slice_str(name))) : SASL_GSSAPI;
     struct jaas_entry *entries = NULL;
     struct dialer dialer = {0};
     if (mechanism == SASL_MECHANISM_COUNT)
         return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI: this tool has no other";
+    if (user && (!name || mechanism < SASL_OAUTHBEARER)) return take_client_password(settings, mechanism, user);
     const char *wrong = text ? jaas_parse(slice_str(text), identity->texts, &entries) : NULL;
     if (wrong) return (const char *)arena_printf(identity->texts, "sasl.jaas.config: %s", wrong).p;
     if (!text) wrong = read_client_jaas_file(identity, mechanism, &entries);
@@ -121,8 +175,8 @@ static const char *take_client_settings(const struct client_settings *settings, 
     if (protocol == PROTOCOL_COUNT) return "security.protocol takes PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
     if (protocol == PROTOCOL_PLAINTEXT) return NULL;
     *now = (struct credentials){.protocol = protocol_name(protocol), .has_tls = protocol_has_tls(protocol), .tls.name = owner};
-    tls_options_fill(&now->tls, find_client_setting, settings);
-    return protocol_has_sasl(protocol) ? take_client_login(settings) : NULL;
+    const char *wrong = now->has_tls ? take_client_tls(settings, &now->tls) : NULL;
+    return !wrong && protocol_has_sasl(protocol) ? take_client_login(settings) : wrong;
 }
 
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user)

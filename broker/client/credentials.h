@@ -1,5 +1,5 @@
-/* How a tool proves who it is, from the settings of a Java client. A process has one identity: it is set on the main thread before the
- * first client is made, and all clients use it. */
+/* How a tool proves who it is, from the settings of a Java client or of librdkafka. A process has one identity: it is set on the main
+ * thread before the first client is made, and all clients use it. */
 #ifndef SKIFF_BROKER_CLIENT_CREDENTIALS_H
 #define SKIFF_BROKER_CLIENT_CREDENTIALS_H
 

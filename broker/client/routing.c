@@ -59,10 +59,25 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
 }
 /* NOLINTEND(misc-no-recursion) */
 
+/* ---- changes ---- */
+
+static void (*change_watcher)(struct client *client);
+
+void client_watch_changes(void (*watch)(struct client *client)) { change_watcher = watch; }
+
+void client_announce_change(struct client *client)
+{
+    if (change_watcher && !client->via) change_watcher(client);
+}
+
 void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request)
 {
+    client_announce_change(client);
     client->has_changed = true;
-    return client_ask(client, node, kind, request);
+    void *response = client_ask(client, node, kind, request);
+    if (client_failure(client) == ERR_TIMEOUT || client_failure(client) == ERR_RESET)
+        client_complain(client, "%s (the change may have been made)", client_reason(client));
+    return response;
 }
 
 /* ---- coordinators ---- */
@@ -115,6 +130,12 @@ static int16_t group_error_in_response(int16_t api_key, const void *response)
     }
 }
 
+static bool is_group_change(int16_t api_key)
+{
+    return api_key == API_OFFSET_COMMIT || api_key == API_OFFSET_DELETE || api_key == API_DELETE_GROUPS ||
+           api_key == API_ALTER_SHARE_GROUP_OFFSETS || api_key == API_DELETE_SHARE_GROUP_OFFSETS;
+}
+
 /* Sets *response if one comes. */
 static int16_t try_coordinator(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request,
                                void **response)
@@ -134,6 +155,7 @@ void *client_ask_group(struct client *client, int32_t node, struct slice group, 
     int64_t began_us = client_now_us(client);
     bool retries = node == CLIENT_COORDINATOR && !client->tries_once;
     void *response = NULL;
+    if (is_group_change(kind.api_key)) client_announce_change(client);
     /* The broker that has named the coordinator may have old metadata. */
     while (client_is_coordinator_moving(try_coordinator(client, node, group, kind, request, &response)) && retries &&
            client_may_try_again(client, began_us))

@@ -27,7 +27,7 @@ static bool parse_offset_time(struct tool *tool, int64_t *timestamp)
         if (!text || strcmp(text, names.at[i]) == 0) return true;
     }
     if (str_parse_i64(slice_str(text), timestamp) && *timestamp >= -(int64_t)names.count) return true;
-    if (!tool->command.kafka_name && units_parse_time(slice_str(text), (int64_t)time(NULL) * 1000, timestamp)) return true;
+    if (!tool->command.kafka_name && cli_parse_time(&tool->command, text, timestamp)) return true;
     return TOOL_MISUSED(tool, "--time takes milliseconds since 1970 or one of " TIME_NAMES ", not '%s'", text);
 }
 

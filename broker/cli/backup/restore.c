@@ -1,6 +1,7 @@
 /* A restore, from a backup (archive.h) or an object store (bucket.h). It first checks that source and the cluster, and changes nothing
  * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
 #include "broker/cli/backup/backup_internal.h"
+#include "broker/cli/command/units.h"
 #include "common/array.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
@@ -61,10 +62,7 @@ static const Skiff__Backup *open_backup(struct job *job)
 {
     Skiff__Backup *backup = job->options->store_url ? bucket_read_catalog(job) : archive_read_manifest(job);
     if (!backup || (!job->store && !manifest_choose(job, backup, "the backup"))) return NULL;
-    time_t began = (time_t)(backup->began_ms / 1000);
-    struct tm parts;
-    char when[64] = "an unknown time";
-    if (gmtime_r(&began, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &parts);
+    const char *when = units_time_text(&job->arena, backup->began_ms);
     if (job->options->is_json)
         put_backup_origin(backup);
     else if (!job->store)

@@ -9,6 +9,7 @@
 #include "common/str.h"
 #include "gen/kmsg.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #define TIMEOUT_MS               30000
@@ -16,6 +17,7 @@
 #define FIRST_ROUND_MS           2000  /* for each address, so that a silent host does not hide those behind it */
 #define BROKER_PORT              9092
 #define ZOOKEEPER_PORT           2181
+#define MISSPELLING_MAX          2 /* letters */
 #define ADDRESSES_MAX            256
 
 #define TEXT(client, ...) ((const char *)arena_printf(client_arena(client), __VA_ARGS__).p)
@@ -119,7 +121,56 @@ static const char *translate_zookeeper(const struct cli_command *command, struct
     return brokers;
 }
 
+/* ---- naming the cluster ---- */
+
+/* The command whose next change must name its cluster. NULL: it has done so, or its command line does. */
+static const struct cli_command *unnamed;
+
+const char *bootstrap_name_cluster(const struct cli_command *command, struct client *client)
+{
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(client, &count), *seed = count ? &nodes[client_seed_index(client)] : NULL;
+    unnamed = NULL;
+    return TEXT(client, "%.*s%s%s", SLICE_ARG(client_cluster_id(client)), seed ? TEXT(client, " at %s:%u", seed->host, seed->port) : "",
+                *command->profile ? TEXT(client, " (profile %s)", command->profile) : "");
+}
+
+static void note_changed_cluster(struct client *client)
+{
+    const struct cli_command *command = unnamed;
+    if (command) cli_note(command, "changing cluster %s", bootstrap_name_cluster(command, client));
+}
+
 /* ---- connecting ---- */
+
+/* Such as bootstrap.server, BOOTSTRAP_SERVERS or spring.kafka.bootstrap-servers. */
+static bool resembles_address_key(struct arena *arena, struct slice key)
+{
+    char *letters = arena_alloc(arena, key.n + 1), *end = letters;
+    for (size_t i = 0; i < key.n; i++)
+        if (isalpha(key.p[i])) *end++ = (char)tolower(key.p[i]);
+    return str_ends_with(letters, "bootstrapservers") || str_ends_with(letters, "bootstrapserver") ||
+           str_ends_with(letters, "brokerlist") || str_list_has(SLICE_LITERAL("bootstrap,brokers,servers"), slice_str(letters)) ||
+           str_distance(slice_str(letters), SLICE_LITERAL("bootstrapservers")) <= MISSPELLING_MAX;
+}
+
+/* Whoever has written an address does not mean the default one. Returns NULL after it has printed why. */
+static const char *default_address(const struct cli_command *command, const struct bootstrap *bootstrap, struct arena *arena)
+{
+    const char *path = bootstrap->config_path ? bootstrap->config_path : "the client's settings";
+    for (size_t i = 0; i < bootstrap->config.count; i++) {
+        const struct property *line = &bootstrap->config.at[i];
+        if (slice_equal_str(line->key, "bootstrap.controllers")) {
+            cli_note(command, "%s names only controllers: add bootstrap.servers, or give the address as an option", path);
+            return NULL;
+        }
+        if (!resembles_address_key(arena, line->key) || slice_equal_str(str_trim(line->value), CLI_DEFAULT_BOOTSTRAP)) continue;
+        cli_note(command, "%s: there is no setting %.*s, and so no address: write bootstrap.servers; nothing was sent", path,
+                 SLICE_ARG(line->key));
+        return NULL;
+    }
+    return CLI_DEFAULT_BOOTSTRAP;
+}
 
 static const char *choose_addresses(const struct cli_command *command, struct bootstrap *bootstrap, struct client *client)
 {
@@ -128,13 +179,13 @@ static const char *choose_addresses(const struct cli_command *command, struct bo
     if (bootstrap->broker_list) cli_note(command, "--broker-list is outdated: write --bootstrap-server %s", given);
     if (bootstrap->zookeeper && !given) return translate_zookeeper(command, client, bootstrap->zookeeper);
     if (bootstrap->zookeeper) cli_note(command, "--zookeeper is outdated, there is no ZooKeeper: leave it out");
+    if (!bootstrap->addresses) unnamed = given || cli_count(command, "--profile") ? NULL : command;
+    client_watch_changes(note_changed_cluster);
     if (!given) given = property_list_find(&bootstrap->config, client_arena(client), "bootstrap.servers");
     if (!given) given = property_list_find(&bootstrap->config, client_arena(client), "metadata.broker.list");
     if (given) return normalize_addresses(command, client, given);
     bootstrap->start_wait_ms = BOOTSTRAP_NO_WAIT; /* no script for Kafka leaves the address out */
-    if (!property_list_find(&bootstrap->config, client_arena(client), "bootstrap.controllers")) return CLI_DEFAULT_BOOTSTRAP;
-    cli_note(command, "%s names only controllers: add bootstrap.servers, or give the address as an option", bootstrap->config_path);
-    return NULL;
+    return default_address(command, bootstrap, client_arena(client));
 }
 
 static bool reach_cluster(const struct bootstrap *bootstrap, struct client *client)

@@ -39,6 +39,9 @@ struct bootstrap {
 /* Returns a client that knows at least one node, or NULL after it has printed why; the exit status is then CLI_FAILED. Where nothing
  * listens it says so at once, names the brokers of this host, and waits. An outdated option costs one line on stderr. */
 struct client *bootstrap_connect(const struct cli_command *command, struct bootstrap *bootstrap);
+/* "ID at HOST:PORT (profile NAME)", in the client's arena. Unless the command line has the address or the profile, the command's first
+ * change prints this on stderr. It does not if the caller has asked for it here. */
+const char *bootstrap_name_cluster(const struct cli_command *command, struct client *client);
 /* For a command that makes its own clients. Sets the credentials, and turns *servers from the option's value, or NULL, into the addresses
  * that bootstrap_connect() would use. They are valid until the next call. False: it has printed why. */
 NODISCARD bool bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);

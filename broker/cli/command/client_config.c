@@ -2,7 +2,6 @@
 
 #include "broker/client/credentials.h"
 #include "broker/client/secret_sources.h"
-#include "common/array.h"
 
 #include <stdlib.h>
 
@@ -23,19 +22,6 @@ const char *client_config_path(const char *given)
     return given || (path && *path) ? path : NULL;
 }
 
-/* A file that was written for kcat would otherwise fail in the TLS handshake, with no hint at the cause. */
-static void note_librdkafka_settings(const struct cli_command *command, const char *path, const struct client_file *file)
-{
-    static const struct {
-        const char *librdkafka, *java;
-    } names[] = {{"ssl.ca.location", "ssl.truststore.location"},
-                 {"ssl.certificate.location", "ssl.keystore.location"},
-                 {"ssl.key.location", "ssl.keystore.location"}};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (find_in_client_file(file, names[i].librdkafka) && !find_in_client_file(file, names[i].java))
-            cli_note(command, "%s: %s is ignored: it is a setting of librdkafka; use %s", path, names[i].librdkafka, names[i].java);
-}
-
 bool client_config_read(const struct cli_command *command, const char *path, struct arena *arena, struct property_list *list)
 {
     if (!text_file_read_properties(command, path, arena, list)) return false;
@@ -46,7 +32,6 @@ bool client_config_read(const struct cli_command *command, const char *path, str
         cli_note(command, "%s:%d: %s; nothing was sent", path, list->at[i].line, unfilled);
         return false;
     }
-    note_librdkafka_settings(command, path, providers.user);
     const char *wrong = credentials_set(providers.find, providers.user);
     if (wrong) cli_note(command, "%s: %s; nothing was sent", path, wrong);
     return !wrong;

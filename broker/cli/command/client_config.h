@@ -1,4 +1,4 @@
-/* The file of --command-config: the settings of a Java client. */
+/* The file of --command-config: the settings of a Java client, with librdkafka's names for a login. */
 #ifndef SKIFF_BROKER_CLI_COMMAND_CLIENT_CONFIG_H
 #define SKIFF_BROKER_CLI_COMMAND_CLIENT_CONFIG_H
 

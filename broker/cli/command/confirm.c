@@ -1,5 +1,6 @@
 #include "broker/cli/command/confirm.h"
 
+#include "broker/cli/command/bootstrap.h"
 #include "common/mem.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
@@ -8,16 +9,6 @@
 #include <unistd.h>
 
 bool confirm_has_terminal(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
-
-static void print_confirmed_cluster(const struct cli_command *command, struct client *client)
-{
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
-    terminal_printf(stderr, "Cluster %.*s", SLICE_ARG(client_cluster_id(client)));
-    if (count) terminal_printf(stderr, " at %s:%u", nodes[client_seed_index(client)].host, nodes[client_seed_index(client)].port);
-    if (*command->profile) terminal_printf(stderr, " (profile %s)", command->profile);
-    (void)fputs(":\n", stderr);
-}
 
 static bool is_answer_yes(void)
 {
@@ -36,7 +27,7 @@ static bool ask_for_confirmation(const struct cli_command *command, struct clien
 {
     char *what = terminal_vformat(format, arguments);
     (void)fflush(stdout);
-    if (client) print_confirmed_cluster(command, client);
+    if (client) terminal_printf(stderr, "Cluster %s:\n", bootstrap_name_cluster(command, client));
     (void)fprintf(stderr, "This will %s.\n", what);
     mem_free(what);
     if (confirm_has_terminal() && is_answer_yes()) return true;

@@ -188,6 +188,18 @@ static int64_t wall_clock_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+bool cli_parse_time(const struct cli_command *command, const char *text, int64_t *ms)
+{
+    struct arena arena;
+    int64_t now_ms = wall_clock_ms();
+    if (!units_parse_time(slice_str(text), now_ms, ms)) return false;
+    arena_init(&arena, SIZE_MAX);
+    const char *note = units_future_note(&arena, *ms, now_ms);
+    if (note) cli_note(command, "%s", note);
+    arena_deinit(&arena);
+    return true;
+}
+
 static int store_option_value(const struct cli_command *command, const struct cli_option *option, const char *value)
 {
     int64_t *number = option->number;
@@ -204,7 +216,7 @@ static int store_option_value(const struct cli_command *command, const struct cl
         return cli_misused(command, "%s takes a positive number of bytes such as 500000, 64KB, 50MB or 1GB, not '%s'", option->name, value);
     if (option->duration_ms && !units_parse_duration(slice_str(value), option->duration_ms))
         return cli_misused(command, "%s takes " UNITS_DURATION_HINT ", not '%s'", option->name, value);
-    if (option->time_ms && !units_parse_time(slice_str(value), wall_clock_ms(), option->time_ms))
+    if (option->time_ms && !cli_parse_time(command, value, option->time_ms))
         return cli_misused(command, "%s takes " UNITS_TIME_HINT ", not '%s'", option->name, value);
     return CLI_OK;
 }

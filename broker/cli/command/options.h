@@ -99,6 +99,8 @@ struct cli_command cli_command_of_verb(const struct cli_verb *verbs, size_t coun
 NODISCARD bool cli_parse(struct cli_command *command, int argc, char **argv, int *status);
 /* Whether that option ("--list") or verb was given. The verb may be the last word of the command's name. */
 bool cli_has(const struct cli_command *command, const char *name);
+/* Reads a time as units_parse_time() does, and points out one in the future. */
+NODISCARD bool cli_parse_time(const struct cli_command *command, const char *text, int64_t *ms);
 /* How many of "--list --describe" were given. */
 size_t cli_count(const struct cli_command *command, const char *names);
 /* The option's last value; "" if it was given without one, NULL if it was not given. */

@@ -12,6 +12,7 @@
 
 #define FRACTION_DIGITS_MAX 6
 #define TIME_BYTES_MAX      64
+#define CLOCK_TOLERANCE_MS  5000
 #define SHOWN_SECONDS_MAX   INT64_C(253402300799) /* the end of the year 9999 */
 
 struct unit {
@@ -51,7 +52,11 @@ static bool take_quantity(struct slice *rest, struct quantity *quantity)
         if (digits.n > FRACTION_DIGITS_MAX || !str_parse_i64(digits, &quantity->fraction)) return false;
         for (size_t i = 0; i < digits.n; i++) quantity->divisor *= 10;
     }
+    /* The console and the tables put a blank before the unit, which may be one that does not break. */
+    size_t blank = str_begins_with(*rest, "\xc2\xa0") ? 2 : str_begins_with(*rest, " ");
+    if (blank < rest->n) *rest = slice_make(rest->p + blank, rest->n - blank);
     quantity->unit = take_leading(rest, isalpha);
+    if (slice_equal_str(quantity->unit, "min") || slice_equal_str(quantity->unit, "days")) quantity->unit.n = 1;
     return true;
 }
 
@@ -111,7 +116,8 @@ static bool parse_calendar_time(const char *text, int64_t *ms)
     const char *colon = memchr(clock, ':', (size_t)clock_size), *fraction = clock + clock_size + (clock[clock_size] == '.');
     const char *missing = !clock_size ? "0:0:0" : colon && !memchr(colon + 1, ':', (size_t)(clock + clock_size - colon - 1)) ? ":0" : "";
     int digits = (int)strspn(fraction, "0123456789"), kept = min_i32(digits, 3);
-    const char *zone = fraction + digits;
+    const char *zone = fraction + digits + (fraction[digits] == ' ');
+    if (strcmp(zone, "UTC") == 0) zone = "Z";
     if (strspn(text, "0123456789") != 4 || (*zone == 'Z' && zone[1]) || (*zone != 'Z' && zone[strspn(zone, "0123456789+-:")])) return false;
     (void)snprintf(whole, sizeof whole, "%.*sT%.*s%s.%.*s%s%s", date_size, text, clock_size, clock, missing, kept, fraction, &"000"[kept],
                    zone);
@@ -125,10 +131,18 @@ bool units_parse_time(struct slice text, int64_t now_ms, int64_t *ms)
     if (text.n == 0 || text.n >= sizeof copy) return false;
     (void)snprintf(copy, sizeof copy, "%.*s", SLICE_ARG(text));
     if (*copy == '@') return str_parse_i64(slice_str(copy + 1), ms) && *ms >= 0;
+    if (str_parse_i64(text, ms) && *ms >= UNITS_BARE_TIME_MIN) return true;
     if (strcmp(copy, "now") != 0 && (strcmp(copy, "0") == 0 || !units_parse_duration(slice_str(copy + (*copy == '-')), &ago_ms)))
         return parse_calendar_time(copy, ms);
     *ms = max_i64(now_ms - ago_ms, 0);
     return true;
+}
+
+const char *units_future_note(struct arena *arena, int64_t ms, int64_t now_ms)
+{
+    if (ms - now_ms <= CLOCK_TOLERANCE_MS) return NULL;
+    return UNITS_TEXT(arena, "%s lies %s in the future; a time without a zone is taken as UTC", units_time_text(arena, ms),
+                      units_duration_text(arena, ms - now_ms));
 }
 
 /* ---- settings ---- */

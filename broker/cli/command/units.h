@@ -12,8 +12,12 @@
 NODISCARD bool units_parse_duration(struct slice text, int64_t *ms);
 /* A number that is not negative, and optionally B, K, M, G or T. K, KB and KiB all mean 1024, as in Kafka's documentation. */
 NODISCARD bool units_parse_bytes(struct slice text, int64_t *bytes);
-/* A date with an optional time and zone (UTC without one), "now", "@" and milliseconds since 1970, or a duration before now. */
+/* A date with an optional time and zone (UTC without one), "now", milliseconds since 1970, or a duration before now. Milliseconds below
+ * UNITS_BARE_TIME_MIN need "@" before them, since such a number is more likely seconds, or a duration without its unit. */
+#define UNITS_BARE_TIME_MIN INT64_C(1000000000000) /* September 2001 */
 NODISCARD bool units_parse_time(struct slice text, int64_t now_ms, int64_t *ms);
+/* What to tell a user who has given that time. NULL: it is not in the future. */
+const char *units_future_note(struct arena *arena, int64_t ms, int64_t now_ms);
 
 /* The value that a broker takes for a setting or a quota: "604800000" for retention.ms and "7d". The key's name decides on the unit. Any
  * other value is returned as it is, for the broker to judge. */

@@ -29,6 +29,7 @@ struct group_options {
     struct group_scope *topics;
     size_t topic_count;
     int64_t number; /* of the reset: an offset, a number of records, a time or a duration in ms */
+    bool is_offset_or_time;                      /* a number that no log has reached may be milliseconds since 1970 */
     bool takes_share_groups, is_new_share_group; /* for `skiff group reset` */
 };
 

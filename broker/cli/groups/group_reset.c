@@ -3,6 +3,7 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/text_file.h"
+#include "broker/cli/command/units.h"
 #include "broker/cli/groups/group_commands.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
@@ -159,6 +160,8 @@ static bool aim_at(struct reset *reset, int64_t timestamp)
 /* Times below 0 become 0, because ListOffsets gives them another meaning. If no record is that new, the target is the end of the log. */
 static bool aim_at_time(struct reset *reset, int64_t time_ms)
 {
+    const char *note = units_future_note(reset->rows.arena, time_ms, env_wall_ms(client_env(reset->client)));
+    if (note) cli_note(&reset->options->command, "%s", note);
     if (!aim_at(reset, max_i64(time_ms, 0)) || !ask_offsets(reset, OFFSETS_LATEST)) return false;
     for (size_t i = 0; i < reset->rows.count; i++)
         if (reset->rows.at[i].target == ROW_UNKNOWN) reset->rows.at[i].target = reset->rows.at[i].found;
@@ -216,6 +219,14 @@ static bool clamp(struct reset *reset)
     return true;
 }
 
+/* Whether an offset could be as large as a time in milliseconds, which is how JSON has it. The rows have the ends of their logs. */
+static bool has_long_log(const struct reset *reset)
+{
+    for (size_t i = 0; i < reset->rows.count; i++)
+        if (reset->rows.at[i].found >= UNITS_BARE_TIME_MIN) return true;
+    return false;
+}
+
 static bool aim(struct reset *reset)
 {
     const struct group_options *options = reset->options;
@@ -228,6 +239,10 @@ static bool aim(struct reset *reset)
     if (how == GROUP_OPTION_BY_DURATION) {
         int64_t then_ms = 0;
         return aim_at_time(reset, __builtin_sub_overflow(now_ms, options->number, &then_ms) ? INT64_MAX : then_ms);
+    }
+    if (how == GROUP_OPTION_TO_OFFSET && options->is_offset_or_time && options->number >= UNITS_BARE_TIME_MIN) {
+        if (!ask_offsets(reset, OFFSETS_LATEST)) return false;
+        if (!has_long_log(reset)) return aim_at_time(reset, options->number);
     }
     if (how == GROUP_OPTION_TO_OFFSET)
         for (size_t i = 0; i < reset->rows.count; i++) reset->rows.at[i].target = options->number;

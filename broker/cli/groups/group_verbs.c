@@ -53,6 +53,7 @@ static bool parse_reset_target(struct tool *tool, const char *text, struct group
         if (strcmp(text, WORDS[i].word) == 0) return true;
     }
     to->reset = GROUP_OPTION_TO_OFFSET;
+    to->is_offset_or_time = true;
     if (str_parse_i64(slice_str(text), &to->number) && to->number >= 0) return true;
     to->reset = GROUP_OPTION_TO_DATETIME;
     return units_parse_time(slice_str(text), (int64_t)time(NULL) * 1000, &to->number) ||

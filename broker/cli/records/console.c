@@ -4,6 +4,7 @@
 #include "broker/cli/records/java_settings.h"
 #include "broker/client/credentials.h"
 #include "broker/client/secret_sources.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/prng.h"
 
@@ -78,6 +79,17 @@ static const char *fill_console_settings(struct console *console)
     return NULL;
 }
 
+/* The address may be among them. */
+static void show_settings_to_bootstrap(struct console *console)
+{
+    struct property_list *list = &console->bootstrap.config;
+    size_t capacity = 0;
+    for (const struct pair *pair = console->settings.first; pair; pair = pair->next) {
+        ARRAY_GROW_IN(&console->arena, list->at, list->count, capacity, 16);
+        list->at[list->count++] = (struct property){.key = slice_str(pair->key), .value = slice_str(pair->value)};
+    }
+}
+
 bool console_load_settings(struct console *console)
 {
     const struct cli_command *command = console->command;
@@ -89,6 +101,7 @@ bool console_load_settings(struct console *console)
     for (size_t i = 0; i < command->option_count; i++)
         if (command->values[i]) act_on_option(console, &command->options[i], command->values[i]);
     const char *wrong = fill_console_settings(console);
+    show_settings_to_bootstrap(console);
     if (!wrong) wrong = credentials_set(find_console_setting, &console->settings);
     if (wrong) cli_note(command, "%s; nothing was sent", wrong);
     return !wrong;
@@ -120,7 +133,7 @@ static const char *serving_addresses(struct console *console, const struct clien
     return list;
 }
 
-bool console_connect(struct console *console)
+bool console_connect(struct console *console, bool is_producer)
 {
     struct bootstrap *bootstrap = &console->bootstrap;
     struct pairs *settings = &console->settings;
@@ -130,14 +143,13 @@ bool console_connect(struct console *console)
                  missing);
         return false;
     }
-    if (!bootstrap->servers && !bootstrap->broker_list && !bootstrap->zookeeper)
-        bootstrap->servers = pairs_get(settings, "bootstrap.servers", pairs_get(settings, "metadata.broker.list", NULL));
     int64_t wait_ms = pairs_number(settings, "max.block.ms", pairs_number(settings, "default.api.timeout.ms", 0));
     if (wait_ms > 0) bootstrap->start_wait_ms = min_i64(wait_ms, INT32_MAX);
     struct client *client = bootstrap_connect(console->command, bootstrap);
     if (!client) return false;
     bootstrap->addresses = CONSOLE_TEXT(console, "%s", bootstrap->addresses);
     pairs_set(settings, "bootstrap.servers", serving_addresses(console, client));
+    if (is_producer) client_announce_change(client);
     client_destroy(client);
     pairs_default(settings, "socket.nagle.disable", "true");
     pairs_default(settings, "reconnect.backoff.ms", "50");

@@ -49,7 +49,7 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
 /* The part of console_run() that reads the settings, for a command that has parsed its options and set up the arenas. */
 NODISCARD bool console_load_settings(struct console *console);
 /* Loads the library and finds the brokers. From then on ^C only sets console_signal(). */
-NODISCARD bool console_connect(struct console *console);
+NODISCARD bool console_connect(struct console *console, bool is_producer);
 /* Takes `conf`, and adds the settings. The opaque pointer of callbacks is the console. */
 rd_kafka_t *console_open(struct console *console, rd_kafka_type_t type, rd_kafka_conf_t *conf);
 /* Tells of trouble that the client may get over, at most every ten seconds. */

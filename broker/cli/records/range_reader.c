@@ -75,7 +75,7 @@ bool range_reader_open(struct range_reader *reader)
     pairs_set(&console->settings, "enable.auto.commit", "false");
     pairs_set(&console->settings, "enable.partition.eof", "true");
     pairs_set(&console->settings, "auto.offset.reset", "earliest"); /* if retention overtakes the reader */
-    if (!measure_ranges(reader) || !console_connect(console)) return false;
+    if (!measure_ranges(reader) || !console_connect(console, false)) return false;
     reader->handle = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
     if (!reader->handle) return false;
     reader->queue = console->rd.queue_new(reader->handle);

@@ -250,7 +250,7 @@ bool receiver_open(struct receiver *receiver)
     if (!pairs_get(&console->settings, "fetch.wait.max.ms", NULL)) pairs_default(&console->settings, "fetch.max.wait.ms", "100");
     pairs_set(&console->settings, "enable.auto.offset.store", "false");
     pairs_set(&console->settings, "group.id", ""); /* the scout has none */
-    if (console_connect(console)) receiver->scout = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
+    if (console_connect(console, false)) receiver->scout = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
     if (receiver->scout)
         receiver->queue = console->rd.queue_new(receiver->scout);
     else if (receiver->pattern)

@@ -180,7 +180,7 @@ bool sender_open(struct sender *sender)
         return false;
     }
     set_java_producer_defaults(&console->settings);
-    if (!choose_partitioner(sender) || !console_connect(console)) return false;
+    if (!choose_partitioner(sender) || !console_connect(console, true)) return false;
     fit_batches_to_topic(sender);
     rd_kafka_conf_t *conf = rd->conf_new();
     rd_kafka_topic_conf_t *topic_conf = rd->topic_conf_new();

@@ -3,6 +3,7 @@
 #include "broker/client/admin.h"
 #include "broker/client/credentials.h"
 #include "broker/registry/core/document.h"
+#include "common/config/listener_settings.h"
 #include "common/config/listeners.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -29,6 +30,7 @@ struct registry_client {
     const struct libcurl *lib;
     CURL *curl;
     struct tls_pem pem;
+    bool checks_host;
     int trust_fd;
     struct slice urls_left; /* of the URLs that were given; null if these are used up, or were not given */
     bool has_urls;          /* otherwise the brokers are asked */
@@ -103,10 +105,9 @@ static bool withholds_certificate(const struct registry_client *registry)
 
 static void set_registry_tls(struct registry_client *registry)
 {
-    const struct credentials *own = credentials_get();
     struct tls_pem *pem = &registry->pem;
     if (pem->trusted) (void)curl_set_trust(registry->lib, registry->curl, pem->trusted, &registry->trust_fd);
-    if (own && own->has_tls && !own->tls.checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
+    if (!registry->checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
     if (!pem->key || !pem->chain || withholds_certificate(registry)) return;
     SET(CURLOPT_SSLCERT_BLOB, (&(struct curl_blob){pem->chain, strlen(pem->chain), CURL_BLOB_COPY}));
     SET(CURLOPT_SSLKEY_BLOB, (&(struct curl_blob){pem->key, strlen(pem->key), CURL_BLOB_COPY}));
@@ -226,15 +227,41 @@ static bool choose_broker_registry(struct registry_client *registry)
     return false;
 }
 
+static const char *find_registry_tls_setting(const void *user, enum config_key key)
+{
+    const struct registry_options *options = user;
+    char name[128];
+    (void)snprintf(name, sizeof name, "schema.registry.%s", config_table[key].name);
+    return options->find ? options->find(options->user, name) : NULL;
+}
+
+/* A store that schema.registry.ssl.* names replaces that for the brokers. */
+static struct tls_options choose_registry_tls(const struct registry_client *registry)
+{
+    const struct credentials *own = credentials_get();
+    struct tls_options tls = {.name = "the client of the schema registry"};
+    tls_options_fill(&tls, find_registry_tls_setting, &registry->options);
+    if (!own || !own->has_tls) return tls;
+    bool has_key = tls.texts[TLS_KEYSTORE_LOCATION] || tls.texts[TLS_KEYSTORE_KEY];
+    bool has_trust = tls.texts[TLS_TRUSTSTORE_LOCATION] || tls.texts[TLS_TRUSTSTORE_CERTIFICATES];
+    for (size_t i = 0; i < TLS_ENABLED_PROTOCOLS; i++)
+        if (!(i < TLS_TRUSTSTORE_LOCATION ? has_key : has_trust)) tls.texts[i] = own->tls.texts[i];
+    if (!find_registry_tls_setting(&registry->options, CONFIG_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM))
+        tls.checks_host = own->tls.checks_host;
+    return tls;
+}
+
 static bool load_registry_libraries(struct registry_client *registry)
 {
     char reason[TLS_REASON_MAX];
-    const struct credentials *own = credentials_get();
     if (registry->curl) return true;
     if (!jansson()) return fail_registry_request(registry, JANSSON_MISSING);
     registry->lib = libcurl();
-    if (registry->lib && own && own->has_tls && !io_tls_export(&own->tls, &registry->pem, reason))
-        return fail_registry_request(registry, "%s", reason);
+    struct tls_options tls = choose_registry_tls(registry);
+    bool has_store = false;
+    for (size_t i = 0; i < TLS_ENABLED_PROTOCOLS; i++) has_store |= tls.texts[i] != NULL;
+    registry->checks_host = tls.checks_host;
+    if (registry->lib && has_store && !io_tls_export(&tls, &registry->pem, reason)) return fail_registry_request(registry, "%s", reason);
     registry->curl = registry->lib ? registry->lib->curl_easy_init() : NULL;
     return registry->curl || fail_registry_request(registry, CURL_MISSING);
 }

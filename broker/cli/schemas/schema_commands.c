@@ -63,6 +63,7 @@ static json_t *try_registry(struct tool *tool, const char *method, const char *p
     struct schema_tool *own = schema_tool_of(tool);
     struct writer text = {0};
     if (body) doc_write(body, &text);
+    if (tool->client && strcmp(method, "GET") != 0 && !tool_has(tool, "check")) client_announce_change(tool->client);
     const struct registry_response *response = registry_request(own->registry, method, path, body ? writer_slice(&text) : SLICE_NULL);
     own->status = response->status;
     writer_deinit(&text);
@@ -295,10 +296,25 @@ static bool register_schema_file(struct tool *tool)
     return true;
 }
 
+/* A registry calls a schema compatible when it has nothing to compare it with. NULL: it has compared, or does not tell. */
+static const char *find_why_uncompared(struct tool *tool, bool *is_missing)
+{
+    const char *subject = tool->command.words[0];
+    (void)try_registry(tool, "GET", path_of_subject(tool, "/subjects", "/versions"), NULL);
+    *is_missing = schema_tool_of(tool)->status == HTTP_NOT_FOUND;
+    if (*is_missing) return TEXT_OF(tool->arena, "there is no subject %s", subject);
+    const json_t *config = try_registry(tool, "GET", path_of_subject(tool, "/config", "?defaultToGlobal=true"), NULL);
+    bool is_unchecked = slice_equal_str(slice_str(doc_text(config, "compatibilityLevel")), "NONE");
+    return is_unchecked ? TEXT_OF(tool->arena, "the compatibility of %s is NONE", subject) : NULL;
+}
+
 static bool check_schema_file(struct tool *tool)
 {
+    const char *subject = tool->command.words[0];
+    bool is_missing = false;
     json_t *body = read_schema_file(tool);
     if (!body) return false;
+    const char *uncompared = find_why_uncompared(tool, &is_missing);
     const char *path = schema_tool_of(tool)->version ? path_of_version(tool, "/compatibility/subjects")
                                                      : path_of_subject(tool, "/compatibility/subjects", "/versions");
     const json_t *result = ask_registry(tool, "POST", TEXT_OF(tool->arena, "%s?verbose=true", path), body);
@@ -307,18 +323,26 @@ static bool check_schema_file(struct tool *tool)
     bool is_compatible = json_is_true(doc_get(result, "is_compatible"));
     if (tool->is_json) {
         json_begin_object(&tool->json, NULL);
-        json_put_text(&tool->json, "subject", slice_str(tool->command.words[0]));
+        json_put_text(&tool->json, "subject", slice_str(subject));
         json_put_flag(&tool->json, "compatible", is_compatible);
+        json_put_flag(&tool->json, "compared", !uncompared);
         json_begin_array(&tool->json, "reasons");
     }
     for (size_t i = 0; i < doc_size(messages); i++) {
         struct slice message = slice_str(jansson()->json_string_value(doc_at(messages, i)));
-        tool_print(tool, "%.*s\n", SLICE_ARG(message));
-        if (tool->is_json) json_put_text(&tool->json, NULL, message);
+        if (tool->is_json)
+            json_put_text(&tool->json, NULL, message);
+        else
+            print_schema_text(message);
     }
     while (tool->json.depth) json_end(&tool->json);
-    if (is_compatible) tool_print(tool, "The schema is compatible with %s.\n", tool->command.words[0]);
-    return is_compatible || TOOL_FAIL(tool, "the schema is not compatible with %s", tool->command.words[0]);
+    if (!is_compatible) return TOOL_FAIL(tool, "the schema is not compatible with %s", subject);
+    if (uncompared)
+        cli_note(&tool->command, "the schema is valid, but nothing was compared: %s", uncompared);
+    else
+        tool_print(tool, "The schema is compatible with %s.\n", subject);
+    if (is_missing) suggest_subject(tool);
+    return !uncompared || !tool_has(tool, "--must-compare");
 }
 
 /* ---- config, delete ---- */
@@ -431,6 +455,7 @@ int verb_schema(int argc, char **argv)
         {"--type", "avro|protobuf|json", "the format, if the file does not show it", .only_with = "register check"},
         {"--reference", "NAME=SUBJECT:VERSION", "a schema that this one imports; may be repeated", .texts = &own.references,
          .only_with = "register check"},
+        {"--must-compare", NULL, "fail if the subject does not exist, or its compatibility is NONE", .only_with = "check"},
         {"--normalize", NULL, "ignore differences in order that have no meaning", .only_with = "register"},
         {"--compatibility", "LEVEL", "BACKWARD, FORWARD, FULL, each also _TRANSITIVE; NONE; default", .only_with = "config"},
         {"--mode", "MODE", "READWRITE, READONLY, IMPORT or default", .only_with = "config"},

@@ -239,7 +239,7 @@ static int check_cluster(struct verify_run *run)
 {
     struct verifier *v = run->v;
     struct exporter exporter = {0};
-    if (!console_connect(&v->console)) return verify_report_verdict(v, "no connection to the cluster");
+    if (!console_connect(&v->console, true)) return verify_report_verdict(v, "no connection to the cluster");
     if (!verifier_configure(v)) return CLI_MISUSED;
     block_stop_signals(&run->stop_signals, v->options.move_to != NULL);
     const char *obstacle = exporter_start(&exporter, v);

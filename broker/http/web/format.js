@@ -18,8 +18,15 @@ export const count = (n) => n?.toLocaleString('en', { maximumFractionDigits: n <
 export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 /** @type {(text: string | null) => string | null} */
 export const perSecond = (text) => text && `${text}/s`;
-/** In the browser's zone, as 2026-01-31 12:00:00. @type {(ms: Known) => string | null} */
-export const moment = (ms) => (typeof ms === 'number' && ms >= 0 ? new Date(ms).toLocaleString('sv') : null);
+
+/** In the browser's zone, as 2026-01-31 12:00:00+01:00, which the commands read as the same time. @type {(ms: Known) => string | null} */
+export function moment(ms) {
+  if (typeof ms !== 'number' || ms < 0) return null;
+  const date = new Date(ms);
+  const ahead = -date.getTimezoneOffset();
+  const zone = new Date(Math.abs(ahead) * 60_000).toISOString().slice(11, 16);
+  return date.toLocaleString('sv') + (ahead ? (ahead > 0 ? '+' : '-') + zone : 'Z');
+}
 
 /** @type {(bytes: Known) => string | null} */
 export function size(bytes) {

@@ -5,6 +5,7 @@ import contextlib
 import functools
 import io
 import os
+import re
 import select
 import shutil
 import signal
@@ -24,6 +25,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 PAGES = [page for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))] if transcripts.has_steps(page)]
 FEATURE_OF = {"root": "mount-namespaces", "cgroup": "memory-cgroups", "namespaces": "sandboxes", "script": "pseudo-terminals"}
+CHANGED_CLUSTER = re.compile(r"^[^:\n]*: changing cluster .*\n", re.MULTILINE)  # pages and transcripts leave this line out
 COMMAND_SECONDS = 180
 REPEAT_SECONDS = 60
 SETUP_SKIPS = 77  # the exit status of a client's setup that lacks something
@@ -75,6 +77,7 @@ def run_step(shell, transcript, step, is_verbose):
     deadline = time.monotonic() + (REPEAT_SECONDS if step.is_repeated else 0)
     while True:
         status, stdout, stderr = shell.run(step.command, transcript.is_page)
+        stdout, stderr = CHANGED_CLUSTER.sub("", stdout), CHANGED_CLUSTER.sub("", stderr)
         is_good = step.accepts(status, stdout, stderr)
         if is_good or status is None or time.monotonic() > deadline:
             break

@@ -138,7 +138,7 @@ def test_schemas():
     write("wrong.avsc", json.dumps({**ADDRESS, "fields": [{"name": "zip", "type": "int"}]}))
     matches("a check names the field", "^1 .*zip.*not compatible", admin.run("schema", "check", "a/b c", "wrong.avsc").said)
     admin.lines("schema", "config", "a/b c", "--compatibility", "none")
-    matches("and follows the level", "^0 .*is compatible", admin.run("schema", "check", "a/b c", "wrong.avsc").said)
+    matches("and follows the level", "^0 .*compatibility of a/b c is NONE", admin.run("schema", "check", "a/b c", "wrong.avsc").said)
     level = admin.objects("schema", "config", "a/b c", "--compatibility", "default")
     same("which can be taken back", [{"subject": "a/b c", "compatibility": "BACKWARD", "mode": "READWRITE"}], level)
 

@@ -22,10 +22,26 @@ static void check_unit_cases(const struct unit_case *cases, size_t count, bool (
 
 START_TEST(durations_need_a_unit)
 {
-    static const struct unit_case CASES[] = {
-        {"0", 0},           {"500ms", 500},    {"7d", 604800000}, {"1h30m", 5400000}, {"1.5s", 1500},
-        {"2w", 1209600000}, {"", REFUSED},     {"5", REFUSED},    {"1M", REFUSED},    {"-1s", REFUSED},
-        {"1.5ms", REFUSED}, {"1h30", REFUSED}, {"1.s", REFUSED},  {"h", REFUSED},     {"999999999999d", REFUSED}};
+    static const struct unit_case CASES[] = {{"0", 0},
+                                             {"500ms", 500},
+                                             {"7d", 604800000},
+                                             {"1h30m", 5400000},
+                                             {"1.5s", 1500},
+                                             {"2w", 1209600000},
+                                             {"", REFUSED},
+                                             {"5", REFUSED},
+                                             {"1M", REFUSED},
+                                             {"-1s", REFUSED},
+                                             {"1.5ms", REFUSED},
+                                             {"1h30", REFUSED},
+                                             {"1.s", REFUSED},
+                                             {"h", REFUSED},
+                                             {"999999999999d", REFUSED},
+                                             {"13 min", 780000},
+                                             {"2.5\xc2\xa0"
+                                              "days",
+                                              216000000},
+                                             {"5 ", REFUSED}};
     check_unit_cases(CASES, COUNT_OF(CASES), units_parse_duration);
 }
 END_TEST
@@ -37,6 +53,7 @@ START_TEST(sizes_are_powers_of_1024)
                                              {"64k", 65536},
                                              {"10MB", 10485760},
                                              {"10MiB", 10485760},
+                                             {"1.5 KiB", 1536},
                                              {"1.5gb", 1610612736},
                                              {"", REFUSED},
                                              {"1.5", REFUSED},
@@ -63,7 +80,10 @@ START_TEST(times_are_dates_or_ago)
                                              {"-1h", NOW_MS - 3600000},
                                              {"@5", 5},
                                              {"0", REFUSED},
-                                             {"1800000000000", REFUSED},
+                                             {"1800000000000", 1800000000000},
+                                             {"1800000000", REFUSED},
+                                             {"2026-12-27 00:00:01 UTC", DECEMBER27 + 1000},
+                                             {"2026-12-27 01:00:00+01:00", DECEMBER27},
                                              {"26-12-27", REFUSED},
                                              {"2026-02-30", REFUSED},
                                              {"2026-12-27T09", REFUSED},

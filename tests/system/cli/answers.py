@@ -1,0 +1,130 @@
+"""See answers.sh."""
+
+import subprocess
+import time
+from datetime import datetime, timedelta, timezone
+
+import secured_node
+from rig import SERVER, certificate, check, eventually, finish, matches, properties, same, write
+from secured_node import ADMIN_PASSWORD, User
+from typed import on_terminal
+
+TIMEOUT_MS = 1000
+node = secured_node.start(**{"ssl.client.auth": "requested"})
+admin = User(node)
+PLAIN = node.address("PLAINTEXT")
+
+
+def skiff(*words, text=""):
+    """The status, a blank, and all output."""
+    done = subprocess.run([SERVER, *words], input=text, capture_output=True, text=True, timeout=120, check=False)
+    return f"{done.returncode} {done.stdout}{done.stderr}"
+
+
+def test_prompts():
+    config = properties("hasty.properties", {"bootstrap.servers": PLAIN, "request.timeout.ms": TIMEOUT_MS})
+
+    def outlast_timeout():
+        ends = time.monotonic() + 1.2 * TIMEOUT_MS / 1000
+        eventually(lambda: time.monotonic() > ends)
+
+    def restart():
+        node.stop()
+        node.start()
+
+    for name, meanwhile in ("the timeout has passed", outlast_timeout), ("the node has restarted", restart):
+        admin.lines("topic", "create", "doomed")
+        screen = on_terminal(f"topic delete doomed -c {config}", ("Continue", meanwhile), ("Continue", "y"))
+        matches(f"a deletion is confirmed when {name}", "^status 0\n.*Deleted", screen)
+        same("the prompt has named the cluster, and nothing else does", 1, screen.count(PLAIN))
+
+
+def test_times():
+    admin.lines("topic", "create", "timed")
+    for value in "abc":
+        admin.lines("produce", "timed", value)
+    second = admin.objects("consume", "timed", "--exit-at-end")[1]["timestamp"]
+    oslo = datetime.fromtimestamp(second / 1000, timezone(timedelta(hours=1))).isoformat(" ", "milliseconds")
+    for shown in second, oslo:
+        same(f"consume takes {shown}", ["b", "c"], admin.lines("consume", "timed", "--exit-at-end", "--from", shown))
+        plan = admin.objects("group", "reset", "g", "--topic", "timed", "--to", shown, "--dry-run")
+        same("and so does a reset", [1], [row["new_offset"] for row in plan])
+    without_zone = oslo.removesuffix("+01:00")
+    for words in (
+        ("group", "reset", "g", "--topic", "timed", "--dry-run", "--to"),
+        ("topic", "empty", "timed", "--before"),
+        ("consume", "timed", "--exit-at-end", "--from"),
+    ):
+        matches(f"{words[0]} points out a time in the future", "lies 59m.* in the future.*UTC", admin.run(*words, without_zone).said)
+
+
+def test_addresses():
+    for key in "bootstrap.server", "BOOTSTRAP.SERVERS", "spring.kafka.bootstrap-servers", "boostrap.servers", "KAFKA_BOOTSTRAP_SERVERS":
+        config = properties("misspelt.properties", {key: PLAIN})
+        for words in ("topic", "create", "lost"), ("produce", "timed", "lost"), ("quorum", "status"):
+            matches(f"{words[0]} refuses {key}", f"^1 .*no setting {key}.*write bootstrap.servers", skiff(*words, "-c", config))
+    matches("unless the address is given, too", "^0 ", skiff("topic", "list", "-c", config, "-b", PLAIN))
+
+
+def test_naming():
+    config = properties("plain.properties", {"bootstrap.servers": PLAIN})
+    cluster = admin.objects("cluster", "info")[0]["cluster_id"]
+    write("int.avsc", '"int"')
+    changes = [
+        ("topic", "create", "named"),
+        ("topic", "config", "named", "retention.ms=9d"),
+        ("produce", "named", "x"),
+        ("group", "reset", "g", "--topic", "named", "--to", "earliest", "--yes"),
+        ("topic", "empty", "named", "--yes"),
+        ("quota", "set", "--user", "x", "producer_byte_rate=1MB"),
+    ]
+    for words in changes:
+        said = skiff(*words, "-c", config)
+        check(f"{' '.join(words[:2])} names its cluster once", said.count(f"changing cluster {cluster} at {PLAIN}\n") == 1, said)
+    matches("so does a schema", f"^0 .*changing cluster {cluster}", admin.run("schema", "register", "named-value", "int.avsc").said)
+    for words in ("topic", "create", "given", "-b", PLAIN), ("topic", "list", "-c", config), ("topic", "config", "named", "-c", config):
+        said = skiff(*words)
+        check(f"but not {' '.join(words[:4])}", said.startswith("0 ") and "changing" not in said, said)
+
+
+def test_librdkafka_names():
+    certificate("other", "/CN=somebody else")
+    login = {
+        "bootstrap.servers": node.address("SASL_SSL"),
+        "security.protocol": "sasl_ssl",
+        "sasl.mechanisms": "PLAIN",
+        "sasl.username": "admin",
+        "sasl.password": ADMIN_PASSWORD,
+        "ssl.ca.location": "ca.crt",
+        "ssl.certificate.location": "node.crt",
+        "ssl.key.location": "node.key",
+    }
+
+    def as_kcat(changes, *words):
+        return skiff(*words, "-c", properties("kcat.properties", login | changes))
+
+    matches("a file for kcat logs a verb in", "^0 .*timed", as_kcat({}, "topic", "list"))
+    matches("and a consumer", "^0 a\nb\nc\n$", as_kcat({}, "consume", "timed", "--exit-at-end"))
+    matches("and at the registry", "^0 .*named-value", as_kcat({}, "schema", "list"))
+    matches("its password counts", "^1 .*Authentication failed", as_kcat({"sasl.password": "wrong"}, "topic", "list"))
+    matches("its authority counts", "^1 .*certificate", as_kcat({"ssl.ca.location": "other.crt"}, "topic", "list"))
+    matches("its key counts", "^1 .*key", as_kcat({"ssl.key.location": "other.key"}, "topic", "list"))
+    matches("half a login is refused", "^1 .*must both have a value", as_kcat({"sasl.password": ""}, "topic", "list"))
+    other_trust = {"schema.registry.ssl.truststore.location": "other.crt"}
+    matches("a registry can have a truststore of its own", "^1 .*schema registry.*certificate", as_kcat(other_trust, "schema", "list"))
+
+
+def test_schema_checks():
+    write("string.avsc", '"string"')
+    for subject in "nmaed-value", "named":
+        said = admin.run("schema", "check", subject, "string.avsc").said
+        matches(f"nothing is compared with {subject}", f"^0 [^\n]*nothing was compared: there is no subject {subject}\n.*named-value", said)
+        matches("which can be a failure", "^1 ", admin.run("schema", "check", subject, "string.avsc", "--must-compare").said)
+    same("JSON says so", [False], [each["compared"] for each in admin.objects("schema", "check", "named", "string.avsc")])
+    matches("a real comparison passes", "^0 .*is compatible", admin.run("schema", "check", "named-value", "int.avsc", "--must-compare").said)
+
+
+for test in test_prompts, test_times, test_addresses, test_naming, test_librdkafka_names, test_schema_checks:
+    test()
+node.stop()
+finish()

@@ -1,0 +1,5 @@
+#!/usr/bin/env bash
+# Commands that must not give a sure answer that is wrong: after a long prompt, with times, with client files, and about schemas.
+# shellcheck source=tests/support/rig.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+run_python_test "$@"
