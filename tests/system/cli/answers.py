@@ -121,7 +121,8 @@ def test_schema_checks():
         matches(f"nothing is compared with {subject}", f"^0 [^\n]*nothing was compared: there is no subject {subject}\n.*named-value", said)
         matches("which can be a failure", "^1 ", admin.run("schema", "check", subject, "string.avsc", "--must-compare").said)
     same("JSON says so", [False], [each["compared"] for each in admin.objects("schema", "check", "named", "string.avsc")])
-    matches("a real comparison passes", "^0 .*is compatible", admin.run("schema", "check", "named-value", "int.avsc", "--must-compare").said)
+    said = admin.run("schema", "check", "named-value", "int.avsc", "--must-compare").said
+    matches("a real comparison passes", "^0 .*is compatible", said)
 
 
 for test in test_prompts, test_times, test_addresses, test_naming, test_librdkafka_names, test_schema_checks:
