@@ -1,7 +1,7 @@
 /* ApiVersions: the first request of every client (docs/reference/protocol.md; KIP-511, KIP-584). */
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/handler.h"
-#include "broker/handlers/history.h"
+#include "broker/history/history.h"
 #include "common/config/listeners.h"
 #include "common/version.h"
 #include "controller/metadata/config_describe.h"

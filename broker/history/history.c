@@ -1,4 +1,4 @@
-#include "broker/handlers/history.h"
+#include "broker/history/history.h"
 
 #include "common/array.h"
 #include "common/checked.h"

@@ -1,5 +1,5 @@
-/* The last hour of a shard (broker/handlers/history.h), on an env that has nothing but clocks and timers. */
-#include "broker/handlers/history.h"
+/* The last hour of a shard (broker/history/history.h), on an env that has nothing but clocks and timers. */
+#include "broker/history/history.h"
 #include "tests/support/suite.h"
 
 #include <stdio.h>

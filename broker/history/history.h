@@ -1,8 +1,8 @@
 /* The last hour of a few metrics of one shard, for the console's charts: traffic, high watermarks and committed offsets. It is sampled at
  * each full minute of the wall clock, so that the samples of all brokers fit together. Only changes are stored, so an idle series costs
  * one point. One owner thread: the shard's. */
-#ifndef SKIFF_BROKER_HANDLERS_HISTORY_H
-#define SKIFF_BROKER_HANDLERS_HISTORY_H
+#ifndef SKIFF_BROKER_HISTORY_HISTORY_H
+#define SKIFF_BROKER_HISTORY_HISTORY_H
 
 #include "common/env.h"
 #include "common/metrics.h"
