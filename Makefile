@@ -172,7 +172,7 @@ $(call folder, broker/coordinators/share,             pure,         broker/coord
 $(call folder, broker/faults,                         pure small,   controller/metadata)
 $(call folder, broker/link/core,                      pure small,   proto/records controller/metadata)
 $(call folder, broker/link,                           pure small,   broker/replication broker/link/core)
-$(call folder, broker/history,                        pure small,   controller/metadata)
+$(call folder, broker/history,                        pure small,   proto)
 $(call folder, broker/handlers,                       pure,         broker/faults broker/history broker/link $(addprefix broker/coordinators/,transactions share))
 $(call folder, broker/server,                         pure,         broker/handlers)
 $(call folder, broker/http,                           system cold,  common/io controller/node)

@@ -1,7 +1,7 @@
 /* Frames. Every request and every response is one frame: an int32 size, a header and a body. Responses come in the order of the requests.
  *
  * The API key and version determine the version of the header (api.h). Client ids never have a compact length, and ApiVersions responses
- * always have the oldest header. Private keys, for Skiff's own requests between nodes, have request header 1 and response header 0. No
+ * always have the oldest header. Private keys with protobuf bodies have request header 1 and response header 0. No
  * state: any thread. */
 #ifndef SKIFF_PROTO_FRAME_H
 #define SKIFF_PROTO_FRAME_H

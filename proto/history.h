@@ -1,4 +1,4 @@
-/* The numbers in the field SkiffHistory of ApiVersions, with which the console gets a broker's last hour (broker/history/history.h). */
+/* The numbers in the field SkiffHistory of ReadHistory, with which the console gets a broker's last hour (broker/history/history.h). */
 #ifndef SKIFF_PROTO_HISTORY_H
 #define SKIFF_PROTO_HISTORY_H
 

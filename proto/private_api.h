@@ -1,5 +1,6 @@
-/* API keys of the requests between Skiff's own nodes. These have Kafka's frames (request header v1, response header v0), but protobuf
- * bodies. The keys are far above Kafka's own, and ApiVersions does not list them. */
+/* Skiff's own API keys. They are far above Kafka's, and are not among the ApiKeys of ApiVersions. Those of tool_apis.def carry Kafka's
+ * messages, and a node names the ones that it serves in SkiffApiKeys. The others have Kafka's frames (request header v1, response header
+ * v0), but protobuf bodies. */
 #ifndef SKIFF_PROTO_PRIVATE_API_H
 #define SKIFF_PROTO_PRIVATE_API_H
 
@@ -7,6 +8,11 @@
 #include <stdint.h>
 
 enum private_api {
+#define TOOL_API(constant, key, ...) PRIVATE_API_##constant = (key),
+#include "proto/tool_apis.def"
+#undef TOOL_API
+    PRIVATE_API_TOOLS_END,
+    PRIVATE_API_TOOLS_FIRST = PRIVATE_API_NODE_FACTS,
     /* Between controllers, and from learners to controllers (proto/raft.proto, controller/raft/raft.h). */
     PRIVATE_API_PROBE = 20000,
     PRIVATE_API_VOTE = 20001,
@@ -33,16 +39,15 @@ enum private_api {
     /* From `skiff fault` to brokers (proto/faults.proto). */
     PRIVATE_API_FAULTS = 20202,
 };
-#define PRIVATE_API_VERSION 0
-/* A client that has this software name in ApiVersions is told the version of the node. */
+#define PRIVATE_API_VERSION    0 /* of those with protobuf bodies */
+#define PRIVATE_API_TOOL_COUNT (PRIVATE_API_TOOLS_END - PRIVATE_API_TOOLS_FIRST)
+/* A client that has this software name in ApiVersions is told the version of the node, and its SkiffApiKeys. */
 #define PRIVATE_SOFTWARE_NAME "skiff-cli"
-/* With this software version it is also told what `skiff doctor` checks and the dashboard shows. */
-#define PRIVATE_DOCTOR_VERSION "doctor"
-/* With this one it is told the connections of the broker. */
-#define PRIVATE_CONNECTIONS_VERSION "connections"
-/* With this one it gets the last hour of what the request names (proto/history.h). */
-#define PRIVATE_HISTORY_VERSION "history"
+/* A tool that asks for these keys gives the name of the API that it wants as its software version. This is how `skiff cluster connections`
+ * finds its own connection in the list. */
+#define PRIVATE_CONNECTIONS_VERSION "ListConnections"
 
+static inline bool private_api_is_of_tools(int32_t key) { return key >= PRIVATE_API_TOOLS_FIRST && key < PRIVATE_API_TOOLS_END; }
 static inline bool private_api_is_raft(int32_t key) { return key >= PRIVATE_API_PROBE && key <= PRIVATE_API_RAFT_LAST; }
 
 #endif

@@ -1,34 +1,35 @@
 /* Requests that only Skiff serves. See admin.h. */
 #include "broker/client/client_internal.h"
-#include "proto/private_api.h"
+#include "proto/released_forms.h"
 
 #define LINK_CHANGE_MS 10000 /* less than a broker waits for a source that it relays to */
 
-static int16_t ask_in_api_versions(struct client *client, int32_t node, const char *subject, struct api_versions_request request,
-                                   struct api_versions_response **out)
+/* The software version is for an older node, which gets the same request as ApiVersions. */
+static int16_t ask_for_report(struct client *client, int32_t node, int16_t key, struct api_versions_request request,
+                              struct api_versions_response **out)
 {
     request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = slice_str(subject);
+    request.client_software_version = slice_str(released_form_software_version(key));
     request.node_id = -1;
-    *out = client_ask(client, node, REQUEST_API_VERSIONS, &request);
+    *out = client_ask(client, node, REQUEST_OF_TOOLS(key), &request);
     return ERROR_OF(client, *out);
 }
 
 int16_t admin_node_facts(struct client *client, int32_t node, struct api_versions_response **out)
 {
-    return ask_in_api_versions(client, node, PRIVATE_DOCTOR_VERSION, (struct api_versions_request){0}, out);
+    return ask_for_report(client, node, PRIVATE_API_NODE_FACTS, (struct api_versions_request){0}, out);
 }
 
 int16_t admin_list_connections(struct client *client, int32_t node, struct api_versions_response **out)
 {
-    return ask_in_api_versions(client, node, PRIVATE_CONNECTIONS_VERSION, (struct api_versions_request){0}, out);
+    return ask_for_report(client, node, PRIVATE_API_LIST_CONNECTIONS, (struct api_versions_request){0}, out);
 }
 
 int16_t admin_read_history(struct client *client, int32_t node, enum history_scope scope, struct slice name,
                            struct api_versions_response **out)
 {
     struct api_versions_request request = {.skiff_history_scope = (int8_t)scope, .skiff_history_name = name};
-    return ask_in_api_versions(client, node, PRIVATE_HISTORY_VERSION, request, out);
+    return ask_for_report(client, node, PRIVATE_API_READ_HISTORY, request, out);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): a relayed request is a query to the broker that relays it */
@@ -37,7 +38,7 @@ int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, c
     struct arena *arena = client_arena(client);
     struct describe_cluster_request request = {
         .endpoint_type = CLIENT_BROKERS, .skiff_link = pb_pack_in(arena, &query->base), .skiff_shard = (int32_t)shard};
-    const struct describe_cluster_response *response = client_ask(client, node, REQUEST_LINK_QUERY, &request);
+    const struct describe_cluster_response *response = client_ask(client, node, REQUEST_OF_TOOLS(PRIVATE_API_QUERY_LINKS), &request);
     *out = response ? pb_unpack_in(arena, &skiff__link_answer__descriptor, response->skiff_link) : NULL;
     if (*out || !response || response->error_code) return ERROR_AND_MESSAGE_OF(client, response);
     return client_judge(client, KAFKA_UNSUPPORTED_VERSION,
@@ -47,7 +48,7 @@ int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, c
 int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)
 {
     struct update_features_request request = {.timeout_ms = LINK_CHANGE_MS, .skiff_link = pb_pack_in(client_arena(client), &change->base)};
-    const struct update_features_response *response = client_change(client, node, REQUEST_LINK_CHANGE, &request);
+    const struct update_features_response *response = client_change(client, node, REQUEST_OF_TOOLS(PRIVATE_API_CHANGE_LINK), &request);
     return ERROR_AND_MESSAGE_OF(client, response);
 }
 

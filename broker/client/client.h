@@ -25,6 +25,8 @@ struct client_node {
     struct channel *channel; /* NULL: none open */
     bool is_silent;          /* the last request got no response */
     bool has_versions;       /* they were asked for on this connection */
+    bool has_tool_apis;      /* likewise */
+    uint32_t tool_apis;      /* a bit for each key of proto/tool_apis.def that the node serves */
     struct {
         int8_t min, max;
     } versions[CLIENT_API_KEYS];

@@ -5,9 +5,9 @@
 #include "common/checked.h"
 #include "common/io/io.h"
 #include "proto/net/channel.h"
-#include "proto/private_api.h"
 
-#define FRAME_BYTES_MAX (100 << 20)
+#define FRAME_BYTES_MAX   (100 << 20)
+#define TOOL_API_BIT(key) (1u << ((key) - PRIVATE_API_TOOLS_FIRST))
 
 /* A request under way, on the stack of the function that waits for it. */
 struct question {
@@ -113,12 +113,13 @@ static bool exchange(struct client *client, struct client_node *node, struct cha
 {
     struct client_core *core = client->core;
     struct question question = {.call = call, .core = core, .body = buf_slice(request)};
-    const char *api = call.api_key < API_PRIVATE_FIRST ? api_name(call.api_key) : "A request of Skiff's own";
+    const char *api = api_is_known(call.api_key) ? api_name(call.api_key) : "A request of Skiff's own";
     void *wait = core->begin_wait && node->id >= 0 ? core->begin_wait(node->id, api) : NULL;
     question.call.done = on_client_answered;
     question.call.user = &question;
     if (client->via) {
         node->is_silent = !relay(client, node, call, &question.body);
+        if (node->is_silent) node->has_versions = false; /* it may come back as another release */
         buf_unref(request);
     } else if ((question.err = open_connection(core, node)) == ERR_OK) {
         struct env_piece piece = env_piece_buf(request);
@@ -173,6 +174,7 @@ bool client_negotiate(struct client *client, struct client_node *node)
     struct arena_mark mark = arena_mark(client_arena(client));
     const struct api_versions_response *response = ask_in_version(client, node, REQUEST_API_VERSIONS, REQUEST_API_VERSIONS.min, &request);
     node->has_versions = response != NULL;
+    node->has_tool_apis = false;
     for (size_t key = 0; key < CLIENT_API_KEYS; key++) node->versions[key].max = -1;
     for (int32_t i = 0; response && i < response->api_keys_count; i++) {
         const struct api_versions_response_api_keys *api = &response->api_keys[i];
@@ -184,10 +186,41 @@ bool client_negotiate(struct client *client, struct client_node *node)
     return node->has_versions;
 }
 
+/* Only later versions of ApiVersions have room for the private keys, so this takes a request of its own. False: the failure is set. */
+static bool learn_tool_apis(struct client *client, struct client_node *node, int16_t wanted)
+{
+    if (!client_negotiate(client, node)) return false;
+    if (node->has_tool_apis) return true;
+    struct api_versions_request request = {.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME),
+                                           .client_software_version = slice_str(api_name(wanted)),
+                                           .node_id = -1};
+    const struct api_versions_response *response = client_ask_node(client, node, REQUEST_API_VERSIONS, &request);
+    node->has_tool_apis = response != NULL;
+    node->tool_apis = 0;
+    for (int32_t i = 0; response && i < response->skiff_api_keys_count; i++)
+        if (private_api_is_of_tools(response->skiff_api_keys[i])) node->tool_apis |= TOOL_API_BIT(response->skiff_api_keys[i]);
+    return node->has_tool_apis;
+}
+
+/* Sets *is_served to whether the node serves the private key, and the broker that relays to it, if there is one, knows that key. False:
+ * the failure is set. */
+static bool check_tool_api(struct client *client, struct client_node *node, int16_t key, bool *is_served)
+{
+    if (!learn_tool_apis(client, node, key)) return false;
+    *is_served = node->tool_apis & TOOL_API_BIT(key);
+    if (!*is_served || !client->via) return true;
+    struct client_node *relaying = client_resolve(client->via, client->via_node);
+    return relaying && check_tool_api(client->via, relaying, key, is_served);
+}
+
 void *client_ask_node(struct client *client, struct client_node *node, struct request_versions kind, const void *request)
 {
-    ASSERT(kind.api_key < CLIENT_API_KEYS && kind.min <= kind.max);
+    bool is_private = private_api_is_of_tools(kind.api_key);
     client->last_node = node->id;
+    if (is_private && !check_tool_api(client, node, kind.api_key, &is_private)) return NULL;
+    if (is_private) return ask_in_version(client, node, kind, kind.max, request);
+    kind.api_key = api_kafka_key(kind.api_key);
+    ASSERT(kind.api_key < CLIENT_API_KEYS && kind.min <= kind.max);
     if (kind.is_unnegotiated) return ask_in_version(client, node, kind, kind.max, request);
     if (!client_negotiate(client, node)) return NULL;
     int16_t version = (int16_t)min_i32(kind.max, node->versions[kind.api_key].max);

@@ -56,8 +56,6 @@ struct request_versions {
 #define REQUEST_FETCH_OFFSETS_OLD      VERSIONS(OFFSET_FETCH, 5, 7) /* without a list of groups */
 #define REQUEST_FIND_COORDINATOR       VERSIONS(FIND_COORDINATOR, 2, 3)
 #define REQUEST_INIT_PRODUCER          VERSIONS(INIT_PRODUCER_ID, 4, 4)
-#define REQUEST_LINK_CHANGE            VERSIONS(UPDATE_FEATURES, 0, 0)
-#define REQUEST_LINK_QUERY             VERSIONS(DESCRIBE_CLUSTER, 0, 0)
 #define REQUEST_LIST_CONFIG_RESOURCES  VERSIONS(LIST_CONFIG_RESOURCES, 1, 1)
 #define REQUEST_LIST_GROUPS            VERSIONS(LIST_GROUPS, 2, 5)
 #define REQUEST_LIST_OFFSETS           VERSIONS(LIST_OFFSETS, 4, 6)
@@ -72,5 +70,8 @@ struct request_versions {
 #define REQUEST_UNREGISTER_BROKER      VERSIONS(UNREGISTER_BROKER, 0, 0)
 #define REQUEST_UPDATE_FEATURES        VERSIONS(UPDATE_FEATURES, 1, 2)
 #define REQUEST_WRITE_MARKERS          VERSIONS(WRITE_TXN_MARKERS, 1, 1)
+
+/* A key of proto/tool_apis.def. A node that does not serve it gets the released form, in one of the versions up to that of the key. */
+#define REQUEST_OF_TOOLS(key) ((struct request_versions){key, 0, api_version_max(key), false})
 
 #endif

@@ -1,5 +1,4 @@
 /* DescribeCluster and DescribeTopicPartitions, which admin clients use instead of Metadata. */
-#include "broker/handlers/link_query.h"
 #include "broker/handlers/topic_view.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -13,7 +12,6 @@
 enum request_progress handle_describe_cluster(struct call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
-    if (!slice_is_null(request->skiff_link)) return handle_link_query(call, request);
     const struct image *image = call_image(call);
     struct image_broker *broker = NULL;
     struct describe_cluster_response response = {

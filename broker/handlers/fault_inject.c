@@ -6,12 +6,12 @@
 /* The connection answers SASL itself. */
 bool fault_can_hit_api(int16_t api_key)
 {
-    static const bool is_served[API_KEY_COUNT] = {
-#define HANDLER(key, ...) [key] = true,
+    static const bool is_served[API_INDEX_COUNT] = {
+#define HANDLER(key, ...) [API_INDEX(key)] = true,
 #include "broker/handlers/handlers.def"
 #undef HANDLER
     };
-    return is_served[api_key] && api_key != API_SASL_HANDSHAKE && api_key != API_SASL_AUTHENTICATE;
+    return is_served[API_INDEX(api_key)] && api_key != API_SASL_HANDSHAKE && api_key != API_SASL_AUTHENTICATE;
 }
 
 /* A fetch session may be spread over shards, so its topics are not known here. The client is told that its session is gone instead, and

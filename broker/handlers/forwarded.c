@@ -139,7 +139,7 @@ enum request_progress forward_part(struct call *call, const void *message, int64
     f->answer = answer;
     f->state = state;
     f->forward = (struct forward){.client = &call->access,
-                                  .api_key = call->api_key,
+                                  .api_key = feature_key_between_nodes(call_image(call), call->api_key),
                                   .api_version = call->api_version,
                                   .body = body,
                                   .timeout_ms = timeout_ms,
@@ -159,12 +159,17 @@ enum request_progress forward_call(struct call *call, const void *message, int64
 
 enum request_progress handle_forwarded(struct call *call, const void *message)
 {
+    /* In its released form the controller would take this for a change of features. */
+    if (call->api_key == PRIVATE_API_CHANGE_LINK && slice_is_null(((const struct update_features_request *)message)->skiff_link)) {
+        respond_error(call, message, KAFKA_INVALID_REQUEST, SLICE_LITERAL("the change of a link is malformed"));
+        return REQUEST_DONE;
+    }
     int64_t default_ms = config_number(call->dispatch->config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS), asked_ms = default_ms;
     if (call->api_key == API_CREATE_TOPICS) asked_ms = ((const struct create_topics_request *)message)->timeout_ms;
     if (call->api_key == API_DELETE_TOPICS) asked_ms = ((const struct delete_topics_request *)message)->timeout_ms;
     if (call->api_key == API_CREATE_PARTITIONS) asked_ms = ((const struct create_partitions_request *)message)->timeout_ms;
     if (call->api_key == API_ELECT_LEADERS) asked_ms = ((const struct elect_leaders_request *)message)->timeout_ms;
-    if (call->api_key == API_UPDATE_FEATURES) asked_ms = ((const struct update_features_request *)message)->timeout_ms;
+    if (api_kafka_key(call->api_key) == API_UPDATE_FEATURES) asked_ms = ((const struct update_features_request *)message)->timeout_ms;
     if (call->api_key == API_ALTER_PARTITION_REASSIGNMENTS)
         asked_ms = ((const struct alter_partition_reassignments_request *)message)->timeout_ms;
     return forward_call(call, message, (asked_ms < 0 ? 0 : asked_ms) + FORWARD_MARGIN_MS);

@@ -19,6 +19,7 @@
 #include "proto/codec.h"
 #include "proto/errors.h"
 #include "proto/net/connection.h"
+#include "proto/private_api.h"
 #include "proto/request_cost.h"
 
 /* Indexes of dispatch.times: one for each API, then one for the fetches of followers. */

@@ -1,5 +1,5 @@
-#include "broker/handlers/link_query.h"
-
+/* QueryLinks: the queries of `skiff link` (proto/link.proto), and the requests that it has this broker relay to a source. */
+#include "broker/handlers/handler.h"
 #include "broker/link/links.h"
 #include "common/array.h"
 #include "common/str.h"
@@ -44,16 +44,18 @@ static void on_link_relay_abandoned(struct request *request)
     call_finish(relay->call);
 }
 
-/* Only reads, and what a promotion or a reversal changes. */
+/* Only reads, and what a promotion or a reversal changes. A private key is judged like Kafka's API with the same messages. */
 static bool may_be_relayed(const Skiff__LinkRelay *relay, struct arena *arena)
 {
     static const int16_t allowed[] = {API_API_VERSIONS,     API_METADATA,     API_LIST_OFFSETS,     API_FETCH,
                                       API_DESCRIBE_CONFIGS, API_LIST_GROUPS,  API_DESCRIBE_CLUSTER, API_DESCRIBE_USER_SCRAM_CREDENTIALS,
                                       API_OFFSET_FETCH,     API_OFFSET_COMMIT};
     struct update_features_request update;
+    int16_t key = (int16_t)relay->api_key;
+    if (key != relay->api_key || relay->api_version < 0 || relay->api_version > api_version_max(key)) return false;
     for (size_t i = 0; i < ARRAY_COUNT(allowed); i++)
-        if (allowed[i] == relay->api_key) return relay->api_version >= 0 && relay->api_version <= api_version_max(allowed[i]);
-    return relay->api_key == API_UPDATE_FEATURES && relay->api_version == 0 &&
+        if (allowed[i] == api_kafka_key(key)) return true;
+    return api_kafka_key(key) == API_UPDATE_FEATURES && relay->api_version == 0 &&
            codec_decode_exact(KMSG_UPDATE_FEATURES_REQUEST, 0, pb_slice(relay->body), arena, &update) == ERR_OK &&
            update.feature_updates_count == 0;
 }
@@ -78,8 +80,9 @@ static enum request_progress relay_to_source(struct call *call, const Skiff__Lin
     return REQUEST_BLOCKED;
 }
 
-enum request_progress handle_link_query(struct call *call, const struct describe_cluster_request *request)
+enum request_progress handle_link_query(struct call *call, const void *message)
 {
+    const struct describe_cluster_request *request = message;
     const Skiff__LinkQuery *query = pb_unpack(&skiff__link_query__descriptor, request->skiff_link, &call->arena);
     if (!query) return respond_to_link_query(call, KAFKA_INVALID_REQUEST, "the query about links is malformed", NULL);
     bool is_change = query->relay || query->is_urgent;

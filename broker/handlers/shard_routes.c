@@ -7,7 +7,6 @@
 #include "common/checked.h"
 #include "proto/answer_merge.h"
 #include "proto/api.h"
-#include "proto/private_api.h"
 
 #include <stdlib.h>
 
@@ -67,7 +66,7 @@ static shard_set route_by_txn(const struct call *call, const void *request)
 static shard_set route_link_query(const struct call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
-    return slice_is_null(request->skiff_link) ? 0 : 1u << (uint32_t)request->skiff_shard % call->dispatch->shard_count;
+    return 1u << (uint32_t)request->skiff_shard % call->dispatch->shard_count;
 }
 
 static shard_set route_to_all(const struct call *call, const void *request)
@@ -210,16 +209,6 @@ static shard_set route_markers(const struct call *call, const void *message)
     return owners;
 }
 
-static shard_set route_api_versions(const struct call *call, const void *message)
-{
-    const struct api_versions_request *request = message;
-    bool needs_all = slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME) &&
-                     (slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) ||
-                      slice_equal_str(request->client_software_version, PRIVATE_HISTORY_VERSION) ||
-                      slice_equal_str(request->client_software_version, PRIVATE_CONNECTIONS_VERSION));
-    return needs_all ? shard_set_of_all(call->dispatch) : 0;
-}
-
 /* ---- answers that are not one entry for each thing in the request ---- */
 
 static void *join_lists(struct call *call, const void *first, int32_t *count, const void *second, int32_t second_count, size_t size)
@@ -290,7 +279,7 @@ static void merge_log_dirs(struct call *call, void *ours, const void *theirs)
     }
 }
 
-static void merge_doctor_facts(struct call *call, void *ours, const void *theirs)
+static void merge_node_reports(struct call *call, void *ours, const void *theirs)
 {
     struct api_versions_response *into = ours;
     const struct api_versions_response *from = theirs;
@@ -323,7 +312,7 @@ static void merge_doctor_facts(struct call *call, void *ours, const void *theirs
 static const struct {
     shard_set (*route)(const struct call *call, const void *request);
     void (*merge)(struct call *call, void *into, const void *from); /* NULL: answer_merge() */
-} SHARD_ROUTES[API_KEY_COUNT] = {
+} SHARD_ROUTES[API_INDEX_COUNT] = {
     [API_OFFSET_COMMIT] = {route_by_group, NULL},
     [API_OFFSET_DELETE] = {route_by_group, NULL},
     [API_TXN_OFFSET_COMMIT] = {route_by_group, NULL},
@@ -356,7 +345,6 @@ static const struct {
     [API_END_TXN] = {route_by_txn, NULL},
     [API_ADD_PARTITIONS_TO_TXN] = {route_add_partitions, NULL},
     [API_DESCRIBE_TRANSACTIONS] = {route_describe_transactions, NULL},
-    [API_DESCRIBE_CLUSTER] = {route_link_query, NULL},
     [API_LIST_TRANSACTIONS] = {route_to_all, merge_listed_transactions},
     [API_WRITE_TXN_MARKERS] = {route_markers, NULL},
     [API_LIST_OFFSETS] = {route_list_offsets, NULL},
@@ -365,19 +353,24 @@ static const struct {
     [API_DESCRIBE_PRODUCERS] = {route_describe_producers, NULL},
     [API_ALTER_REPLICA_LOG_DIRS] = {route_to_all, NULL}, /* it may name a replica that is still to come */
     [API_DESCRIBE_LOG_DIRS] = {route_to_all, merge_log_dirs},
-    [API_API_VERSIONS] = {route_api_versions, merge_doctor_facts},
+    [API_INDEX(PRIVATE_API_NODE_FACTS)] = {route_to_all, merge_node_reports},
+    [API_INDEX(PRIVATE_API_LIST_CONNECTIONS)] = {route_to_all, merge_node_reports},
+    [API_INDEX(PRIVATE_API_READ_HISTORY)] = {route_to_all, merge_node_reports},
+    [API_INDEX(PRIVATE_API_QUERY_LINKS)] = {route_link_query, NULL},
 };
 
 shard_set shard_route(const struct call *call, const void *request)
 {
-    shard_set shards = SHARD_ROUTES[call->api_key].route ? SHARD_ROUTES[call->api_key].route(call, request) : 0;
+    int row = API_INDEX(call->handler->api_key);
+    shard_set shards = SHARD_ROUTES[row].route ? SHARD_ROUTES[row].route(call, request) : 0;
     return shards ? shards : shard_set_of_home(call->dispatch);
 }
 
 void shard_merge(struct call *call, void *into, const void *from)
 {
-    if (SHARD_ROUTES[call->api_key].merge)
-        SHARD_ROUTES[call->api_key].merge(call, into, from);
+    int row = API_INDEX(call->handler->api_key);
+    if (SHARD_ROUTES[row].merge)
+        SHARD_ROUTES[row].merge(call, into, from);
     else
         answer_merge(call->api_key, call->api_version, into, from);
 }

@@ -171,7 +171,7 @@ void history_destroy(struct history *history)
     mem_free(history);
 }
 
-/* ---- answering ---- */
+/* ---- reading ---- */
 
 static struct slice series_label(const struct history_series *series, size_t index)
 {
@@ -180,11 +180,9 @@ static struct slice series_label(const struct history_series *series, size_t ind
     return slice_make(at + 1, *at);
 }
 
-static bool is_series_wanted(const struct history_series *series, const struct api_versions_request *request, const struct access *access)
+static bool is_series_wanted(const struct history_series *series, enum history_scope scope, struct slice name)
 {
-    enum history_scope scope = history_sources[series->key[0]].scope;
-    if ((int)scope != request->skiff_history_scope || !slice_equal(series_label(series, 0), request->skiff_history_name)) return false;
-    return scope != HISTORY_OF_GROUP || access_would_allow(access, ACL_DESCRIBE, ACL_TOPIC, series_label(series, 1));
+    return history_sources[series->key[0]].scope == scope && slice_equal(series_label(series, 0), name);
 }
 
 static struct api_versions_response_skiff_history describe_history_series(const struct history_series *series, struct arena *arena)
@@ -205,27 +203,18 @@ static struct api_versions_response_skiff_history describe_history_series(const 
     return out;
 }
 
-static bool may_describe_history(const struct api_versions_request *request, const struct access *access)
-{
-    if (slice_is_null(request->skiff_history_name)) return false;
-    if (request->skiff_history_scope == HISTORY_OF_BROKER) return access_would_allow_cluster(access, ACL_DESCRIBE);
-    enum acl_resource resource = request->skiff_history_scope == HISTORY_OF_GROUP ? ACL_GROUP : ACL_TOPIC;
-    return access_would_allow(access, ACL_DESCRIBE, resource, request->skiff_history_name);
-}
+int64_t history_began_ms(const struct history *history) { return history->began_ms; }
 
-void history_describe(struct history *history, const struct api_versions_request *request, const struct access *access, struct arena *arena,
+void history_describe(struct history *history, enum history_scope scope, struct slice name, struct arena *arena,
                       struct api_versions_response *response)
 {
     size_t count = 0;
-    response->skiff_history_began_ms = history->began_ms;
-    response->skiff_history_is_denied = !may_describe_history(request, access);
-    if (response->skiff_history_is_denied) return;
     if (history->round == 0 || env_now_us(history->env) - history->measured_us >= FRESH_US)
         sample_history(history, env_wall_ms(history->env) / HISTORY_MINUTE_MS + 1);
     response->skiff_history_is_partial = history->has_left_out || history->bytes >= HISTORY_BYTES_MAX;
-    MAP_FOR_EACH (&history->series, const struct history_series, series) count += is_series_wanted(series, request, access);
+    MAP_FOR_EACH (&history->series, const struct history_series, series) count += is_series_wanted(series, scope, name);
     response->skiff_history = arena_calloc(arena, count, sizeof *response->skiff_history);
     MAP_FOR_EACH (&history->series, const struct history_series, series)
-        if (is_series_wanted(series, request, access))
+        if (is_series_wanted(series, scope, name))
             response->skiff_history[response->skiff_history_count++] = describe_history_series(series, arena);
 }

@@ -6,7 +6,6 @@
 
 #include "common/env.h"
 #include "common/metrics.h"
-#include "controller/metadata/access.h"
 #include "gen/kmsg.h"
 #include "proto/history.h"
 
@@ -18,8 +17,9 @@ struct history;
 struct history *history_create(struct env *env, void (*measure)(void *user, struct metrics *page), void *user);
 /* NULL is a no-op. */
 void history_destroy(struct history *history);
-/* Adds what the request names and `access` may describe to the response. The last point of a series is its present value. */
-void history_describe(struct history *history, const struct api_versions_request *request, const struct access *access, struct arena *arena,
+int64_t history_began_ms(const struct history *history);
+/* Puts the series of the broker, a topic or a group into the response. The last point of a series is its present value. */
+void history_describe(struct history *history, enum history_scope scope, struct slice name, struct arena *arena,
                       struct api_versions_response *response);
 
 #endif

@@ -2,6 +2,7 @@
 #include "broker/link/link_internal.h"
 #include "common/mem.h"
 #include "proto/codec_build.h"
+#include "proto/private_api.h"
 
 #define METADATA_AGE_US       5000000
 #define METADATA_AGE_UNFIT_US 500000   /* while a partition cannot be fetched */
@@ -149,7 +150,7 @@ static void send_link_report(struct link *link, Skiff__LinkChange *change, struc
     change->action = LINK_REPORT;
     change->name = link->options->name;
     struct update_features_request request = {.timeout_ms = LINK_OWN_CALL_MS, .skiff_link = pb_pack_in(arena, &change->base)};
-    link->report = (struct peer_call){.api_key = API_UPDATE_FEATURES, .timeout_ms = LINK_OWN_CALL_MS, .done = ignore_report_response};
+    link->report = (struct peer_call){.api_key = PRIVATE_API_CHANGE_LINK, .timeout_ms = LINK_OWN_CALL_MS, .done = ignore_report_response};
     if (peer_send(link->links->peers, &link->report, link->links->node_id, &request))
         env_mark(link->links->env, "a link reported partitions");
 }

@@ -6,6 +6,8 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
+#include "controller/metadata/features.h"
+#include "proto/private_api.h"
 
 #include <stdio.h>
 
@@ -180,7 +182,8 @@ static void request_copy_progress(struct link_job *job, int32_t broker_id, uint3
     CODEC_INIT(describe_cluster_request, &request);
     request.skiff_link = pb_pack_in(&job->arena, &query.base);
     request.skiff_shard = (int32_t)shard;
-    link_job_call_own(job, broker_id, API_DESCRIBE_CLUSTER, 0, &request, on_copy_progress, first_of);
+    int16_t key = feature_key_between_nodes(job->link->links->options.image, PRIVATE_API_QUERY_LINKS);
+    link_job_call_own(job, broker_id, key, 0, &request, on_copy_progress, first_of);
 }
 
 /* Returns whether all are reached. Otherwise `text` names one that is not. */

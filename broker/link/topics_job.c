@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/config_resource.h"
+#include "proto/private_api.h"
 
 #define TOPICS_INTERVAL_US 2000000
 #define TOPICS_PER_REQUEST 200
@@ -102,7 +103,8 @@ static void sync_described_topics(struct link_job *job, const struct describe_co
         if (topic) PB_ADD(&job->arena, &change, topics, topic);
     }
     struct update_features_request request = {.timeout_ms = LINK_OWN_CALL_MS, .skiff_link = pb_pack_in(&job->arena, &change.base)};
-    if (change.n_topics > 0) link_job_call_own(job, job->link->links->node_id, API_UPDATE_FEATURES, 0, &request, on_topics_synced, NULL);
+    if (change.n_topics > 0)
+        link_job_call_own(job, job->link->links->node_id, PRIVATE_API_CHANGE_LINK, 0, &request, on_topics_synced, NULL);
 }
 
 static void on_topics_described(struct link_job *job, void *context, const void *response)

@@ -2,6 +2,8 @@
 
 #include "common/array.h"
 #include "common/str.h"
+#include "controller/metadata/image.h"
+#include "proto/api.h"
 
 #include <stdio.h>
 
@@ -57,4 +59,10 @@ bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_
         if (level > 0 && feature->skiff_level > feature_initial_level(list, skiff, SKIFF_LEVEL_MAX)) return false;
     }
     return true;
+}
+
+int16_t feature_key_between_nodes(const struct image *image, int16_t api_key)
+{
+    if (image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_TOOL_APIS) return api_key;
+    return api_kafka_key(api_key);
 }

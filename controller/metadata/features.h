@@ -20,6 +20,7 @@
 #define SKIFF_LEVEL_LONGEST_LOG   9 /* elections from the ELR wait for the logs of crashed replicas */
 #define SKIFF_LEVEL_STORE_PROBES  9 /* the index of a tiered segment says whether the store has verified its checksum */
 #define SKIFF_LEVEL_FLUSH_POLICY  9 /* topics choose their flush policy, and the metadata says where crashes have shortened logs */
+#define SKIFF_LEVEL_TOOL_APIS     9 /* nodes send each other the keys of proto/tool_apis.def, and not their released forms */
 #define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */
@@ -45,5 +46,9 @@ const struct feature *feature_find(struct slice name);
 NODISCARD bool feature_check_initial(struct slice list, char reason[static SETTING_REASON_MAX]);
 /* The level that a value of initial.features gives the feature. */
 uint32_t feature_initial_level(struct slice list, const struct feature *feature, uint32_t otherwise);
+
+/* The key under which a node sends a request to another. Below SKIFF_LEVEL_TOOL_APIS that one may know only the released forms. */
+struct image;
+int16_t feature_key_between_nodes(const struct image *image, int16_t api_key);
 
 #endif

@@ -14,6 +14,7 @@
 #include "proto/codec.h"
 #include "proto/pb.h"
 #include "proto/refusal.h"
+#include "proto/released_forms.h"
 
 /* The operation's message: the forwarded request, and the client's request in it. */
 struct forwarded {
@@ -346,16 +347,18 @@ static void decide_update_features(struct operation *operation)
     struct update_features_response response;
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
     const struct update_features_request *request = forwarded->kafka;
-    if (slice_is_null(request->skiff_link)) {
-        control.controllers = voters_lowest_level(operation->controller);
-        feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
-        operation->change = change_features(&operation->arena, request);
-    } else {
-        struct refusal refusal = link_change(&control, request->skiff_link, &operation->change.summary);
-        response.error_code = (int16_t)refusal.error;
-        response.error_message = refusal.message;
-    }
+    control.controllers = voters_lowest_level(operation->controller);
+    feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
+    operation->change = change_features(&operation->arena, request);
     forward_answer(operation, &response);
+}
+
+static void decide_link_change(struct operation *operation)
+{
+    const struct update_features_request *request = forward_request(operation);
+    struct control control = operation_control(operation);
+    struct refusal refusal = link_change(&control, request->skiff_link, &operation->change.summary);
+    forward_answer(operation, &(struct update_features_response){.error_code = (int16_t)refusal.error, .error_message = refusal.message});
 }
 
 static void lock_quotas(struct operation *operation) { operation_lock_name(operation, "client quotas"); }
@@ -425,6 +428,7 @@ static const struct forward_api APIS[] = {
     {API_ALTER_PARTITION_REASSIGNMENTS, ACL_ALTER, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}, NULL},
     {API_ALTER_CLIENT_QUOTAS, ACL_ALTER_CONFIGS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}, NULL},
     {API_UPDATE_FEATURES, ACL_ALTER, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}, NULL},
+    {PRIVATE_API_CHANGE_LINK, ACL_ALTER, {"change link", operation_lock_all_brokers, decide_link_change, tell_change, true}, NULL},
     {API_UNREGISTER_BROKER, ACL_ALTER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}, NULL},
     {API_CREATE_ACLS, ACL_ALTER, {"create ACLs", security_lock, security_decide_create_acls, tell_change, true}, NULL},
     {API_DELETE_ACLS, ACL_ALTER, {"delete ACLs", security_lock, security_decide_delete_acls, tell_change, true}, NULL},
@@ -438,10 +442,10 @@ static const struct forward_api APIS[] = {
     {API_DESCRIBE_QUORUM, ACL_DESCRIBE, {"describe quorum", lock_nothing, decide_describe_quorum, NULL, false}, NULL},
 };
 
-static const struct forward_api *find_forward(const Skiff__ForwardRequest *request)
+static const struct forward_api *find_forward(int32_t key)
 {
     for (size_t i = 0; i < ARRAY_COUNT(APIS); i++)
-        if (APIS[i].key == request->api_key) return &APIS[i];
+        if (APIS[i].key == key) return &APIS[i];
     return NULL;
 }
 
@@ -472,7 +476,7 @@ static struct access *access_of_forward(struct operation *operation, const Skiff
 void controller_on_forward(struct operation *operation)
 {
     const Skiff__ForwardRequest *request = operation->message;
-    const struct forward_api *api = find_forward(request);
+    const struct forward_api *api = find_forward(request->api_key);
     if (!api || request->api_version < INT16_MIN || request->api_version > INT16_MAX ||
         !api_has_version(api->key, (int16_t)request->api_version)) {
         forward_refuse(operation, KAFKA_UNSUPPORTED_VERSION, "the controller does not serve this request");
@@ -483,7 +487,6 @@ void controller_on_forward(struct operation *operation)
     forwarded->request = request;
     forwarded->is_direct = operation->request->api_key != PRIVATE_API_FORWARD;
     operation->message = forwarded;
-    operation->kind = &api->kind;
     enum err err = request_decode(&cost, pb_slice(request->body), &operation->arena, &forwarded->kafka);
     if (err == ERR_LIMIT && !forwarded->is_direct)
         budget_reached(env_budgets(operation->controller->env), cost.budget, "a forwarded %s of %.200s is refused: the limit here is %zu",
@@ -492,6 +495,8 @@ void controller_on_forward(struct operation *operation)
         forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;
     }
+    api = find_forward(released_form_key(api->key, forwarded->kafka));
+    operation->kind = &api->kind;
     operation->access = access_of_forward(operation, request, forwarded->is_direct);
     if (api->on_cluster != BY_DECISION && !access_allows_cluster(operation->access, api->on_cluster)) {
         forward_answer_error(operation, KAFKA_CLUSTER_AUTHORIZATION_FAILED, refusal_of_error(KAFKA_CLUSTER_AUTHORIZATION_FAILED).message);

@@ -17,6 +17,7 @@
 #include "proto/codec.h"
 #include "proto/frame.h"
 #include "proto/refusal.h"
+#include "proto/released_forms.h"
 
 #include <stdlib.h>
 
@@ -44,6 +45,7 @@ struct tool_api {
 };
 
 static void serve_api_versions(struct tool_call *call, const void *message);
+static void serve_node_facts(struct tool_call *call, const void *message);
 static void serve_describe_quorum(struct tool_call *call, const void *message);
 static void serve_describe_cluster(struct tool_call *call, const void *message);
 static void serve_list_reassignments(struct tool_call *call, const void *message);
@@ -77,6 +79,8 @@ static const struct tool_api APIS[] = {
     {API_ADD_RAFT_VOTER, 0, 1, UNCHECKED, NULL},
     {API_REMOVE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
     {API_UPDATE_RAFT_VOTER, 0, 0, UNCHECKED, NULL},
+    {PRIVATE_API_NODE_FACTS, 4, 4, UNCHECKED, serve_node_facts},
+    {PRIVATE_API_CHANGE_LINK, 0, 0, UNCHECKED, NULL},
 };
 static const size_t API_COUNT = ARRAY_COUNT(APIS);
 
@@ -172,20 +176,42 @@ static void add_tool_features(struct tool_call *call, struct api_versions_respon
     }
 }
 
+static struct api_versions_response describe_tool_apis(struct tool_call *call, bool is_for_tool)
+{
+    struct api_versions_response response = {.finalized_features_epoch = -1};
+    response.api_keys = arena_calloc(&call->arena, API_COUNT, sizeof *response.api_keys);
+    response.skiff_api_keys = arena_calloc(&call->arena, PRIVATE_API_TOOL_COUNT, sizeof *response.skiff_api_keys);
+    for (const struct tool_api *api = APIS; api < APIS + API_COUNT; api++) {
+        if (!private_api_is_of_tools(api->key))
+            response.api_keys[response.api_keys_count++] =
+                (struct api_versions_response_api_keys){api->key, api->version_min, api->version_max};
+        else if (is_for_tool)
+            response.skiff_api_keys[response.skiff_api_keys_count++] = api->key;
+    }
+    if (call->api_version >= FEATURES_FROM) add_tool_features(call, &response);
+    if (is_for_tool) response.skiff_version = slice_str(SKIFF_VERSION);
+    return response;
+}
+
+static bool has_passed_login(const struct request *request)
+{
+    return request->connection && connection_proof(request->connection) != PROOF_PENDING;
+}
+
 static void serve_api_versions(struct tool_call *call, const void *message)
 {
     const struct api_versions_request *request = message;
-    struct api_versions_response response = {.finalized_features_epoch = -1};
-    response.api_keys = arena_calloc(&call->arena, API_COUNT, sizeof *response.api_keys);
-    for (size_t i = 0; i < API_COUNT; i++)
-        response.api_keys[i] = (struct api_versions_response_api_keys){APIS[i].key, APIS[i].version_min, APIS[i].version_max};
-    response.api_keys_count = (int32_t)API_COUNT;
-    if (call->api_version >= FEATURES_FROM) add_tool_features(call, &response);
-    bool is_known = call->request->connection && connection_proof(call->request->connection) != PROOF_PENDING;
-    if (is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME))
-        response.skiff_version = slice_str(SKIFF_VERSION);
-    if (response.skiff_version.p && slice_equal_str(request->client_software_version, PRIVATE_DOCTOR_VERSION) &&
-        call->node->config.settings.file && access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
+    struct api_versions_response response =
+        describe_tool_apis(call, has_passed_login(call->request) && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME));
+    answer_tool(call, &response);
+}
+
+/* A controller has only its version and the findings about its settings to report. */
+static void serve_node_facts(struct tool_call *call, const void *message)
+{
+    struct api_versions_response response = describe_tool_apis(call, true);
+    (void)message;
+    if (call->node->config.settings.file && access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
         config_describe_findings(call->node->config.settings.file, &call->node->image, &call->arena, &response);
     answer_tool(call, &response);
 }
@@ -474,6 +500,13 @@ static const struct tool_api *find_tool(int16_t key)
     return NULL;
 }
 
+/* A released form is served like its private key, if a controller has that and the client has logged in. */
+static const struct tool_api *adopt_released_tool(const struct tool_call *call, const struct tool_api *api, const void *message)
+{
+    const struct tool_api *meant = find_tool(released_form_key(api->key, message));
+    return meant && has_passed_login(call->request) ? meant : api;
+}
+
 static void serve(struct tool_call *call, const struct tool_api *api, struct slice body)
 {
     void *message = NULL;
@@ -481,7 +514,7 @@ static void serve(struct tool_call *call, const struct tool_api *api, struct sli
     enum err err = request_decode(&call->cost, body, &call->arena, &message);
     if (err == ERR_OK) call->arena.cap = call->arena.used + request_response_budget(&call->cost, message);
     if (err == ERR_OK)
-        api->serve(call, message);
+        adopt_released_tool(call, api, message)->serve(call, message);
     else if (err == ERR_LIMIT)
         controller_refuse_cost(call->node, call->request, &call->cost);
     else

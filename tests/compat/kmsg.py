@@ -8,6 +8,7 @@ A struct is a dict by the fields' names; a field that is left out has its defaul
 not know. What is left over after decoding, or a length that does not fit, is an error. Encoding writes null and Raw bytes wherever it
 is told to, so that tests can say what is not allowed.
 """
+import copy
 import glob
 import os
 import re
@@ -97,6 +98,19 @@ def load(folder):
         with open(path, encoding="utf-8") as file:
             _parse(file.read().splitlines(), messages)
     return messages
+
+
+def load_tool_apis(path, messages):
+    """Adds the messages of proto/tool_apis.def. Returns {name: (the API of Kafka that has the same messages, version)}."""
+    with open(path, encoding="utf-8") as file:
+        rows = re.findall(r'^TOOL_API\(\w+, (\d+), "(\w+)", API_(\w+), (\d+)\)', file.read(), re.M)
+    apis = {}
+    for key, name, constant, version in rows:
+        apis[name] = constant.title().replace("_", ""), int(version)
+        for kind in ("Request", "Response"):
+            message = messages[name + kind] = copy.copy(messages[apis[name][0] + kind])
+            message.name, message.key, message.versions = name + kind, int(key), Versions(version)
+    return apis
 
 
 def _parse(lines, messages):

@@ -12,6 +12,7 @@ import wire_cases_three
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 SCHEMA = kmsg.load(os.path.join(ROOT, "proto", "schema"))
+TOOL_APIS = kmsg.load_tool_apis(os.path.join(ROOT, "proto", "tool_apis.def"), SCHEMA)
 APIS = {m.key: name[:-len("Request")] for name, m in SCHEMA.items() if name.endswith("Request") and m.kind == "request"}
 KEYS = {name: key for key, name in APIS.items()}
 CLOSED, NOTHING, SILENT = "the connection was closed", "nothing", "no answer within 10 s"

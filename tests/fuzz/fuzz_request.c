@@ -1,4 +1,4 @@
-/* Request headers, and the request of every API at every version. */
+/* Request headers, and the request of every API at every version. The keys of proto/tool_apis.def have the same messages. */
 #include "proto/api.h"
 #include "proto/frame.h"
 #include "tests/fuzz/fuzz.h"

@@ -2,7 +2,7 @@
 """relay.py PORT FILE: a port mapping on localhost, for the doctor's transcripts.
 
 FILE is read for each connection. It holds the port to relay to, or 0 to answer as a web server, and optionally a JSON object with
-fields that replace those of the answers to ApiVersions: a test cannot give a node another clock or version."""
+fields that replace those of the answers to NodeFacts: a test cannot give a node another clock or version."""
 import json
 import socket
 import socketserver
@@ -14,7 +14,10 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import kmsg
 
-ANSWER = kmsg.load(Path(__file__).resolve().parents[3] / "proto/schema")["ApiVersionsResponse"]
+PROTO = Path(__file__).resolve().parents[3] / "proto"
+SCHEMA = kmsg.load(PROTO / "schema")
+kmsg.load_tool_apis(PROTO / "tool_apis.def", SCHEMA)
+ANSWER = SCHEMA["NodeFactsResponse"]
 
 
 def read_frame(file):
@@ -36,8 +39,8 @@ class Relay(socketserver.StreamRequestHandler):
                 node.sendall(framed(request))
                 answer = read_frame(answers)
                 key, version = struct.unpack_from(">hh", request)
-                if fields and key == ANSWER.key and version >= 3:
-                    answer = answer[:4] + kmsg.encode(ANSWER, version, kmsg.decode(ANSWER, version, answer[4:]) | json.loads(fields))
+                if fields and key == ANSWER.key:
+                    answer = answer[:5] + kmsg.encode(ANSWER, version, kmsg.decode(ANSWER, version, answer[5:]) | json.loads(fields))
                 self.wfile.write(framed(answer))
 
 

@@ -26,7 +26,8 @@ START_TEST(api_versions_lists_what_is_served)
     for (int16_t version = 0; version <= 4; version++) {
         const struct api_versions_response *response = fixture_ask(f, API_API_VERSIONS, version, &client_software);
         ck_assert_int_eq(response->error_code, 0);
-        ck_assert_int_eq(response->api_keys_count, (int32_t)handler_count);
+        ck_assert_int_eq(response->api_keys_count, (int32_t)handler_count - PRIVATE_API_TOOL_COUNT);
+        ck_assert_int_eq(response->skiff_api_keys_count, 0);
         for (int32_t i = 0; i < response->api_keys_count; i++) {
             const struct handler *handler = handler_find(response->api_keys[i].api_key);
             ck_assert_int_eq(response->api_keys[i].max_version, handler->version_max);

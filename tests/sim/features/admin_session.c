@@ -4,6 +4,7 @@
 #include "common/checked.h"
 #include "controller/metadata/config_resource.h"
 #include "controller/node/controller_node.h"
+#include "proto/api.h"
 #include "proto/codec_visit.h"
 
 #define RESPONSE_TIMEOUT_US (2L * SIM_SECOND)
@@ -15,7 +16,7 @@
 static const struct {
     int16_t min, max;
 } served_versions[] = {
-#define HANDLER(key, min, max, ...) [key] = {min, max},
+#define HANDLER(key, min, max, ...) [API_INDEX(key)] = {min, max},
 #include "broker/handlers/handlers.def"
 #undef HANDLER
 };
@@ -175,8 +176,8 @@ void session_send(struct admin_session *session, int16_t api_key, int16_t versio
         *channel = channel_open(session->call.client->env, session->dialer, cluster->workload.hosts[session->node->index],
                                 session->is_direct ? CONTROLLER_PORT : cluster->workload.port, session->name, SIM_SECOND / 2,
                                 RESPONSE_BYTES_MAX, &(struct channel_handler){.on_closed = channel_clear_pointer, .user = channel});
-    const int64_t version = prng_range(&session->prng, max_i64(version_min, served_versions[api_key].min),
-                                       api_key == API_PRODUCE ? PRODUCE_BY_NAME_MAX : served_versions[api_key].max);
+    const int64_t version = prng_range(&session->prng, max_i64(version_min, served_versions[API_INDEX(api_key)].min),
+                                       api_key == API_PRODUCE ? PRODUCE_BY_NAME_MAX : served_versions[API_INDEX(api_key)].max);
     client_send_on(&session->call, *channel, api_key, (int16_t)version, request, RESPONSE_TIMEOUT_US);
 }
 

@@ -152,7 +152,7 @@ static void check_described_levels(struct admin_session *session, int16_t error,
 static void describe_levels(struct admin_session *session)
 {
     const struct api_versions_request request = {SLICE_LITERAL(PRIVATE_SOFTWARE_NAME),
-                                                 slice_str(session_one_in(session, 2) ? PRIVATE_DOCTOR_VERSION : "1"), .node_id = -1};
+                                                 slice_str(session_one_in(session, 2) ? "doctor" : "1"), .node_id = -1};
     session_send(session, API_API_VERSIONS, 3, &request, check_described_levels);
 }
 

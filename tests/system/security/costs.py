@@ -8,7 +8,7 @@ import time
 from caller import Closed, logged_in
 from large_requests import NAME, PARTITIONS, Requests
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, read, same
-from wire_peer import APIS, error_codes, header
+from wire_peer import APIS, TOOL_APIS, error_codes, header
 
 MEMORY_MB = 512
 HELD_MS_MAX = 100
@@ -158,15 +158,21 @@ def try_api(bench, listener, api, versions):
 
 def destructiveness(api):
     """What reads comes first, and what removes comes last, so that the state stays large."""
-    return 0 if re.search("Describe|List|Fetch|Metadata", api) else 2 if re.search("Delete|EndTxn|Markers", api) else 1
+    return 0 if re.search("Describe|List|Fetch|Metadata|History", api) else 2 if re.search("Delete|EndTxn|Markers", api) else 1
+
+
+def announced_apis(caller):
+    answer = caller.ask("ApiVersions", 3, {"ClientSoftwareName": "skiff-cli", "ClientSoftwareVersion": "1"})
+    yield from ((APIS[each["ApiKey"]], each["MinVersion"], each["MaxVersion"]) for each in answer["ApiKeys"])
+    for api in map(APIS.get, answer["SkiffApiKeys"]):
+        yield api, TOOL_APIS[api][1], TOOL_APIS[api][1]
 
 
 def main():
     bench = Bench()
     chosen = [word for word in sys.argv[4:] if not word.startswith("-")]
-    served = [(listener, APIS[each["ApiKey"]], each["MinVersion"], each["MaxVersion"])
-              for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
-              for each in bench.connect("admin", listener).ask("ApiVersions", 0, {})["ApiKeys"]]
+    served = [(listener, *row) for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
+              for row in announced_apis(bench.connect("admin", listener))]
     for listener, api, first, last in sorted(served, key=lambda row: destructiveness(row[1])):
         if api in chosen or not chosen:
             try_api(bench, listener, api, versions_to_try(api, max(first, Requests(api, last, {}).message.versions.first), last))

@@ -35,6 +35,9 @@ BY_API = {
     "DeleteShareGroupOffsets": {"GroupId": "altered"}, "CreatePartitions": {"Assignments": None},
     "InitProducerId": {"TransactionalId": None}, "DescribeGroups": {"Groups": "classic"},
 }
+# The tagged fields without which one of Skiff's own requests would ask for nothing.
+TAGGED = {"ReadHistory": {"SkiffHistoryScope": 2, "SkiffHistoryName": NAME}, "QueryLinks": {"SkiffLink": b""},
+          "ChangeLink": {"SkiffLink": b"\x12\x03big"}}
 
 
 def fields_of(layout, version):
@@ -87,7 +90,8 @@ class Requests:
         def replace(layout, first, *rest):
             inner = replace(first.struct, *rest) if rest else value
             return {**self.struct(layout), first.name: [inner] if rest and first.is_array else inner}
-        body = kmsg.encode(self.message, self.version, replace(self.message, *path) if path else self.struct(self.message))
+        request = replace(self.message, *path) if path else self.struct(self.message)
+        body = kmsg.encode(self.message, self.version, {**request, **TAGGED.get(self.api, {})})
         head = header(self.api, self.version)
         return struct.pack(">i", len(head) + len(body)) + head + body
 

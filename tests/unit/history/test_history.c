@@ -56,18 +56,17 @@ static void pass_seconds(int count)
     }
 }
 
-static struct api_versions_response describe_orders(const struct access *access)
+static struct api_versions_response describe_orders(void)
 {
-    struct api_versions_request request = {.skiff_history_scope = HISTORY_OF_TOPIC, .skiff_history_name = SLICE_LITERAL("orders")};
     struct api_versions_response response = {0};
-    history_describe(f.history, &request, access, &f.arena, &response);
+    history_describe(f.history, HISTORY_OF_TOPIC, SLICE_LITERAL("orders"), &f.arena, &response);
     return response;
 }
 
 /* "MINUTE=VALUE ..." of the only series, with minutes since the start. */
 static const char *points_of_orders(void)
 {
-    struct api_versions_response response = describe_orders(NULL);
+    struct api_versions_response response = describe_orders();
     const char *text = "";
     ck_assert_int_eq(response.skiff_history_count, 1);
     for (int32_t i = 0; i < response.skiff_history->points_count; i++) {
@@ -93,7 +92,7 @@ END_TEST
 START_TEST(an_hour_is_kept_with_the_value_before_it)
 {
     for (f.records = 1; f.records < 200; f.records++) pass_seconds(60);
-    struct api_versions_response response = describe_orders(NULL);
+    struct api_versions_response response = describe_orders();
     ck_assert_int_eq(response.skiff_history->points_count, HISTORY_MINUTES + 2);
     pass_seconds(62 * 60);
     ck_assert_str_eq(points_of_orders(), "200=200 ");
@@ -108,7 +107,7 @@ START_TEST(a_partition_that_leaves_is_unknown_and_then_forgotten)
     pass_seconds(60);
     ck_assert_str_eq(points_of_orders(), "1=3 2=-1 ");
     pass_seconds(61 * 60);
-    ck_assert_int_eq(describe_orders(NULL).skiff_history_count, 0);
+    ck_assert_int_eq(describe_orders().skiff_history_count, 0);
 }
 END_TEST
 
@@ -118,7 +117,7 @@ START_TEST(its_memory_is_bounded_and_it_says_so)
     f.partitions = HISTORY_SERIES_MAX;
     for (f.end_offset = 0; f.end_offset < 30; f.end_offset++) pass_seconds(60);
     pass_seconds(1);
-    struct api_versions_response response = describe_orders(NULL);
+    struct api_versions_response response = describe_orders();
     for (int32_t i = 0; i < response.skiff_history_count; i++) points += (size_t)response.skiff_history[i].points_count;
     ck_assert(response.skiff_history_is_partial);
     ck_assert_uint_le(points * 2 * sizeof(int64_t), HISTORY_BYTES_MAX);
@@ -126,12 +125,10 @@ START_TEST(its_memory_is_bounded_and_it_says_so)
 }
 END_TEST
 
-START_TEST(a_client_without_the_right_gets_nothing_and_none_causes_much_work)
+START_TEST(frequent_reads_share_one_sample)
 {
     f.records = 5;
-    struct api_versions_response denied = describe_orders(&(struct access){.principal = "User:x", .has_authorizer = true});
-    ck_assert(denied.skiff_history_is_denied && denied.skiff_history_count == 0 && f.measured_count == 0);
-    for (int i = 0; i < 5; i++) (void)describe_orders(NULL);
+    for (int i = 0; i < 5; i++) (void)describe_orders();
     ck_assert_int_eq(f.measured_count, 1);
 }
 END_TEST
@@ -143,7 +140,7 @@ int main(void)
         TEST(an_hour_is_kept_with_the_value_before_it),
         TEST(a_partition_that_leaves_is_unknown_and_then_forgotten),
         TEST(its_memory_is_bounded_and_it_says_so),
-        TEST(a_client_without_the_right_gets_nothing_and_none_causes_much_work),
+        TEST(frequent_reads_share_one_sample),
     };
     return check_main("history", tests, COUNT_OF(tests), open_history_fixture, close_history_fixture);
 }
