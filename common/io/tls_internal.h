@@ -26,7 +26,7 @@
     F(CRYPTO_free) F(ERR_clear_error) F(ERR_peek_error) F(ERR_reason_error_string) F(EVP_PKEY_free) F(GENERAL_NAMES_free) \
     F(GENERAL_NAME_cmp) F(OBJ_obj2nid) F(OBJ_obj2txt) F(OPENSSL_cipher_name) F(OPENSSL_sk_delete) F(OPENSSL_sk_free) F(OPENSSL_sk_insert) \
     F(OPENSSL_sk_new_null) F(OPENSSL_sk_num) F(OPENSSL_sk_push) F(OPENSSL_sk_value) F(OSSL_PROVIDER_try_load) F(PEM_read_bio_PrivateKey) \
-    F(PEM_read_bio_X509_AUX) F(PEM_write_bio_PrivateKey) F(PEM_write_bio_X509) F(PKCS12_free) F(PKCS12_parse) F(SSL_CTX_add_client_CA) \
+    F(PEM_read_bio_X509_AUX) F(PEM_write_bio_PrivateKey) F(PEM_write_bio_X509) F(PKCS12_free) F(SSL_CTX_add_client_CA) \
     F(SSL_CTX_ctrl) F(SSL_CTX_free) F(SSL_CTX_get0_certificate) F(SSL_CTX_get0_param) F(SSL_CTX_get_cert_store) F(SSL_CTX_new) \
     F(SSL_CTX_set_cipher_list) F(SSL_CTX_set_ciphersuites) F(SSL_CTX_set_default_verify_paths) F(SSL_CTX_set_num_tickets) \
     F(SSL_CTX_set_options) F(SSL_CTX_set_session_id_context) F(SSL_CTX_set_verify) F(SSL_CTX_use_PrivateKey) F(SSL_CTX_use_certificate) \
@@ -40,7 +40,9 @@
     F(ASN1_OBJECT_free) F(EVP_PKEY_get_bits) F(OBJ_txt2obj) F(PKCS12_SAFEBAG_free) F(PKCS12_SAFEBAG_get0_attr) F(PKCS12_SAFEBAG_get0_attrs) \
     F(PKCS12_SAFEBAG_get1_cert) F(PKCS12_unpack_authsafes) F(PKCS12_unpack_p7data) F(PKCS12_unpack_p7encdata) F(PKCS7_free) \
     F(X509_STORE_CTX_get_current_cert) F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_get_error_depth) F(X509_STORE_CTX_get_num_untrusted) \
-    F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc) F(d2i_AutoPrivateKey)
+    F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc) F(d2i_AutoPrivateKey) \
+    F(EVP_PKCS82PKEY) F(PKCS12_SAFEBAG_get0_p8inf) F(PKCS12_SAFEBAG_get0_safes) F(PKCS12_SAFEBAG_get_nid) F(PKCS12_decrypt_skey) \
+    F(PKCS12_mac_present) F(PKCS12_verify_mac) F(PKCS8_PRIV_KEY_INFO_free)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

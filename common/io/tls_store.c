@@ -93,50 +93,98 @@ static bool read_pem_text(struct store_reading *reading, struct slice text, bool
     return is_read;
 }
 
-static void take_trusted_bags(struct store_reading *reading, OPENSSL_STACK *bags)
+/* PKCS12_parse() would refuse two kinds of files that Java loads: one without a MAC if a password is set, and one whose key has a password
+ * of its own. */
+struct pkcs12_reading {
+    struct store_reading *reading;
+    const char *password; /* OpenSSL tells an empty one from none */
+    bool has_key;
+    OPENSSL_STACK *issuers; /* the certificates that are neither a key's own nor marked as trusted */
+};
+
+static void take_pkcs12_key(struct store_reading *reading, const char *store_password, const PKCS12_SAFEBAG *bag)
 {
     const struct openssl *ssl = reading->ssl;
-    ASN1_OBJECT *mark = ssl->OBJ_txt2obj(JAVA_TRUSTED_OID, 1);
-    for (PKCS12_SAFEBAG *bag; (bag = ssl->OPENSSL_sk_delete(bags, 0)); ssl->PKCS12_SAFEBAG_free(bag)) {
-        bool is_trusted = ssl->PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) ||
-                          ssl->X509at_get_attr_by_OBJ(ssl->PKCS12_SAFEBAG_get0_attrs(bag), mark, -1) >= 0;
-        X509 *one = is_trusted ? ssl->PKCS12_SAFEBAG_get1_cert(bag) : NULL;
-        if (one) (void)ssl->OPENSSL_sk_push(reading->store->certificates, one);
-    }
-    ssl->ASN1_OBJECT_free(mark);
-    ssl->OPENSSL_sk_free(bags);
+    const PKCS8_PRIV_KEY_INFO *plain = ssl->PKCS12_SAFEBAG_get0_p8inf(bag);
+    PKCS8_PRIV_KEY_INFO *opened = plain ? NULL : ssl->PKCS12_decrypt_skey(bag, store_password, -1);
+    if (!plain && !opened && reading->key_password) opened = ssl->PKCS12_decrypt_skey(bag, reading->key_password, -1);
+    if (plain || opened) reading->store->key = ssl->EVP_PKCS82PKEY(plain ? plain : opened);
+    ssl->PKCS8_PRIV_KEY_INFO_free(opened);
 }
 
-/* What Java trusts in a keystore: the certificate of each key, and those that were imported as trusted. The issuers of a key's certificate
- * are not trusted, or every other customer of those authorities would get in. */
-static void take_trusted_entries(struct store_reading *reading, PKCS12 *file)
+static void take_pkcs12_certificate(struct pkcs12_reading *file, const PKCS12_SAFEBAG *bag)
 {
+    const struct openssl *ssl = file->reading->ssl;
+    ASN1_OBJECT *mark = ssl->OBJ_txt2obj(JAVA_TRUSTED_OID, 1);
+    bool is_trusted = ssl->PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) ||
+                      ssl->X509at_get_attr_by_OBJ(ssl->PKCS12_SAFEBAG_get0_attrs(bag), mark, -1) >= 0;
+    X509 *one = ssl->PKCS12_SAFEBAG_get1_cert(bag);
+    if (one) (void)ssl->OPENSSL_sk_push(is_trusted ? file->reading->store->certificates : file->issuers, one);
+    ssl->ASN1_OBJECT_free(mark);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): OpenSSL's parser limits how deep bags are nested */
+static void take_pkcs12_bags(struct pkcs12_reading *file, const OPENSSL_STACK *bags)
+{
+    struct store_reading *reading = file->reading;
     const struct openssl *ssl = reading->ssl;
-    OPENSSL_STACK *safes = (OPENSSL_STACK *)ssl->PKCS12_unpack_authsafes(file);
+    for (int i = 0; i < ssl->OPENSSL_sk_num(bags); i++) {
+        const PKCS12_SAFEBAG *bag = ssl->OPENSSL_sk_value(bags, i);
+        int type = ssl->PKCS12_SAFEBAG_get_nid(bag);
+        if (type == NID_certBag) take_pkcs12_certificate(file, bag);
+        if (type == NID_safeContentsBag) take_pkcs12_bags(file, (const OPENSSL_STACK *)ssl->PKCS12_SAFEBAG_get0_safes(bag));
+        if (file->has_key || (type != NID_keyBag && type != NID_pkcs8ShroudedKeyBag)) continue;
+        file->has_key = true;
+        if (reading->wants_key) take_pkcs12_key(reading, file->password, bag);
+    }
+}
+
+/* False: a part cannot be decrypted or parsed. */
+static bool take_pkcs12_safes(struct pkcs12_reading *file, const PKCS12 *whole)
+{
+    const struct openssl *ssl = file->reading->ssl;
+    OPENSSL_STACK *safes = (OPENSSL_STACK *)ssl->PKCS12_unpack_authsafes(whole);
+    bool is_read = safes != NULL;
     for (PKCS7 *safe; (safe = ssl->OPENSSL_sk_delete(safes, 0)); ssl->PKCS7_free(safe)) {
-        STACK_OF(PKCS12_SAFEBAG) *bags = ssl->PKCS12_unpack_p7data(safe);
-        if (!bags) bags = ssl->PKCS12_unpack_p7encdata(safe, reading->password ? reading->password : "", -1);
-        take_trusted_bags(reading, (OPENSSL_STACK *)bags);
+        int type = ssl->OBJ_obj2nid(safe->type);
+        if (type != NID_pkcs7_data && type != NID_pkcs7_encrypted) continue;
+        OPENSSL_STACK *bags = (OPENSSL_STACK *)(type == NID_pkcs7_data ? ssl->PKCS12_unpack_p7data(safe)
+                                                                       : ssl->PKCS12_unpack_p7encdata(safe, file->password, -1));
+        is_read &= bags != NULL;
+        take_pkcs12_bags(file, bags);
+        for (PKCS12_SAFEBAG *bag; (bag = ssl->OPENSSL_sk_delete(bags, 0));) ssl->PKCS12_SAFEBAG_free(bag);
+        ssl->OPENSSL_sk_free(bags);
     }
     ssl->OPENSSL_sk_free(safes);
+    return is_read;
 }
 
-static bool read_pkcs12(struct store_reading *reading, PKCS12 *file)
+static bool check_pkcs12_mac(struct pkcs12_reading *file, PKCS12 *whole)
+{
+    const struct openssl *ssl = file->reading->ssl;
+    if (!ssl->PKCS12_mac_present(whole) || ssl->PKCS12_verify_mac(whole, file->password, -1) == 1) return true;
+    if (file->password && *file->password) return false;
+    file->password = file->password ? NULL : "";
+    return ssl->PKCS12_verify_mac(whole, file->password, -1) == 1;
+}
+
+/* Java trusts the certificate of each key, and those that were imported as trusted. The issuers of a key's certificate are not trusted, or
+ * every other customer of those authorities would get in. */
+static bool read_pkcs12(struct store_reading *reading, PKCS12 *whole)
 {
     const struct openssl *ssl = reading->ssl;
-    struct tls_store *store = reading->store;
-    STACK_OF(X509) *others = NULL;
-    X509 *own = NULL;
-    if (ssl->PKCS12_parse(file, reading->password, &store->key, &own, &others) != 1)
+    struct pkcs12_reading file = {.reading = reading, .password = reading->password, .issuers = ssl->OPENSSL_sk_new_null()};
+    bool is_open = check_pkcs12_mac(&file, whole) && take_pkcs12_safes(&file, whole);
+    bool takes_issuers = reading->wants_key || !file.has_key;
+    for (X509 *one; (one = ssl->OPENSSL_sk_delete(file.issuers, 0));)
+        if (!takes_issuers || !ssl->OPENSSL_sk_push(reading->store->certificates, one)) ssl->X509_free(one);
+    ssl->OPENSSL_sk_free(file.issuers);
+    if (!is_open)
         return tls_refuse(reading->reason, "%s: ssl.%s.password %s", reading->where, reading->kind,
                           reading->password ? "does not open it" : "is not set");
-    if (own) (void)ssl->OPENSSL_sk_push(store->certificates, own);
-    bool has_chains = store->key && !reading->wants_key;
-    if (has_chains) take_trusted_entries(reading, file);
-    for (X509 *one; (one = ssl->OPENSSL_sk_delete((OPENSSL_STACK *)others, 0));)
-        if (has_chains || !ssl->OPENSSL_sk_push(store->certificates, one)) ssl->X509_free(one);
-    ssl->OPENSSL_sk_free((OPENSSL_STACK *)others);
-    return store->key || !reading->wants_key || tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
+    if (!reading->wants_key || reading->store->key) return true;
+    if (!file.has_key) return tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
+    return tls_refuse(reading->reason, "%s: its private key has another password: correct ssl.key.password", reading->where);
 }
 
 static bool take_jks_certificates(struct store_reading *reading, const struct jks_entry *entry, size_t count_max)

@@ -16,6 +16,26 @@ SETTINGS = {
     "ssl.key.password": r"k\u00e9y-\u20ac-\ud834\udd1e-secret",
     "ssl.truststore.location": os.path.abspath("trusted.jks"),
 }
+PKCS12_STORES = """
+import java.io.*;
+import java.security.*;
+
+class Pkcs12Stores {
+    public static void main(String[] arguments) throws Exception {
+        char[] password = "store-secret".toCharArray(), export = "export".toCharArray();
+        KeyStore from = KeyStore.getInstance(new File("node.p12"), export), own = KeyStore.getInstance("PKCS12");
+        own.load(null, null);
+        own.setKeyEntry("node", from.getKey("node", export), "own-secret".toCharArray(), from.getCertificateChain("node"));
+        own.store(new FileOutputStream("own.p12"), password);
+        System.setProperty("keystore.pkcs12.certProtectionAlgorithm", "NONE");
+        System.setProperty("keystore.pkcs12.macAlgorithm", "NONE");
+        KeyStore plain = KeyStore.getInstance("PKCS12");
+        plain.load(null, null);
+        plain.setCertificateEntry("ca", from.getCertificateChain("node")[1]);
+        plain.store(new FileOutputStream("plain.p12"), null);
+    }
+}
+"""
 
 
 def keytool(*arguments):
@@ -87,6 +107,21 @@ def check_mistakes(node):
         matches(f"refused with its cause: {name}", words, text if status == 1 and "-secret" not in text else "")
 
 
+def check_pkcs12(node):
+    """keytool cannot give a PKCS12 key a password of its own, so Java's KeyStore writes these files."""
+    openssl("pkcs12", "-export", "-in", "node.pem", "-certfile", "ca.crt", "-name", "node", "-out", "node.p12", "-passout", "pass:export")
+    program = write("Pkcs12Stores.java", PKCS12_STORES)
+    subprocess.run(["java", "-XX:TieredStopAtLevel=1", program], check=True)
+    own = {"ssl.keystore.location": "own.p12", "ssl.key.password": "own-secret"}
+    plain = {"ssl.truststore.location": "plain.p12", "ssl.truststore.password": "changeit"}
+    status, text = tool("server", "--check-config", node.config(**{**own, "ssl.key.password": "other-secret"}))
+    matches("a wrong password of a PKCS12 key is refused", "correct ssl.key.password", text if status == 1 else "")
+    other = Node("pkcs12", {"SSL": "SSL"}, {**SETTINGS, **own, **plain}, server=SERVER).start()
+    served = [is_served(other, name) for name in ("alice", "stranger")]
+    same("PKCS12: a key with its own password, and a truststore without a MAC", [True, False], served)
+    other.stop()
+
+
 for authority in "ca", "public":
     certificate(authority, f"/CN={authority}")
 certificate("node", "/CN=node", "ca", key=("rsa:2048",))
@@ -103,6 +138,7 @@ for program in sys.argv[4:]:
 skiff = Node("skiff", {"SSL": "SSL"}, SETTINGS, server=SERVER).start()
 check_clients(skiff)
 check_mistakes(skiff)
+check_pkcs12(skiff)
 os.replace("renewed.jks", "node.jks")
 renewed = openssl("x509", "-in", "renewed.crt", "-outform", "DER")
 check(

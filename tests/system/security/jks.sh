@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# JKS files from Java's keytool. With --kafka the same config also runs on Apache Kafka, and lets the same clients in.
+# JKS and PKCS12 files from Java. With --kafka the same config also runs on Apache Kafka, and lets the same clients in.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 . "$root/tests/compat/kafka-env.sh"
 command -v keytool >/dev/null || skip_all "keytool is not installed"
