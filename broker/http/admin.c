@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#define CONNECTION_BYTES       ((size_t)16384) /* a request's head and an answer's */
+#define CONNECTION_BYTES       ((size_t)32768) /* a request's head, a copy of its cookies, and an answer's head */
 #define CONNECTION_TIMEOUT_S   15u
 #define STACK_BYTES            ((size_t)262144)
 

@@ -39,6 +39,12 @@ for node in 0 1 2; do check "node $node: ready" await 20 answers "$node" /ready 
 check "all controllers answer" await 20 names ""
 same "status --json says where" "$(http_of 1)" "$(told_of 1)"
 same "another path" 404 "$(status_of 0 /other)"
+status_with_cookies() { # NODE BYTES
+  local address
+  address=$(http_of "$1")
+  { printf 'GET /metrics HTTP/1.0\r\nCookie: login=%0*d\r\n\r\n' "$2" 0 >&0 && sed -n '1s/^HTTP[^ ]* \([0-9]*\).*/\1/p'; } <>"/dev/tcp/${address/://}"
+}
+same "12 KB of cookies, as a login proxy may set them" 200 "$(status_with_cookies 0 12000)"
 check "a node that idles with HTTP takes less than 12 MB" test "$(rss_kb "$(node_pid 0)")" -lt 12288
 
 # ---- while records stream --------------------------------------------------------------------------------------------
