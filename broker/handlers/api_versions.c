@@ -1,10 +1,23 @@
 #include "broker/handlers/api_versions.h"
 
+#include "common/array.h"
 #include "common/config/listeners.h"
 #include "common/version.h"
 #include "proto/net/connection_list.h"
 
 #define SUPPORTED_WITH_LEVEL_0_FROM 4 /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
+
+static const struct api_versions_response_api_keys SERVED_APIS[] = {
+#define HANDLER(api_key, version_min, version_max, ...) {api_key, version_min, version_max},
+#include "broker/handlers/handlers.def"
+#undef HANDLER
+};
+
+int16_t api_versions_served_max(const struct dispatch *dispatch, int16_t api_key, int16_t listed_max)
+{
+    bool has_unstable = api_key == API_INIT_PRODUCER_ID && config_flag(dispatch->config, CONFIG_UNSTABLE_API_VERSIONS_ENABLE);
+    return (int16_t)(listed_max + has_unstable);
+}
 
 static bool is_word(struct slice text)
 {
@@ -23,7 +36,7 @@ static void answer_error(struct call *call, enum kafka_error error)
     if (error == KAFKA_UNSUPPORTED_VERSION) {
         /* Answer in version 0, with a single row for ApiVersions: clients ask again with the greatest version there. franz-go does so only
          * if there is no other row. */
-        key = (struct api_versions_response_api_keys){API_API_VERSIONS, 0, handler_find(API_API_VERSIONS)->version_max};
+        key = (struct api_versions_response_api_keys){API_API_VERSIONS, 0, call->handler->version_max};
         response.api_keys = &key;
         response.api_keys_count = 1;
         call->api_version = 0;
@@ -60,8 +73,9 @@ static void add_skiff_fields(struct call *call, struct api_versions_response *re
     const struct listener_config *registry = call->dispatch->registry;
     response->skiff_version = slice_str(SKIFF_VERSION);
     response->skiff_api_keys = arena_calloc(&call->arena, PRIVATE_API_TOOL_COUNT, sizeof *response->skiff_api_keys);
-    for (size_t i = 0; i < handler_count; i++)
-        if (private_api_is_of_tools(handlers[i].api_key)) response->skiff_api_keys[response->skiff_api_keys_count++] = handlers[i].api_key;
+    for (size_t i = 0; i < ARRAY_COUNT(SERVED_APIS); i++)
+        if (private_api_is_of_tools(SERVED_APIS[i].api_key))
+            response->skiff_api_keys[response->skiff_api_keys_count++] = SERVED_APIS[i].api_key;
     if (!registry) return;
     response->skiff_registry_port = registry->port;
     response->skiff_registry_protocol = (int8_t)registry->protocol;
@@ -70,16 +84,15 @@ static void add_skiff_fields(struct call *call, struct api_versions_response *re
 struct api_versions_response api_versions_describe(struct call *call, bool is_for_tool)
 {
     struct api_versions_response response = {.finalized_features_epoch = -1};
-    response.api_keys = arena_calloc(&call->arena, handler_count, sizeof *response.api_keys);
-    for (size_t i = 0; i < handler_count; i++) {
-        const struct handler *handler = &handlers[i];
-        if (private_api_is_of_tools(handler->api_key)) continue;
+    response.api_keys = arena_calloc(&call->arena, ARRAY_COUNT(SERVED_APIS), sizeof *response.api_keys);
+    for (size_t i = 0; i < ARRAY_COUNT(SERVED_APIS); i++) {
+        struct api_versions_response_api_keys api = SERVED_APIS[i];
+        if (private_api_is_of_tools(api.api_key)) continue;
         /* librdkafka before 2.11.1 turns compression off unless Produce version 0 is listed (KAFKA-18659). Versions 0 to 2 are listed only
          * for that; the broker refuses them. */
-        int16_t version_min = handler->version_min;
-        if (handler->api_key == API_PRODUCE) version_min = 0;
-        response.api_keys[response.api_keys_count++] =
-            (struct api_versions_response_api_keys){handler->api_key, version_min, handler_version_max(call->dispatch, handler)};
+        if (api.api_key == API_PRODUCE) api.min_version = 0;
+        api.max_version = api_versions_served_max(call->dispatch, api.api_key, api.max_version);
+        response.api_keys[response.api_keys_count++] = api;
     }
     if (call->api_version >= 3) add_versions_features(call, &response);
     if (is_for_tool) add_skiff_fields(call, &response);
@@ -89,7 +102,7 @@ struct api_versions_response api_versions_describe(struct call *call, bool is_fo
 enum request_progress handle_api_versions(struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
-    if (call->api_version < 0 || call->api_version > handler_find(API_API_VERSIONS)->version_max) {
+    if (call->api_version < 0 || call->api_version > call->handler->version_max) {
         answer_error(call, KAFKA_UNSUPPORTED_VERSION);
         return REQUEST_DONE;
     }

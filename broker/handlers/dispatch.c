@@ -1,5 +1,5 @@
+#include "broker/handlers/api_versions.h"
 #include "broker/handlers/faults.h"
-#include "broker/handlers/handler.h"
 #include "broker/handlers/shards.h"
 #include "broker/handlers/share_calls.h"
 #include "common/array.h"
@@ -26,12 +26,6 @@ const struct handler handlers[] = {
 #undef HANDLER
 };
 const size_t handler_count = ARRAY_COUNT(handlers);
-
-int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler)
-{
-    bool has_unstable = handler->api_key == API_INIT_PRODUCER_ID && config_flag(dispatch->config, CONFIG_UNSTABLE_API_VERSIONS_ENABLE);
-    return (int16_t)(handler->version_max + has_unstable);
-}
 
 const struct handler *handler_find(int16_t api_key)
 {
@@ -187,7 +181,8 @@ enum request_progress dispatch_request(void *user, struct request *request)
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;
-    bool has_version = request->api_version >= handler->version_min && request->api_version <= handler_version_max(dispatch, handler);
+    bool has_version = request->api_version >= handler->version_min &&
+                       request->api_version <= api_versions_served_max(dispatch, handler->api_key, handler->version_max);
     if (!has_version && !is_api_versions) return refuse_unserved(dispatch, request, "a version that is not served");
     if (!find_request_body(request, &body)) return refuse_request(dispatch, request, "a malformed header");
     struct call *call = call_create(dispatch, request, handler, body);

@@ -77,8 +77,6 @@ enum request_progress call_refuse_too_much(struct call *call);
 void *call_grow(struct call *call, const void *items, size_t count, size_t capacity, size_t size);
 /* For an API that takes fewer entries than BUDGET_REQUEST_ENTRIES. */
 enum request_progress call_refuse_entries(struct call *call, size_t entries_max);
-/* With unstable.api.versions.enable, which Kafka's tests set, InitProducerId has one more version than handlers.def says. */
-int16_t handler_version_max(const struct dispatch *dispatch, const struct handler *handler);
 /* Marks the call as another broker's: it has no quota of time. */
 void call_is_of_broker(struct call *call);
 /* Marks the call as a follower's fetch: these have a histogram of their own, and no quota of time. */
