@@ -58,9 +58,7 @@ int16_t client_misfit(struct client *client, struct request_versions kind);
 
 /* NULL: `node` names none, and the failure is set. For CLIENT_ANY_NODE it is the one that would be tried first. */
 struct client_node *client_resolve(struct client *client, int32_t node);
-/* Returns the response, or NULL. Not for CLIENT_COORDINATOR. */
-void *client_ask(struct client *client, int32_t node, struct request_versions kind, const void *request);
-/* The same for a request that changes the metadata: see admin_await_changes(). */
+/* Like client_ask(), for a request that changes the metadata: see admin_await_changes(). */
 void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request);
 /* For a request about one group. Returns the last response that came, or NULL. client_error() is that of the group. */
 void *client_ask_group(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request);

@@ -11,6 +11,11 @@ struct request_versions {
 };
 #define VERSIONS(api, min, max) ((struct request_versions){API_##api, min, max, false})
 
+/* Returns the response, or NULL. Not for CLIENT_COORDINATOR. The simulator calls this, and has a `struct client` of its own, so it
+ * cannot include client_internal.h. */
+struct client;
+void *client_ask(struct client *client, int32_t node, struct request_versions kind, const void *request);
+
 /* The first request of a client, for the list of brokers. A node that has halted for a rollback answers only this, with the reason. */
 #define REQUEST_BROKERS ((struct request_versions){API_METADATA, 9, 9, true})
 

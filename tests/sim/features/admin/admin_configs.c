@@ -157,7 +157,7 @@ int32_t admin_draw_configs(struct admin_session *session, struct object_change *
     return count;
 }
 
-void admin_alter_configs(struct admin_session *session)
+void step_alter_configs(struct admin_session *session)
 {
     struct object_change change = draw_config_change(session);
     const struct modelled_resource resource = resource_of(change.object);
@@ -233,7 +233,7 @@ static void check_described_configs(struct admin_session *session, int16_t error
     session_saw(session, session->object, mask, &seen);
 }
 
-void admin_describe_configs(struct admin_session *session)
+void step_describe_configs(struct admin_session *session)
 {
     session->object = draw_resource(session);
     const struct modelled_resource resource = resource_of(session->object);

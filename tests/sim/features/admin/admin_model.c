@@ -13,11 +13,11 @@ static void read_admin_objects(void *cluster, const struct image *image, struct 
 
 static void take_admin_step(struct admin_session *session)
 {
-    static session_step_fn *const frequent[] = {admin_create_topic,    admin_grow_topic,       admin_alter_configs, admin_alter_configs,
-                                                admin_replace_configs, admin_describe_configs, admin_alter_quotas};
+    static session_step_fn *const frequent[] = {admin_create_topic,    admin_grow_topic,      step_alter_configs, step_alter_configs,
+                                                admin_replace_configs, step_describe_configs, admin_alter_quotas};
     static session_step_fn *const others[] = {
-        admin_delete_topic,   admin_describe_topics, admin_elect_leaders,    admin_reassign_wrongly, admin_alter_wrong_resource,
-        admin_list_resources, admin_describe_quotas, admin_describe_cluster, admin_describe_quorum,  admin_list_reassignments};
+        admin_delete_topic,   admin_describe_topics, step_elect_leaders,    admin_reassign_wrongly, admin_alter_wrong_resource,
+        admin_list_resources, step_describe_quotas,  step_describe_cluster, step_describe_quorum,   step_list_reassignments};
     (session_one_in(session, 3) ? SESSION_PICK(session, others) : SESSION_PICK(session, frequent))(session);
 }
 

@@ -50,22 +50,21 @@ static inline const char *admin_topic_name(uint32_t object) { return object == O
 /* admin_topics.c */
 void admin_read_topics(struct cluster *cluster, const struct image *image, struct object_state *states);
 enum kafka_error admin_topic_exists_rule(const struct object_change *change, const struct object_state *before, struct object_state *after);
-session_step_fn admin_create_topic, admin_delete_topic, admin_grow_topic, admin_describe_topics, admin_elect_leaders,
-    admin_reassign_wrongly;
+session_step_fn admin_create_topic, admin_delete_topic, admin_grow_topic, admin_describe_topics, step_elect_leaders, admin_reassign_wrongly;
 
 /* admin_configs.c */
 void admin_read_configs(const struct image *image, struct object_state *states);
 /* Draws all configs of the change's object. Returns how many it has put into `configs`. */
 int32_t admin_draw_configs(struct admin_session *session, struct object_change *change,
                            struct alter_configs_request_configs configs[static CONFIG_FIELDS + 2]);
-session_step_fn admin_alter_configs, admin_replace_configs, admin_alter_wrong_resource, admin_describe_configs, admin_list_resources;
+session_step_fn step_alter_configs, admin_replace_configs, admin_alter_wrong_resource, step_describe_configs, admin_list_resources;
 
 /* admin_quotas.c */
 void admin_read_quotas(const struct image *image, struct object_state *states);
-session_step_fn admin_alter_quotas, admin_describe_quotas;
+session_step_fn admin_alter_quotas, step_describe_quotas;
 
 /* admin_views.c */
-session_step_fn admin_describe_cluster, admin_describe_quorum, admin_list_reassignments;
+session_step_fn step_describe_cluster, step_describe_quorum, step_list_reassignments;
 
 /* admin_metrics.c */
 void admin_scrape_metrics(struct cluster *cluster);

@@ -110,7 +110,7 @@ static void check_described_quotas(struct admin_session *session, int16_t error,
     }
 }
 
-void admin_describe_quotas(struct admin_session *session)
+void step_describe_quotas(struct admin_session *session)
 {
     const uint32_t type = session_draw(session, QUOTA_ENTITY_TYPES);
     const char *name = SESSION_PICK(session, entities)[type]; /* NULL: any */

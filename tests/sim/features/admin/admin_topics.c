@@ -244,7 +244,7 @@ static void check_election(struct admin_session *session, int16_t error, const v
     }
 }
 
-void admin_elect_leaders(struct admin_session *session)
+void step_elect_leaders(struct admin_session *session)
 {
     session->object = session_draw(session, ADMIN_TOPICS);
     int32_t partitions[] = {0, (int32_t)session_draw(session, PARTITIONS_MAX)};

@@ -27,7 +27,7 @@ static void check_described_cluster(struct admin_session *session, int16_t error
     session_demand(session, is_right, "M-READ", "the nodes are not those of the metadata");
 }
 
-void admin_describe_cluster(struct admin_session *session)
+void step_describe_cluster(struct admin_session *session)
 {
     /* Controllers that have met at zookeeper.connect name the brokers, too. */
     const bool is_wrong = session_one_in(session, 5) && !cluster_has(session->cluster, WITH(NODES));
@@ -53,7 +53,7 @@ static void check_described_quorum(struct admin_session *session, int16_t error,
                    "M-READ", "the high watermark is wrong");
 }
 
-void admin_describe_quorum(struct admin_session *session)
+void step_describe_quorum(struct admin_session *session)
 {
     struct describe_quorum_request_topics topic = {SLICE_LITERAL("__cluster_metadata"), &(struct describe_quorum_request_partitions){0}, 1};
     session_send(session, API_DESCRIBE_QUORUM, 0, &(struct describe_quorum_request){&topic, 1}, check_described_quorum);
@@ -79,7 +79,7 @@ static void check_listed_reassignments(struct admin_session *session, int16_t er
     session_demand(session, missing == 0, "M-READ", "the number of reassignments is wrong");
 }
 
-void admin_list_reassignments(struct admin_session *session)
+void step_list_reassignments(struct admin_session *session)
 {
     struct list_partition_reassignments_request_topics topic = {slice_str(session->cluster->workload.topics->name), &(int32_t){0}, 1};
     session->argument = session_one_in(session, 2);

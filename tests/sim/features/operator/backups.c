@@ -1,7 +1,8 @@
 /* The operator of backups.h. The archive is in a temporary folder of the real file system. */
 #include "tests/sim/features/operator/backups.h"
 
-#include "broker/client/client_internal.h"
+#include "broker/client/client.h"
+#include "broker/client/versions_internal.h"
 #include "common/checked.h"
 #include "tests/sim/cluster/faults_internal.h"
 #include "tests/sim/kernel/sim_internal.h"

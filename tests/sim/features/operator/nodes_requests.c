@@ -1,7 +1,8 @@
 /* Requests that other tools than Skiff's may send: M-REFUSED (nodes.h). The wrong ones are so whenever they arrive. */
 #include "tests/sim/features/operator/nodes.h"
 
-#include "broker/client/client_internal.h"
+#include "broker/client/admin.h"
+#include "broker/client/versions_internal.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 
