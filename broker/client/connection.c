@@ -117,11 +117,12 @@ static bool exchange(struct client *client, struct client_node *node, struct cha
     void *wait = core->begin_wait && node->id >= 0 ? core->begin_wait(node->id, api) : NULL;
     question.call.done = on_client_answered;
     question.call.user = &question;
+    if (!client->via) question.err = open_connection(core, node);
     if (client->via) {
         node->is_silent = !relay(client, node, call, &question.body);
         if (node->is_silent) node->has_versions = false; /* it may come back as another release */
         buf_unref(request);
-    } else if ((question.err = open_connection(core, node)) == ERR_OK) {
+    } else if (question.err == ERR_OK) {
         struct env_piece piece = env_piece_buf(request);
         channel_send(node->channel, &question.call, &piece, 1, core->timeout_us);
         io_run(core->io);
