@@ -32,7 +32,6 @@ int16_t admin_read_history(struct client *client, int32_t node, enum history_sco
     return ask_for_report(client, node, PRIVATE_API_READ_HISTORY, request, out);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): a relayed request is a query to the broker that relays it */
 int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, const Skiff__LinkQuery *query, const Skiff__LinkAnswer **out)
 {
     struct arena *arena = client_arena(client);
@@ -43,6 +42,38 @@ int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, c
     if (*out || !response || response->error_code) return ERROR_AND_MESSAGE_OF(client, response);
     return client_judge(client, KAFKA_UNSUPPORTED_VERSION,
                         SLICE_LITERAL("that broker has no links: it is not Skiff, or an older one. Send the command to the destination"));
+}
+
+static bool relay_request(struct client *client, const struct client_node *node, int16_t api_key, int16_t version, struct slice *body)
+{
+    struct arena *arena = client_arena(client);
+    Skiff__LinkQuery *query = PB_NEW(arena, link_query);
+    const Skiff__LinkAnswer *answer = NULL;
+    query->relay = PB_NEW(arena, link_relay);
+    query->relay->config_path = pb_lend(client->via_config_path);
+    query->relay->address = pb_lend(ARENA_TEXT(arena, strchr(node->host, ':') ? "[%s]:%u" : "%s:%u", node->host, node->port));
+    query->relay->api_key = api_key;
+    query->relay->api_version = version;
+    query->relay->body = pb_lend_bytes(*body);
+    int16_t error = admin_query_links(client->via, client->via_node, 0, query, &answer);
+    if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
+    if (!error) *body = pb_slice(answer->relayed);
+    return !error;
+}
+
+struct client *client_create_relayed(struct client *via)
+{
+    struct client *client = arena_alloc(client_arena(via), sizeof *client);
+    client->core = via->core;
+    client->via = via;
+    client->relay = relay_request;
+    return client;
+}
+
+void client_relay_through(struct client *relayed, int32_t node, const char *config_path)
+{
+    relayed->via_node = node;
+    relayed->via_config_path = config_path;
 }
 
 int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)

@@ -1,8 +1,9 @@
 /* The life of a client, its failures, and the nodes that it knows. See client.h. */
 #include "broker/client/client_internal.h"
+#include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"
-#include "common/str.h"
+#include "proto/net/channel.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -41,6 +42,13 @@ void client_complain(struct client *client, const char *format, ...)
     (void)vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
     memcpy(client->core->reason, reason, strlen(reason) + 1);
+}
+
+int16_t client_fail(struct client *client, enum err failure, int16_t error)
+{
+    client->core->failure = failure;
+    client->core->error = error;
+    return error;
 }
 
 int16_t client_judge(struct client *client, int16_t error, struct slice message)
@@ -94,14 +102,21 @@ void client_redirect_broker(int32_t id, const char *host, uint16_t port)
     redirected.port = port;
 }
 
-static void add_node(struct client *client, int32_t id, struct slice host, int32_t port)
+void client_disconnect(struct client_node *node)
+{
+    if (node->channel) channel_close(node->channel);
+    node->channel = NULL;
+    node->has_versions = false;
+}
+
+void client_add_node(struct client *client, int32_t id, struct slice host, int32_t port)
 {
     struct client_node *node = &client->nodes[client->node_count++];
     *node = (struct client_node){.id = id, .port = (uint16_t)port};
     (void)snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(host));
 }
 
-static void renew_client_nodes(struct client *client, struct slice cluster_id, int32_t count)
+void client_renew_nodes(struct client *client, struct slice cluster_id, int32_t count)
 {
     for (size_t i = 0; i < client->node_count; i++) client_disconnect(&client->nodes[i]);
     if (!client->via) mem_free(client->nodes);
@@ -113,11 +128,11 @@ static void renew_client_nodes(struct client *client, struct slice cluster_id, i
 
 void client_learn_brokers(struct client *client, const struct metadata_response *metadata)
 {
-    renew_client_nodes(client, metadata->cluster_id, metadata->brokers_count);
+    client_renew_nodes(client, metadata->cluster_id, metadata->brokers_count);
     CODEC_EACH (broker, metadata, brokers) {
         bool is_redirected = !client->via && redirected.host && broker->node_id == redirected.id;
-        add_node(client, broker->node_id, is_redirected ? slice_str(redirected.host) : broker->host,
-                 is_redirected ? redirected.port : broker->port);
+        client_add_node(client, broker->node_id, is_redirected ? slice_str(redirected.host) : broker->host,
+                        is_redirected ? redirected.port : broker->port);
     }
 }
 
@@ -133,68 +148,38 @@ void client_forget_silent_nodes(struct client *client)
     client->node_count = kept;
 }
 
-static bool find_client_controllers(struct client *client, struct slice host, uint16_t port)
-{
-    struct describe_cluster_response *answer;
-    if (admin_describe_cluster(client, client_node_at(client, host, port), CLIENT_CONTROLLERS, false, &answer)) {
-        if (answer) client_complain(client, "%.*s:%u says: %s", SLICE_ARG(host), port, client_reason(client));
-        return false;
-    }
-    renew_client_nodes(client, answer->cluster_id, answer->brokers_count);
-    for (int32_t i = 0; i < answer->brokers_count; i++) {
-        add_node(client, answer->brokers[i].broker_id, answer->brokers[i].host, answer->brokers[i].port);
-        if (answer->brokers[i].broker_id != answer->controller_id) continue;
-        struct client_node active = client->nodes[i];
-        client->nodes[i] = client->nodes[0];
-        client->nodes[0] = active;
-    }
-    return true;
-}
-
-static bool find_brokers(struct client *client, struct slice host, uint16_t port)
-{
-    struct metadata_response *answer;
-    if (admin_metadata(client, client_node_at(client, host, port), NULL, 0, &answer)) return false;
-    if (answer->skiff_rollback.p) {
-        client->rollback = answer->skiff_rollback;
-        client_judge(client, KAFKA_BROKER_NOT_AVAILABLE, client->rollback);
-        return false;
-    }
-    client_learn_brokers(client, answer);
-    for (size_t i = 0; i < client->node_count; i++) {
-        if (client->nodes[i].port != port) continue;
-        client->seed_index = client->route = i;
-        if (slice_equal_str(host, client->nodes[i].host)) break;
-    }
-    return true;
-}
-
-static void disconnect_addresses(struct client *client)
+void client_disconnect_addresses(struct client *client)
 {
     for (size_t i = 0; i < CLIENT_ADDRESSES; i++) client_disconnect(&client->addresses[i]);
 }
 
-/* Asks one address of the list for the nodes of the cluster. */
-static bool try_client_address(struct client *client, struct slice address, enum client_endpoint endpoint)
+int32_t client_any_node(const struct client *client)
 {
-    struct slice host;
-    uint16_t port = 0;
-    if (!str_parse_host_port(address, &host, &port)) {
-        client_complain(client, "%.*s is not HOST:PORT", SLICE_ARG(address));
-        return false;
-    }
-    client->cluster_id = SLICE_NULL;
-    bool is_known = endpoint == CLIENT_BROKERS ? find_brokers(client, host, port) : find_client_controllers(client, host, port);
-    disconnect_addresses(client);
-    return is_known;
+    return client->node_count ? client->nodes[client->route % client->node_count].id : -1;
 }
 
-bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint)
+int32_t client_node_at(struct client *client, struct slice host, int32_t port)
 {
-    client_complain(client, "no address is given");
-    for (struct slice rest = slice_str(addresses), address; str_split(&rest, ',', &address);)
-        if (address.n && try_client_address(client, str_trim(address), endpoint)) return true;
-    return false;
+    for (size_t i = 0; i < CLIENT_ADDRESSES && i < client->addresses_used; i++)
+        if (client->addresses[i].port == port && slice_equal_str(host, client->addresses[i].host)) return client->addresses[i].id;
+    size_t at = client->addresses_used++ % CLIENT_ADDRESSES;
+    struct client_node *node = &client->addresses[at];
+    client_disconnect(node);
+    *node = (struct client_node){.id = CLIENT_FIRST_ADDRESS + (int32_t)at, .port = (uint16_t)port};
+    (void)snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(host));
+    return node->id;
+}
+
+struct client_node *client_resolve(struct client *client, int32_t node)
+{
+    ASSERT(node != CLIENT_COORDINATOR);
+    if (node == CLIENT_ANY_NODE) node = client_any_node(client);
+    if (node < CLIENT_FIRST_ADDRESS + CLIENT_ADDRESSES) return &client->addresses[node - CLIENT_FIRST_ADDRESS];
+    struct client_node *known = client_find_node(client, node);
+    if (known && !(client->tries_once && known->is_silent)) return known;
+    client_complain(client, known ? "broker %d does not answer" : "broker %d is not available", node);
+    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
+    return NULL;
 }
 
 /* ---- beginning and end --------------------------------------------------------------------------------------------- */
@@ -211,36 +196,11 @@ struct client *client_create_unconnected(int64_t timeout_ms)
     return client;
 }
 
-struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason)
-{
-    static char why[CLIENT_REASON_BYTES];
-    struct client *client = client_create_unconnected(timeout_ms);
-    if (client_connect(client, bootstrap, CLIENT_BROKERS)) return client;
-    (void)snprintf(why, sizeof why, "%s", client_reason(client));
-    *reason = why;
-    client_destroy(client);
-    return NULL;
-}
-
-struct client *client_create_relayed(struct client *via)
-{
-    struct client *client = arena_alloc(client_arena(via), sizeof *client);
-    client->core = via->core;
-    client->via = via;
-    return client;
-}
-
-void client_relay_through(struct client *relayed, int32_t node, const char *config_path)
-{
-    relayed->via_node = node;
-    relayed->via_config_path = config_path;
-}
-
 void client_destroy(struct client *client)
 {
     struct client_core *core = client->core;
     for (size_t i = 0; i < client->node_count; i++) client_disconnect(&client->nodes[i]);
-    disconnect_addresses(client);
+    client_disconnect_addresses(client);
     io_drop_operations(core->io);
     if (core->dialer.tls) env_tls_destroy(client_env(client), core->dialer.tls);
     io_destroy(core->io);

@@ -39,7 +39,21 @@ struct client {
     struct client *via; /* NULL: it is not relayed */
     int32_t via_node;
     const char *via_config_path;
+    /* Replaces the request in *body by its response. False: the failure is set. */
+    bool (*relay)(struct client *client, const struct client_node *node, int16_t api_key, int16_t version, struct slice *body);
 };
+
+/* ---- client.c ---- */
+
+/* Forgets the nodes, and makes room for `count` calls of client_add_node(). */
+void client_renew_nodes(struct client *client, struct slice cluster_id, int32_t count);
+void client_add_node(struct client *client, int32_t id, struct slice host, int32_t port);
+/* NULL: `node` names none, and the failure is set. For CLIENT_ANY_NODE it is the one that would be tried first. */
+struct client_node *client_resolve(struct client *client, int32_t node);
+void client_disconnect(struct client_node *node);
+void client_disconnect_addresses(struct client *client);
+/* Sets the failure and its code, but not the reason. Returns the code. */
+int16_t client_fail(struct client *client, enum err failure, int16_t error);
 
 /* ---- connection.c: one request to one node. NULL: there is no response, and the failure is set. ---- */
 
@@ -48,16 +62,11 @@ void *client_ask_private(struct client *client, int32_t node, int16_t api_key, c
                          const ProtobufCMessageDescriptor *response_type);
 /* Learns the node's versions, unless this connection has done that. */
 NODISCARD bool client_negotiate(struct client *client, struct client_node *node);
-void client_disconnect(struct client_node *node);
-/* Sets the failure and its code, but not the reason. Returns the code. */
-int16_t client_fail(struct client *client, enum err failure, int16_t error);
 /* Fails because a response is not about what was asked. */
 int16_t client_misfit(struct client *client, struct request_versions kind);
 
 /* ---- routing.c ---- */
 
-/* NULL: `node` names none, and the failure is set. For CLIENT_ANY_NODE it is the one that would be tried first. */
-struct client_node *client_resolve(struct client *client, int32_t node);
 /* Like client_ask(), for a request that changes the metadata: see admin_await_changes(). */
 void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request);
 /* For a request about one group. Returns the last response that came, or NULL. client_error() is that of the group. */

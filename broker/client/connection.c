@@ -1,4 +1,4 @@
-/* One request to one node: the connection, the choice of the version, and the way through a link's broker. */
+/* One request to one node: the connection, and the choice of the version. */
 #include "broker/client/client_internal.h"
 #include "broker/client/credentials.h"
 #include "common/assert.h"
@@ -18,13 +18,6 @@ struct question {
 };
 
 /* ---- failures ---- */
-
-int16_t client_fail(struct client *client, enum err failure, int16_t error)
-{
-    client->core->failure = failure;
-    client->core->error = error;
-    return error;
-}
 
 int16_t client_misfit(struct client *client, struct request_versions kind)
 {
@@ -90,24 +83,6 @@ static enum err open_connection(struct client_core *core, struct client_node *no
     return ERR_OK;
 }
 
-/* NOLINTBEGIN(misc-no-recursion): a request passes through two clusters at most */
-static bool relay(struct client *client, const struct client_node *node, struct channel_call call, struct slice *body)
-{
-    struct arena *arena = client_arena(client);
-    Skiff__LinkQuery *query = PB_NEW(arena, link_query);
-    const Skiff__LinkAnswer *answer = NULL;
-    query->relay = PB_NEW(arena, link_relay);
-    query->relay->config_path = pb_lend(client->via_config_path);
-    query->relay->address = pb_lend(ARENA_TEXT(arena, strchr(node->host, ':') ? "[%s]:%u" : "%s:%u", node->host, node->port));
-    query->relay->api_key = call.api_key;
-    query->relay->api_version = call.api_version;
-    query->relay->body = pb_lend_bytes(*body);
-    int16_t error = admin_query_links(client->via, client->via_node, 0, query, &answer);
-    if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
-    if (!error) *body = pb_slice(answer->relayed);
-    return !error;
-}
-
 /* Takes the reference to `request`. False: the failure is set. */
 static bool exchange(struct client *client, struct client_node *node, struct channel_call call, struct buf *request, struct slice *response)
 {
@@ -119,7 +94,7 @@ static bool exchange(struct client *client, struct client_node *node, struct cha
     question.call.user = &question;
     if (!client->via) question.err = open_connection(core, node);
     if (client->via) {
-        node->is_silent = !relay(client, node, call, &question.body);
+        node->is_silent = !client->relay(client, node, call.api_key, call.api_version, &question.body);
         if (node->is_silent) node->has_versions = false; /* it may come back as another release */
         buf_unref(request);
     } else if (question.err == ERR_OK) {
@@ -187,6 +162,7 @@ bool client_negotiate(struct client *client, struct client_node *node)
     return node->has_versions;
 }
 
+/* NOLINTBEGIN(misc-no-recursion): a request passes through two clusters at most, and ApiVersions is no private API */
 /* Only later versions of ApiVersions have room for the private keys, so this takes a request of its own. False: the failure is set. */
 static bool learn_tool_apis(struct client *client, struct client_node *node, int16_t wanted)
 {
@@ -245,11 +221,4 @@ void *client_ask_private(struct client *client, int32_t node, int16_t api_key, c
         client_complain(client, "%s:%u has not answered: %s: is it running, with this version of Skiff?", known->host, known->port,
                         err_text(client_failure(client)));
     return response;
-}
-
-void client_disconnect(struct client_node *node)
-{
-    if (node->channel) channel_close(node->channel);
-    node->channel = NULL;
-    node->has_versions = false;
 }

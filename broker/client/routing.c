@@ -3,41 +3,11 @@
 #include "common/assert.h"
 
 #include <stdio.h>
-
-int32_t client_any_node(const struct client *client)
-{
-    return client->node_count ? client->nodes[client->route % client->node_count].id : -1;
-}
 void client_route_to(struct client *client, size_t index) { client->route = index; }
 void client_pass_over(struct client *client, int32_t id) { client->route += client_any_node(client) == id; }
 void client_try_only_once(struct client *client) { client->tries_once = true; }
 int32_t client_request_timeout_ms(const struct client *client) { return (int32_t)(client->core->timeout_us / 1000 * 5 / 6); }
 
-int32_t client_node_at(struct client *client, struct slice host, int32_t port)
-{
-    for (size_t i = 0; i < CLIENT_ADDRESSES && i < client->addresses_used; i++)
-        if (client->addresses[i].port == port && slice_equal_str(host, client->addresses[i].host)) return client->addresses[i].id;
-    size_t at = client->addresses_used++ % CLIENT_ADDRESSES;
-    struct client_node *node = &client->addresses[at];
-    client_disconnect(node);
-    *node = (struct client_node){.id = CLIENT_FIRST_ADDRESS + (int32_t)at, .port = (uint16_t)port};
-    (void)snprintf(node->host, sizeof node->host, "%.*s", SLICE_ARG(host));
-    return node->id;
-}
-
-struct client_node *client_resolve(struct client *client, int32_t node)
-{
-    ASSERT(node != CLIENT_COORDINATOR);
-    if (node == CLIENT_ANY_NODE) node = client_any_node(client);
-    if (node < CLIENT_FIRST_ADDRESS + CLIENT_ADDRESSES) return &client->addresses[node - CLIENT_FIRST_ADDRESS];
-    struct client_node *known = client_find_node(client, node);
-    if (known && !(client->tries_once && known->is_silent)) return known;
-    client_complain(client, known ? "broker %d does not answer" : "broker %d is not available", node);
-    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
-    return NULL;
-}
-
-/* NOLINTBEGIN(misc-no-recursion): a relayed request is a request to the client that relays it */
 static void *ask_any_node(struct client *client, struct request_versions kind, const void *request)
 {
     void *response = NULL;
@@ -57,7 +27,6 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
     struct client_node *known = client_resolve(client, node);
     return known ? client_ask_node(client, known, kind, request) : NULL;
 }
-/* NOLINTEND(misc-no-recursion) */
 
 /* ---- changes ---- */
 
