@@ -2,13 +2,9 @@
 
 #include "broker/cli/command/units.h"
 #include "common/str.h"
-#include "controller/metadata/config_resource.h"
 #include "proto/codec.h"
 
 #include <stdlib.h>
-
-#define OPERATION_SET    0
-#define OPERATION_DELETE 1
 
 struct config_edit config_edit_begin(struct tool *tool) { return (struct config_edit){{.arena = tool->arena}, {.arena = tool->arena}}; }
 
@@ -39,7 +35,7 @@ const char *config_edit_value(const struct tool *tool, const struct config_edit 
     return tool->command.kafka_name ? value : units_setting_value(tool->arena, edit->keys.at[index], value);
 }
 
-void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit)
+void config_edit_suggest(struct tool *tool, enum config_resource owner, const struct config_edit *edit)
 {
     struct setting_table table = config_resource_table((int8_t)owner);
     for (size_t i = 0; i < edit->keys.count; i++) {
@@ -51,14 +47,15 @@ void config_edit_suggest(struct tool *tool, enum config_owner owner, const struc
 }
 
 /* A broker alone knows its own settings. */
-static int32_t node_for_config_owner(enum config_owner owner, const char *name)
+static int32_t node_for_config_owner(enum config_resource owner, const char *name)
 {
     int64_t id = -1;
-    return (owner == OWNER_BROKER || owner == OWNER_BROKER_LOGGER) && str_parse_i64(slice_str(name), &id) && id >= 0 ? (int32_t)id
-                                                                                                                     : CLIENT_ANY_NODE;
+    return (owner == CONFIG_RESOURCE_BROKER || owner == CONFIG_RESOURCE_LOGGER) && str_parse_i64(slice_str(name), &id) && id >= 0
+               ? (int32_t)id
+               : CLIENT_ANY_NODE;
 }
 
-bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit)
+bool config_edit_apply(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
 {
     struct incremental_alter_configs_request_resources resource = {.resource_type = (int8_t)owner, .resource_name = slice_str(name)};
     struct incremental_alter_configs_response *answer;
@@ -68,7 +65,7 @@ bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *n
     for (size_t i = 0; i < edit->keys.count; i++)
         resource.configs[resource.configs_count++] =
             (struct incremental_alter_configs_request_configs){.name = slice_str(edit->keys.at[i]),
-                                                               .config_operation = edit->values.at[i] ? OPERATION_SET : OPERATION_DELETE,
+                                                               .config_operation = edit->values.at[i] ? CONFIG_SET : CONFIG_DELETE,
                                                                .value = slice_str(config_edit_value(tool, edit, i))};
     if (!TOOL_ASK_FOR(tool, answer, admin_alter_configs(tool->client, node, &resource, 1, false, &answer))) return false;
     bool is_done = tool_accept(tool, client_error(tool->client));
@@ -83,10 +80,10 @@ static int compare_described_configs(const void *a, const void *b)
     return slice_compare(x->name, y->name);
 }
 
-const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_owner owner, const char *name)
+const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_resource owner, const char *name)
 {
     struct slice named = slice_str(name);
-    struct admin_configs_query query = {.type = (enum config_resource)owner, .names = &named, .count = 1, .has_synonyms = true};
+    struct admin_configs_query query = {.type = owner, .names = &named, .count = 1, .has_synonyms = true};
     struct describe_configs_response *answer;
     if (!TOOL_ASK_FOR(tool, answer, admin_describe_configs(tool->client, node_for_config_owner(owner, name), query, &answer))) return NULL;
     struct describe_configs_response_results *result = answer->results;
@@ -94,7 +91,7 @@ const struct describe_configs_response_results *config_edit_try_read(struct tool
     return result;
 }
 
-const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name)
+const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_resource owner, const char *name)
 {
     const struct describe_configs_response_results *result = config_edit_try_read(tool, owner, name);
     return result && tool_check(tool, result->error_code, result->error_message) ? result : NULL;

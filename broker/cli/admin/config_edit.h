@@ -3,21 +3,7 @@
 #define SKIFF_BROKER_CLI_ADMIN_CONFIG_EDIT_H
 
 #include "broker/cli/admin/tool.h"
-
-/* Kafka's numbers. */
-enum config_owner { OWNER_TOPIC = 2, OWNER_BROKER = 4, OWNER_BROKER_LOGGER = 8, OWNER_CLIENT_METRICS = 16, OWNER_GROUP = 32 };
-enum config_origin {
-    ORIGIN_UNKNOWN,
-    ORIGIN_TOPIC,
-    ORIGIN_BROKER,
-    ORIGIN_CLUSTER,
-    ORIGIN_FILE,
-    ORIGIN_DEFAULT,
-    ORIGIN_BROKER_LOGGER,
-    ORIGIN_CLIENT_METRICS,
-    ORIGIN_GROUP,
-    ORIGIN_COUNT
-};
+#include "controller/metadata/config_resource.h"
 
 struct config_edit {
     struct names keys, values; /* a value of NULL deletes its key */
@@ -31,12 +17,12 @@ NODISCARD bool config_edit_parse(struct config_edit *edit, const char *assignmen
 /* The value as a broker takes it. Except under Kafka's names it may have been written as 7d or 10MB. */
 const char *config_edit_value(const struct tool *tool, const struct config_edit *edit, size_t index);
 /* All or nothing. The name "" stands for all brokers. */
-NODISCARD bool config_edit_apply(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit);
+NODISCARD bool config_edit_apply(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit);
 /* Prints "did you mean" for each key that is nearly a setting. */
-void config_edit_suggest(struct tool *tool, enum config_owner owner, const struct config_edit *edit);
+void config_edit_suggest(struct tool *tool, enum config_resource owner, const struct config_edit *edit);
 /* All settings with their synonyms, sorted by name. */
-const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_owner owner, const char *name);
+const struct describe_configs_response_results *config_edit_read(struct tool *tool, enum config_resource owner, const char *name);
 /* Like config_edit_read(), but a refusal is returned, and not reported. */
-const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_owner owner, const char *name);
+const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_resource owner, const char *name);
 
 #endif

@@ -16,18 +16,18 @@
 struct entity_type {
     const char *name, *option, *defaults_option;
     const char *quota_type; /* NULL: it has settings, and the next two apply */
-    enum config_owner owner;
-    enum config_origin origin;
+    enum config_resource owner;
+    enum config_source origin;
 };
 static const struct entity_type ENTITY_TYPES[] = {
-    {"topics", "--topic", .owner = OWNER_TOPIC, .origin = ORIGIN_TOPIC},
+    {"topics", "--topic", .owner = CONFIG_RESOURCE_TOPIC, .origin = CONFIG_SOURCE_TOPIC},
     {"clients", "--client", "--client-defaults", .quota_type = "client-id"},
     {"users", "--user", "--user-defaults", .quota_type = "user"},
-    {"brokers", "--broker", "--broker-defaults", .owner = OWNER_BROKER, .origin = ORIGIN_BROKER},
-    {"broker-loggers", "--broker-logger", .owner = OWNER_BROKER_LOGGER, .origin = ORIGIN_BROKER_LOGGER},
+    {"brokers", "--broker", "--broker-defaults", .owner = CONFIG_RESOURCE_BROKER, .origin = CONFIG_SOURCE_BROKER},
+    {"broker-loggers", "--broker-logger", .owner = CONFIG_RESOURCE_LOGGER, .origin = CONFIG_SOURCE_LOGGER},
     {"ips", "--ip", "--ip-defaults", .quota_type = "ip"},
-    {"client-metrics", "--client-metrics", .owner = OWNER_CLIENT_METRICS, .origin = ORIGIN_CLIENT_METRICS},
-    {"groups", "--group", .owner = OWNER_GROUP, .origin = ORIGIN_GROUP},
+    {"client-metrics", "--client-metrics", .owner = CONFIG_RESOURCE_CLIENT_METRICS, .origin = CONFIG_SOURCE_CLIENT_METRICS},
+    {"groups", "--group", .owner = CONFIG_RESOURCE_GROUP, .origin = CONFIG_SOURCE_GROUP},
 };
 #define ENTITY_TYPE_COUNT ARRAY_COUNT(ENTITY_TYPES)
 
@@ -70,7 +70,10 @@ static const struct entity_type *find_entity_type(struct tool *tool, const char 
     return NULL;
 }
 
-static bool is_broker_entity(const struct entity_type *type) { return type->owner == OWNER_BROKER || type->owner == OWNER_BROKER_LOGGER; }
+static bool is_broker_entity(const struct entity_type *type)
+{
+    return type->owner == CONFIG_RESOURCE_BROKER || type->owner == CONFIG_RESOURCE_LOGGER;
+}
 
 static bool check_entity_name(struct tool *tool, const struct entity_type *type, const char *name)
 {
@@ -148,16 +151,16 @@ static bool alter_entity(struct tool *tool, const struct entity_type *type, cons
 
 static const char *config_origin_name(int8_t origin)
 {
-    static const char *const NAMES[ORIGIN_COUNT] = {"UNKNOWN",
-                                                    "DYNAMIC_TOPIC_CONFIG",
-                                                    "DYNAMIC_BROKER_CONFIG",
-                                                    "DYNAMIC_DEFAULT_BROKER_CONFIG",
-                                                    "STATIC_BROKER_CONFIG",
-                                                    "DEFAULT_CONFIG",
-                                                    "DYNAMIC_BROKER_LOGGER_CONFIG",
-                                                    "DYNAMIC_CLIENT_METRICS_CONFIG",
-                                                    "DYNAMIC_GROUP_CONFIG"};
-    return NAMES[origin > 0 && origin < ORIGIN_COUNT ? origin : ORIGIN_UNKNOWN];
+    static const char *const NAMES[] = {"UNKNOWN",
+                                        "DYNAMIC_TOPIC_CONFIG",
+                                        "DYNAMIC_BROKER_CONFIG",
+                                        "DYNAMIC_DEFAULT_BROKER_CONFIG",
+                                        "STATIC_BROKER_CONFIG",
+                                        "DEFAULT_CONFIG",
+                                        "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                        "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                        "DYNAMIC_GROUP_CONFIG"};
+    return NAMES[origin > 0 && (size_t)origin < ARRAY_COUNT(NAMES) ? origin : 0];
 }
 
 static struct slice value_or_null(struct slice value) { return slice_is_null(value) ? SLICE_LITERAL("null") : value; }
@@ -191,7 +194,7 @@ static bool describe_entity(struct tool *tool, const struct entity_type *type, c
     }
     for (int32_t i = 0; i < all->configs_count; i++) {
         const struct describe_configs_response_configs *config = &all->configs[i];
-        if (!wants_all && config->config_source != (int8_t)(*name ? type->origin : ORIGIN_CLUSTER)) continue;
+        if (!wants_all && config->config_source != (int8_t)(*name ? type->origin : CONFIG_SOURCE_BROKER_DEFAULT)) continue;
         if (tool->is_json)
             json_put_text(&tool->json, TEXT_OF_SLICE(tool->arena, config->name), config->value);
         else
@@ -215,7 +218,7 @@ static bool list_entities(struct tool *tool, const struct entity_type *type, str
         return false;
     for (int32_t i = 0; i < answer->config_resources_count; i++)
         NAMES_ADD(names, "%.*s", SLICE_ARG(answer->config_resources[i].resource_name));
-    if (type->owner == OWNER_GROUP && !tool->bootstrap.controllers && !group_list(tool->client, &groups, &group_count))
+    if (type->owner == CONFIG_RESOURCE_GROUP && !tool->bootstrap.controllers && !group_list(tool->client, &groups, &group_count))
         return TOOL_FAIL(tool, "%s", client_reason(tool->client));
     for (size_t i = 0; i < group_count; i++) NAMES_ADD(names, "%.*s", SLICE_ARG(groups[i].group));
     names_sort(names);

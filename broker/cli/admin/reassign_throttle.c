@@ -36,7 +36,7 @@ static bool throttle_moving_topic(const struct reassign_run *run, const struct m
     names_sort(&destinations);
     config_edit_put(&edit, LEADER_REPLICAS, names_join(&sources, ","));
     config_edit_put(&edit, FOLLOWER_REPLICAS, names_join(&destinations, ","));
-    return config_edit_apply(run->tool, OWNER_TOPIC, TEXT_OF_SLICE(run->tool->arena, topic->name), &edit);
+    return config_edit_apply(run->tool, CONFIG_RESOURCE_TOPIC, TEXT_OF_SLICE(run->tool->arena, topic->name), &edit);
 }
 
 /* Leaves out brokers that are down: replicas are often moved for that very reason. */
@@ -56,7 +56,7 @@ bool reassign_set_throttle(const struct reassign_run *run, int64_t rate)
     config_edit_put(&edit, LEADER_RATE, text);
     config_edit_put(&edit, FOLLOWER_RATE, text);
     for (size_t i = 0; i < running.count; i++)
-        if (names_contain(&involved, running.at[i]) && !config_edit_apply(tool, OWNER_BROKER, running.at[i], &edit)) return false;
+        if (names_contain(&involved, running.at[i]) && !config_edit_apply(tool, CONFIG_RESOURCE_BROKER, running.at[i], &edit)) return false;
     tool_print(tool, "The inter-broker throttle limit was set to %s B/s\n", text);
     return true;
 }
@@ -67,14 +67,14 @@ bool reassign_set_dir_throttle(const struct reassign_run *run, int64_t rate)
     struct config_edit edit = config_edit_begin(run->tool);
     config_edit_put(&edit, LOG_DIR_RATE, TEXT_OF(run->tool->arena, "%lld", (long long)rate));
     for (size_t i = 0; i < brokers.count; i++)
-        if (!config_edit_apply(run->tool, OWNER_BROKER, brokers.at[i], &edit)) return false;
+        if (!config_edit_apply(run->tool, CONFIG_RESOURCE_BROKER, brokers.at[i], &edit)) return false;
     tool_print(run->tool, "The replica-alter-dir throttle limit was set to %lld B/s\n", (long long)rate);
     return true;
 }
 
-static bool clear_throttle_keys(struct tool *tool, enum config_owner owner, const struct names *names, const char *key_list)
+static bool clear_throttle_keys(struct tool *tool, enum config_resource owner, const struct names *names, const char *key_list)
 {
-    const char *kind = owner == OWNER_TOPIC ? "topic" : "broker";
+    const char *kind = owner == CONFIG_RESOURCE_TOPIC ? "topic" : "broker";
     struct names keys = names_split(tool->arena, key_list, ' ');
     struct config_edit edit = config_edit_begin(tool);
     for (size_t i = 0; i < keys.count; i++) config_edit_put(&edit, keys.at[i], NULL);
@@ -91,6 +91,6 @@ bool reassign_clear_throttle(const struct reassign_run *run)
     for (size_t i = 0; i < run->plan.count; i++)
         if (partition_entries_begin_topic(&run->plan, i) && topic_lookup(run->metadata, run->plan.at[i].topic))
             NAMES_ADD(&topics, "%.*s", SLICE_ARG(run->plan.at[i].topic));
-    return clear_throttle_keys(run->tool, OWNER_BROKER, &brokers, LEADER_RATE " " FOLLOWER_RATE " " LOG_DIR_RATE) &&
-           clear_throttle_keys(run->tool, OWNER_TOPIC, &topics, LEADER_REPLICAS " " FOLLOWER_REPLICAS);
+    return clear_throttle_keys(run->tool, CONFIG_RESOURCE_BROKER, &brokers, LEADER_RATE " " FOLLOWER_RATE " " LOG_DIR_RATE) &&
+           clear_throttle_keys(run->tool, CONFIG_RESOURCE_TOPIC, &topics, LEADER_REPLICAS " " FOLLOWER_REPLICAS);
 }

@@ -194,7 +194,7 @@ static bool has_pending_reassignment(const struct reassign_run *run, const struc
 /* If the topic neither moves nor is throttled, the brokers' rates are somebody else's, and stay. */
 static bool cancel_planned_moves(struct reassign_run *run)
 {
-    const struct describe_configs_response_results *all = config_edit_read(run->tool, OWNER_TOPIC, run->tool->command.words[0]);
+    const struct describe_configs_response_results *all = config_edit_read(run->tool, CONFIG_RESOURCE_TOPIC, run->tool->command.words[0]);
     bool has_work = !all;
     for (int32_t i = 0; all && i < all->configs_count; i++)
         has_work |= all->configs[i].value.n && str_ends_with(TEXT_OF_SLICE(run->tool->arena, all->configs[i].name), ".throttled.replicas");

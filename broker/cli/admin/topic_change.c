@@ -24,7 +24,7 @@ static void advise_on_creation(struct tool *tool, const char *name, const struct
 {
     struct slice illegal = slice_str(name + strspn(name, TOPIC_NAME_CHARACTERS));
     int32_t brokers = tool_node_ids(tool).count;
-    if (error == KAFKA_INVALID_CONFIG) config_edit_suggest(tool, OWNER_TOPIC, &shape->edit);
+    if (error == KAFKA_INVALID_CONFIG) config_edit_suggest(tool, CONFIG_RESOURCE_TOPIC, &shape->edit);
     if (error == KAFKA_INVALID_REPLICATION_FACTOR && shape->factor > brokers)
         cli_note(&tool->command, "each replica needs a broker of its own: use --replication-factor %d, or start %lld more", brokers,
                  (long long)shape->factor - brokers);

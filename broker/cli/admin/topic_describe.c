@@ -37,11 +37,12 @@ static bool is_partition_shown(const struct topic_description *of, const struct 
 static bool load_topic_overrides(struct topic_description *of)
 {
     struct arena *arena = of->tool->arena;
-    const struct describe_configs_response_results *all = config_edit_read(of->tool, OWNER_TOPIC, TEXT_OF_SLICE(arena, of->topic->name));
+    const struct describe_configs_response_results *all =
+        config_edit_read(of->tool, CONFIG_RESOURCE_TOPIC, TEXT_OF_SLICE(arena, of->topic->name));
     for (int32_t i = 0; all && i < all->configs_count; i++) {
         const struct describe_configs_response_configs *config = &all->configs[i];
         if (slice_equal_str(config->name, "min.insync.replicas")) (void)str_parse_i64(config->value, &of->min_isr);
-        if (config->config_source != ORIGIN_DEFAULT)
+        if (config->config_source != CONFIG_SOURCE_DEFAULT)
             config_edit_put(&of->overrides, TEXT_OF_SLICE(arena, config->name), TEXT_OF_SLICE(arena, config->value));
     }
     return all != NULL;

@@ -50,7 +50,7 @@ static bool alter_chosen_topic(struct tool *tool, const struct topics_options *o
 {
     const char *name = TEXT_OF_SLICE(tool->arena, topic->name);
     if (options->shape.edit.keys.count) {
-        if (!config_edit_apply(tool, OWNER_TOPIC, name, &options->shape.edit)) return false;
+        if (!config_edit_apply(tool, CONFIG_RESOURCE_TOPIC, name, &options->shape.edit)) return false;
         tool_print(tool, "Updated config for topic %s.\n", name);
     }
     if (cli_count(&tool->command, PARTITIONS_OPTIONS) && !topic_send_grow(tool, topic, &options->shape)) return false;

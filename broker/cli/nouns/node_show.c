@@ -68,7 +68,7 @@ static const char *find_node_url(struct tool *tool, int32_t id)
     if (!tool_connect(tool)) return NULL;
     const struct client_node *node = client_find_node(tool->client, id);
     const struct describe_configs_response_results *all =
-        node ? config_edit_read(tool, OWNER_BROKER, TEXT_OF(tool->arena, "%d", id)) : NULL;
+        node ? config_edit_read(tool, CONFIG_RESOURCE_BROKER, TEXT_OF(tool->arena, "%d", id)) : NULL;
     struct slice host = SLICE_NULL;
     uint16_t port = 0;
     if (!node) tool_report_failure(tool, "no broker %d is running: give the node's admin.http.listener with --http", id);

@@ -15,11 +15,16 @@ struct settings_options {
 
 static const char *setting_source_name(int8_t origin)
 {
-    static const char *const NAMES[ORIGIN_COUNT] = {
-        [ORIGIN_UNKNOWN] = "unknown",    [ORIGIN_TOPIC] = "topic", [ORIGIN_BROKER] = "node",
-        [ORIGIN_CLUSTER] = "cluster",    [ORIGIN_FILE] = "file",   [ORIGIN_DEFAULT] = "default",
-        [ORIGIN_BROKER_LOGGER] = "node", [ORIGIN_GROUP] = "group", [ORIGIN_CLIENT_METRICS] = "subscription"};
-    return NAMES[origin > 0 && origin < ORIGIN_COUNT ? origin : ORIGIN_UNKNOWN];
+    static const char *const NAMES[] = {[0] = "unknown",
+                                        [CONFIG_SOURCE_TOPIC] = "topic",
+                                        [CONFIG_SOURCE_BROKER] = "node",
+                                        [CONFIG_SOURCE_BROKER_DEFAULT] = "cluster",
+                                        [CONFIG_SOURCE_STATIC] = "file",
+                                        [CONFIG_SOURCE_DEFAULT] = "default",
+                                        [CONFIG_SOURCE_LOGGER] = "node",
+                                        [CONFIG_SOURCE_GROUP] = "group",
+                                        [CONFIG_SOURCE_CLIENT_METRICS] = "subscription"};
+    return NAMES[origin > 0 && (size_t)origin < ARRAY_COUNT(NAMES) ? origin : 0];
 }
 
 /* "604800000 (7d)" */
@@ -47,7 +52,7 @@ void settings_print(struct tool *tool, const struct describe_configs_response_re
     struct listing listing;
     listing_begin(&listing, tool, SETTING_COLUMNS);
     for (int32_t i = 0; i < all->configs_count; i++)
-        if (wants_all || all->configs[i].config_source != ORIGIN_DEFAULT) list_setting(&listing, &all->configs[i]);
+        if (wants_all || all->configs[i].config_source != CONFIG_SOURCE_DEFAULT) list_setting(&listing, &all->configs[i]);
     listing_end(&listing, "All settings have their defaults.");
 }
 
@@ -103,14 +108,14 @@ bool settings_parse(struct tool *tool, size_t first, const struct cli_texts *uns
 }
 
 /* Brokers store any name for themselves, and remove any, so a typo would pass for a success. A name that is stored can be removed. */
-static bool check_setting_names(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit)
+static bool check_setting_names(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
 {
     struct setting_table table = config_resource_table((int8_t)owner);
     for (size_t i = 0; i < edit->keys.count; i++) {
         struct slice key = slice_str(edit->keys.at[i]);
         const struct setting *nearest = setting_nearest(table.settings, table.count, key);
         if (setting_find(table.settings, table.count, key) || str_begins_with(key, "listener.name.")) continue;
-        if (edit->values.at[i] && owner != OWNER_BROKER) continue; /* the broker refuses it, and may be newer than this program */
+        if (edit->values.at[i] && owner != CONFIG_RESOURCE_BROKER) continue; /* the broker refuses it, and may be newer than this program */
         const struct describe_configs_response_results *all = config_edit_read(tool, owner, name);
         if (!all) return false;
         if (find_listed_setting(all, edit->keys.at[i])) continue;
@@ -122,10 +127,12 @@ static bool check_setting_names(struct tool *tool, enum config_owner owner, cons
 
 static bool is_secret_setting(const char *key) { return strstr(key, "password") || strstr(key, "jaas") || str_ends_with(key, ".key"); }
 
-bool settings_change(struct tool *tool, enum config_owner owner, const char *name, const struct config_edit *edit)
+bool settings_change(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
 {
     struct listing listing;
-    const char *label = !*name ? "cluster" : owner == OWNER_TOPIC || owner == OWNER_GROUP ? name : TEXT_OF(tool->arena, "node %s", name);
+    const char *label = !*name                                                             ? "cluster"
+                        : owner == CONFIG_RESOURCE_TOPIC || owner == CONFIG_RESOURCE_GROUP ? name
+                                                                                           : TEXT_OF(tool->arena, "node %s", name);
     if (!check_setting_names(tool, owner, name, edit) || !config_edit_apply(tool, owner, name, edit)) return false;
     listing_begin(&listing, tool, "setting,value,result");
     for (size_t i = 0; i < edit->keys.count; i++) {
@@ -146,7 +153,7 @@ bool settings_change(struct tool *tool, enum config_owner owner, const char *nam
 /* ---- the verbs ---- */
 
 /* `first` is the index of the first word behind the owner's name. */
-static bool show_or_change_settings(struct tool *tool, enum config_owner owner, const char *name, size_t first)
+static bool show_or_change_settings(struct tool *tool, enum config_resource owner, const char *name, size_t first)
 {
     const struct settings_options *options = tool->user;
     struct config_edit edit;
@@ -155,7 +162,7 @@ static bool show_or_change_settings(struct tool *tool, enum config_owner owner, 
     if (is_change && tool_has(tool, "--all")) return TOOL_MISUSED(tool, "--all is for showing settings");
     if (is_change && !settings_parse(tool, first, &options->unset, &edit)) return false;
     if (!tool_connect(tool)) return false;
-    if (owner == OWNER_TOPIC) {
+    if (owner == CONFIG_RESOURCE_TOPIC) {
         const struct metadata_response *metadata = topic_lookup_all(tool);
         if (!metadata || !topic_lookup_named(tool, metadata, name)) return false;
     }
@@ -168,13 +175,13 @@ static bool show_or_change_settings(struct tool *tool, enum config_owner owner, 
     return all && (!is_named || print_named_settings(tool, all, first));
 }
 
-static bool run_topic_config(struct tool *tool) { return show_or_change_settings(tool, OWNER_TOPIC, tool->command.words[0], 1); }
-static bool run_cluster_config(struct tool *tool) { return show_or_change_settings(tool, OWNER_BROKER, "", 0); }
+static bool run_topic_config(struct tool *tool) { return show_or_change_settings(tool, CONFIG_RESOURCE_TOPIC, tool->command.words[0], 1); }
+static bool run_cluster_config(struct tool *tool) { return show_or_change_settings(tool, CONFIG_RESOURCE_BROKER, "", 0); }
 
 static bool run_group_config(struct tool *tool)
 {
     if (!*tool->command.words[0]) return TOOL_MISUSED(tool, "the group's name is empty");
-    return show_or_change_settings(tool, OWNER_GROUP, tool->command.words[0], 1);
+    return show_or_change_settings(tool, CONFIG_RESOURCE_GROUP, tool->command.words[0], 1);
 }
 
 static bool run_node_config(struct tool *tool)
@@ -187,7 +194,7 @@ static bool run_node_config(struct tool *tool)
     if (!tool_connect(tool)) return false;
     if (!client_find_node(tool->client, id))
         return TOOL_FAIL(tool, "no broker %d is running; these are: %s", id, ids_text(tool->arena, tool_node_ids(tool)));
-    return show_or_change_settings(tool, OWNER_BROKER, TEXT_OF(tool->arena, "%d", id), 1);
+    return show_or_change_settings(tool, CONFIG_RESOURCE_BROKER, TEXT_OF(tool->arena, "%d", id), 1);
 }
 
 #define SETTINGS_USAGE "A setting without =VALUE is shown. Times and sizes may be written as 7d and 10MB.\n"

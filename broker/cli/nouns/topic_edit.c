@@ -71,7 +71,7 @@ static bool run_topic_alter(struct tool *tool)
     if (!topic) return false;
     if (shape->partitions >= 0 && shape->partitions < topic->partitions_count)
         return TOOL_FAIL(tool, "it has %d partitions and cannot shrink; nothing was changed", topic->partitions_count);
-    if (shape->edit.keys.count && !settings_change(tool, OWNER_TOPIC, tool->command.words[0], &shape->edit)) return false;
+    if (shape->edit.keys.count && !settings_change(tool, CONFIG_RESOURCE_TOPIC, tool->command.words[0], &shape->edit)) return false;
     return shape->partitions < 0 || grow_named_topic(tool, topic, shape->partitions);
 }
 

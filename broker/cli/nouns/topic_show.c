@@ -180,7 +180,7 @@ static bool describe_named_topic(struct tool *tool, const struct cluster_view *v
 {
     struct topic_span topic;
     if (!noun_view_find_topic(tool, view, name, &topic)) return false;
-    const struct describe_configs_response_results *settings = config_edit_try_read(tool, OWNER_TOPIC, name);
+    const struct describe_configs_response_results *settings = config_edit_try_read(tool, CONFIG_RESOURCE_TOPIC, name);
     if (!settings) return false;
     begin_described_topic(tool, name, &topic);
     if (settings->error_code) {
