@@ -4,11 +4,14 @@
 #include "common/array.h"
 #include "common/library.h"
 #include "common/map.h"
+#include "common/str.h"
 
+#include <stdlib.h>
 #include <strings.h>
 #include <yaml.h>
 
-#define MERGE_KEY "<<"
+#define MERGE_KEY       "<<"
+#define CORE_TAG_PREFIX "tag:yaml.org,2002:" /* what !! stands for */
 
 #define YAML_FUNCTIONS(F)                                                                                                                  \
     F(yaml_parser_initialize) F(yaml_parser_delete) F(yaml_parser_set_input_string) F(yaml_parser_parse) F(yaml_event_delete)
@@ -74,9 +77,20 @@ static bool add_yaml_item(struct yaml_reader *reader, struct yaml *node, struct 
 
 static bool merge_yaml_map(struct yaml_reader *reader, struct yaml *map, const struct yaml *merged)
 {
-    if (merged->type != YAML_MAP) return fail_yaml_at(reader, map->line, MERGE_KEY " takes one mapping, such as *defaults");
+    if (merged->type != YAML_MAP) return fail_yaml_at(reader, map->line, MERGE_KEY " takes a mapping such as *defaults, or a list of them");
     for (size_t i = 0; i < merged->count; i++)
         if (!find_yaml_item(map, merged->items[i].key) && !add_yaml_item(reader, map, merged->items[i])) return false;
+    return true;
+}
+
+/* Of a list, the first mapping that has a key counts. */
+static bool merge_yaml_maps(struct yaml_reader *reader, struct yaml *map, const struct yaml *merged)
+{
+    if (merged->type != YAML_LIST) return merge_yaml_map(reader, map, merged);
+    if (merged->count > YAML_MERGED_MAX)
+        return fail_yaml_at(reader, map->line, ARENA_TEXT(reader->arena, MERGE_KEY " takes up to %d mappings", YAML_MERGED_MAX));
+    for (size_t i = 0; i < merged->count; i++)
+        if (!merge_yaml_map(reader, map, merged->items[i].value)) return false;
     return true;
 }
 
@@ -87,7 +101,7 @@ static bool read_yaml_items(struct yaml_reader *reader, struct yaml *node, int d
     const struct yaml *merged = NULL;
     while (read_yaml_event(reader)) {
         if (reader->event.type == YAML_SEQUENCE_END_EVENT || reader->event.type == YAML_MAPPING_END_EVENT)
-            return !merged || merge_yaml_map(reader, node, merged);
+            return !merged || merge_yaml_maps(reader, node, merged);
         struct yaml_item item = {.line = line_of_yaml_event(reader)};
         item.value = read_yaml_node(reader, depth + 1);
         if (item.value && node->type == YAML_MAP) {
@@ -132,11 +146,28 @@ static bool keep_yaml_anchor(struct yaml_reader *reader, struct slice name, stru
            fail_yaml_at(reader, node->line, ARENA_TEXT(reader->arena, "the file has more than %d anchors", YAML_ANCHORS_MAX));
 }
 
+/* Another program may give a tag a meaning, as in `!env TOPIC`. Only the tags that leave the text as it is can be passed over. */
+static bool check_yaml_tag(const struct yaml_reader *reader)
+{
+    const yaml_event_t *event = &reader->event;
+    const yaml_char_t *given = event->type == YAML_SCALAR_EVENT           ? event->data.scalar.tag
+                               : event->type == YAML_SEQUENCE_START_EVENT ? event->data.sequence_start.tag
+                                                                          : event->data.mapping_start.tag;
+    const char *tag = (const char *)given;
+    if (!tag || strcmp(tag, "!") == 0) return true;
+    bool is_core = str_begins_with(slice_str(tag), CORE_TAG_PREFIX);
+    if (is_core) tag += strlen(CORE_TAG_PREFIX);
+    if (is_core && str_list_has(SLICE_LITERAL("str,int,float,bool,seq,map,merge"), slice_str(tag))) return true;
+    return fail_yaml_at(reader, line_of_yaml_event(reader),
+                        ARENA_TEXT(reader->arena, "the tag %s%s has no meaning here: write the value itself", is_core ? "!!" : "", tag));
+}
+
 /* Reads the node that begins with the last event. */
 static const struct yaml *read_yaml_node(struct yaml_reader *reader, int depth)
 {
     const yaml_event_t *event = &reader->event;
     if (event->type == YAML_ALIAS_EVENT) return find_yaml_anchor(reader);
+    if (!check_yaml_tag(reader)) return NULL;
     bool is_scalar = event->type == YAML_SCALAR_EVENT, is_list = event->type == YAML_SEQUENCE_START_EVENT;
     const yaml_char_t *anchor = is_scalar ? event->data.scalar.anchor
                                 : is_list ? event->data.sequence_start.anchor
@@ -168,6 +199,39 @@ static bool read_yaml_stream(struct yaml_reader *reader, const struct yaml **roo
     return false;
 }
 
+/* The ten bits of the escape "\uXXXX" at the start of the text, if it is a surrogate of the range that begins at `first`; otherwise -1. */
+static long read_surrogate(const char *text, long first)
+{
+    if (strncmp(text, "\\u", 2) != 0) return -1;
+    char digits[5];
+    (void)snprintf(digits, sizeof digits, "%.4s", text + 2);
+    long bits = strtol(digits, NULL, 16) - first;
+    return bits >= 0 && bits < 0x400 ? bits : -1;
+}
+
+/* JSON escapes a character above U+FFFF as a pair of surrogates, which libyaml refuses. This writes YAML's escape in its place. In a file
+ * that is not JSON a backslash may be plain text, so that stays as it is. */
+static struct slice join_json_surrogates(struct arena *arena, struct slice file)
+{
+    if (!str_begins_with(str_trim(file), "{")) return file;
+    char *text = memcpy(arena_alloc(arena, file.n + 1), file.p, file.n);
+    size_t size = 0;
+    bool is_quoted = false, is_escaped = false;
+    for (size_t at = 0; at < file.n;) {
+        long high = is_quoted && !is_escaped ? read_surrogate(text + at, 0xD800) : -1;
+        long low = high < 0 ? -1 : read_surrogate(text + at + strlen("\\uD800"), 0xDC00);
+        if (low >= 0) {
+            size += (size_t)snprintf(text + size, sizeof "\\U0010FFFF", "\\U%08X", (unsigned)(0x10000 + high * 0x400 + low));
+            at += strlen("\\uD800\\uDC00");
+            continue;
+        }
+        if (text[at] == '"' && !is_escaped) is_quoted = !is_quoted;
+        is_escaped = is_quoted && !is_escaped && text[at] == '\\';
+        text[size++] = text[at++];
+    }
+    return slice_make(text, size);
+}
+
 bool yaml_file_read(const struct cli_command *command, const char *path, struct arena *arena, const struct yaml **root)
 {
     struct yaml_reader reader = {.command = command, .path = path, .arena = arena, .lib = load_libyaml()};
@@ -177,6 +241,7 @@ bool yaml_file_read(const struct cli_command *command, const char *path, struct 
         cli_note(command, "libyaml is not installed (Debian package libyaml-0-2)");
         return false;
     }
+    text = join_json_surrogates(arena, text);
     map_init(&reader.anchors, 0);
     reader.lib->yaml_parser_set_input_string(&reader.parser, text.n ? text.p : (const uint8_t *)"", text.n);
     bool is_read = read_yaml_stream(&reader, root);

@@ -9,6 +9,7 @@
 
 #define YAML_DEPTH_MAX   16
 #define YAML_ANCHORS_MAX 1000
+#define YAML_MERGED_MAX  8   /* mappings in the list of one `<<` */
 #define YAML_KEYS_MAX    200 /* of one mapping, with those that `<<` merges into it */
 
 enum yaml_type { YAML_NULL, YAML_TEXT, YAML_LIST, YAML_MAP };
