@@ -88,7 +88,7 @@ static void add_bundle_file(struct bundle *bundle, const char *name, const char 
 
 /* ---- the parts ---- */
 
-static struct slice add_command_output(struct bundle *bundle, const char *name, const char *words)
+static void add_command_output(struct bundle *bundle, const char *name, const char *words)
 {
     struct tool *tool = &bundle->tool;
     struct names arguments = names_split(tool->arena, words, ' ');
@@ -103,7 +103,6 @@ static struct slice add_command_output(struct bundle *bundle, const char *name, 
     bool is_verdict = child.status > 0 && strcmp(words, "doctor") == 0;
     add_bundle_file(bundle, name, TEXT_OF(tool->arena, "skiff %s", words), slice_str(child.output),
                     child.status && !is_verdict ? failure : NULL);
-    return slice_str(child.output);
 }
 
 struct metrics_download {
@@ -122,29 +121,27 @@ static void on_metrics_downloaded(struct env_download *download, struct slice bo
     io_stop(job->io);
 }
 
-/* The value in the output of `skiff configs --describe --all`, or "". */
-static struct slice find_described_setting(struct slice described, const char *name)
+/* "" if the node does not tell. */
+static struct slice read_node_setting(struct tool *tool, int32_t id, const char *key)
 {
-    struct slice line, value = SLICE_LITERAL("");
-    while (str_split(&described, '\n', &line)) {
-        struct slice rest = str_trim(line), key;
-        if (str_split(&rest, '=', &key) && slice_equal_str(key, name) && str_split(&rest, ' ', &value)) break;
-    }
-    return value;
+    struct slice value;
+    (void)admin_read_setting(tool->client, id, CONFIG_RESOURCE_BROKER, arena_printf(tool->arena, "%d", id), key, &value);
+    return value.p ? value : SLICE_LITERAL("");
 }
 
-static void add_node_metrics(struct bundle *bundle, const struct client_node *node, struct slice settings)
+static void add_node_metrics(struct bundle *bundle, const struct client_node *node)
 {
     struct arena *arena = bundle->tool.arena;
     const struct credentials *own = credentials_get();
     const char *name = TEXT_OF(arena, "node-%d-metrics.txt", node->id);
     struct slice host;
     uint16_t port = 0;
-    if (!str_parse_host_port(find_described_setting(settings, "admin.http.listener"), &host, &port) || !port) {
+    if (!str_parse_host_port(read_node_setting(&bundle->tool, node->id, "admin.http.listener"), &host, &port) || !port) {
         add_bundle_file(bundle, name, "/metrics", SLICE_LITERAL(""), "the node shows no admin.http.listener with a fixed port");
         return;
     }
-    bool has_tls = slice_equal_str(find_described_setting(settings, "admin.http.tls"), "true"), is_ipv6 = strchr(node->host, ':') != NULL;
+    bool has_tls = slice_equal_str(read_node_setting(&bundle->tool, node->id, "admin.http.tls"), "true"),
+         is_ipv6 = strchr(node->host, ':') != NULL;
     struct logger logger = io_stderr_logger(LOG_ERROR);
     struct metrics_download job = {{.bytes_max = PART_BYTES_MAX, .done = on_metrics_downloaded}, bundle, io_create(&logger), name};
     job.download.url =
@@ -189,13 +186,12 @@ static bool collect_bundle(struct bundle *bundle)
     struct tool *tool = &bundle->tool;
     for (size_t i = 0; i < bundle->logs.count; i++)
         if (!add_log_file(bundle, i)) return false;
-    for (size_t i = 0; i < ARRAY_COUNT(BUNDLE_PARTS); i++)
-        (void)add_command_output(bundle, BUNDLE_PARTS[i].file, BUNDLE_PARTS[i].arguments);
+    for (size_t i = 0; i < ARRAY_COUNT(BUNDLE_PARTS); i++) add_command_output(bundle, BUNDLE_PARTS[i].file, BUNDLE_PARTS[i].arguments);
     struct ids nodes = tool_node_ids(tool);
     for (int32_t i = 0; i < nodes.count; i++) {
-        struct slice settings = add_command_output(bundle, TEXT_OF(tool->arena, "node-%d-settings.txt", nodes.at[i]),
-                                                   TEXT_OF(tool->arena, "configs --describe --all --broker %d", nodes.at[i]));
-        add_node_metrics(bundle, client_find_node(tool->client, nodes.at[i]), settings);
+        add_command_output(bundle, TEXT_OF(tool->arena, "node-%d-settings.txt", nodes.at[i]),
+                           TEXT_OF(tool->arena, "configs --describe --all --broker %d", nodes.at[i]));
+        add_node_metrics(bundle, client_find_node(tool->client, nodes.at[i]));
     }
     add_bundle_index(bundle);
     memset(writer_reserve(&bundle->archive, (size_t)2 * TAR_BLOCK), 0, (size_t)2 * TAR_BLOCK);

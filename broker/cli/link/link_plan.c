@@ -52,7 +52,7 @@ static void try_first_batches(struct link_plan *plan, const struct topic_offsets
         const struct fetch_response_partitions *first =
             link_cluster_fetch(&run->source, (struct log_place){starts->name, i, starts->of[i]}, 1, false);
         bool is_old = first && first->records.n > RECORD_BATCH_MAGIC_AT && first->records.p[RECORD_BATCH_MAGIC_AT] < RECORD_BATCH_MAGIC;
-        bool is_forbidden = !first && strstr(client_reason(run->client), kafka_error_name(KAFKA_TOPIC_AUTHORIZATION_FAILED));
+        bool is_forbidden = !first && client_error(run->client) == KAFKA_TOPIC_AUTHORIZATION_FAILED;
         arena_rewind(run->arena, mark);
         if (is_forbidden)
             link_lines_add(&plan->obstacles, ARENA_TEXT(run->arena, "the link's login lacks permission to Read topic %s", starts->name));
