@@ -55,23 +55,41 @@ static int32_t node_for_config_owner(enum config_resource owner, const char *nam
                : CLIENT_ANY_NODE;
 }
 
-bool config_edit_apply(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
+struct incremental_alter_configs_request_resources config_edit_request(struct tool *tool, enum config_resource owner, const char *name,
+                                                                       const struct config_edit *edit)
 {
     struct incremental_alter_configs_request_resources resource = {.resource_type = (int8_t)owner, .resource_name = slice_str(name)};
-    struct incremental_alter_configs_response *answer;
-    int32_t node =
-        tool->bootstrap.controllers ? CLIENT_ANY_NODE : node_for_config_owner(owner, name); /* only the active controller changes */
     resource.configs = CODEC_NEW(tool->arena, incremental_alter_configs_request_configs, edit->keys.count);
     for (size_t i = 0; i < edit->keys.count; i++)
         resource.configs[resource.configs_count++] =
             (struct incremental_alter_configs_request_configs){.name = slice_str(edit->keys.at[i]),
                                                                .config_operation = edit->values.at[i] ? CONFIG_SET : CONFIG_DELETE,
                                                                .value = slice_str(config_edit_value(tool, edit, i))};
-    if (!TOOL_ASK_FOR(tool, answer, admin_alter_configs(tool->client, node, &resource, 1, false, &answer))) return false;
+    return resource;
+}
+
+static bool send_config_edit(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit,
+                             bool only_validates)
+{
+    struct incremental_alter_configs_request_resources resource = config_edit_request(tool, owner, name, edit);
+    struct incremental_alter_configs_response *answer;
+    int32_t node =
+        tool->bootstrap.controllers ? CLIENT_ANY_NODE : node_for_config_owner(owner, name); /* only the active controller changes */
+    if (!TOOL_ASK_FOR(tool, answer, admin_alter_configs(tool->client, node, &resource, 1, only_validates, &answer))) return false;
     bool is_done = tool_accept(tool, client_error(tool->client));
     /* Also after a success: brokers take unknown keys, and deleting one is no error. */
-    config_edit_suggest(tool, owner, edit);
+    if (!is_done || !only_validates) config_edit_suggest(tool, owner, edit);
     return is_done;
+}
+
+bool config_edit_validate(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
+{
+    return send_config_edit(tool, owner, name, edit, true);
+}
+
+bool config_edit_apply(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit)
+{
+    return send_config_edit(tool, owner, name, edit, false);
 }
 
 static int compare_described_configs(const void *a, const void *b)

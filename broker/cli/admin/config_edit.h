@@ -16,6 +16,11 @@ void config_edit_put(struct config_edit *edit, const char *key, const char *valu
 NODISCARD bool config_edit_parse(struct config_edit *edit, const char *assignment);
 /* The value as a broker takes it. Except under Kafka's names it may have been written as 7d or 10MB. */
 const char *config_edit_value(const struct tool *tool, const struct config_edit *edit, size_t index);
+/* The edit as an item of IncrementalAlterConfigs. */
+struct incremental_alter_configs_request_resources config_edit_request(struct tool *tool, enum config_resource owner, const char *name,
+                                                                       const struct config_edit *edit);
+/* Whether config_edit_apply() would succeed. */
+NODISCARD bool config_edit_validate(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit);
 /* All or nothing. The name "" stands for all brokers. */
 NODISCARD bool config_edit_apply(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit);
 /* Prints "did you mean" for each key that is nearly a setting. */

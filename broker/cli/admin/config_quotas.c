@@ -100,10 +100,10 @@ static bool check_quota_is_set(struct tool *tool, const struct quota_subject *su
     if (!now) return false;
     for (int32_t i = 0; now->entries_count > 0 && i < now->entries->values_count; i++)
         if (slice_equal_str(now->entries->values[i].key, key)) return true;
-    return TOOL_FAIL(tool, "%s cannot be deleted: it is not set", key);
+    return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "%s cannot be deleted: it is not set", key);
 }
 
-bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit)
+int16_t config_quotas_send(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit, bool only_validates)
 {
     struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
     struct alter_client_quotas_request_entries entry = {.entity = parts, .entity_count = subject->count};
@@ -113,12 +113,21 @@ bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject,
     }
     entry.ops = CODEC_NEW(tool->arena, alter_client_quotas_request_ops, edit->keys.count);
     for (size_t i = 0; i < edit->keys.count; i++) {
+        const char *text = config_edit_value(tool, edit, i);
+        entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){
+            .key = slice_str(edit->keys.at[i]), .value = text ? strtod(text, NULL) : 0, .remove = !text};
+    }
+    return admin_alter_quota(tool->client, CLIENT_ANY_NODE, &entry, only_validates);
+}
+
+bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit)
+{
+    for (size_t i = 0; i < edit->keys.count; i++) {
         const char *key = edit->keys.at[i], *text = config_edit_value(tool, edit, i);
         char *end = NULL;
         double value = text ? strtod(text, &end) : 0;
         if (!check_quota_key(tool, subject, key) || (!text && !check_quota_is_set(tool, subject, key))) return false;
         if (text && (end == text || *end || !isfinite(value))) return TOOL_FAIL(tool, "%s takes a number, not '%s'", key, text);
-        entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){.key = slice_str(key), .value = value, .remove = !text};
     }
-    return TOOL_ASK(tool, admin_alter_quota(tool->client, CLIENT_ANY_NODE, &entry, false));
+    return TOOL_ASK(tool, config_quotas_send(tool, subject, edit, false));
 }

@@ -1,5 +1,6 @@
 /* `skiff configs`: Kafka's kafka-configs. An entity is what has settings: a topic, a broker, a user. The name "" stands for the default
  * of its type. */
+#include "broker/cli/admin/config_loss.h"
 #include "broker/cli/admin/config_quotas.h"
 #include "broker/cli/admin/config_users.h"
 #include "broker/cli/command/cli.h"
@@ -135,6 +136,7 @@ static bool alter_entity(struct tool *tool, const struct entity_type *type, cons
 {
     struct config_edit edit = config_edit_begin(tool);
     if (!collect_config_edit(tool, &edit)) return false;
+    if (!type->quota_type && !config_loss_check(tool, type->owner, name, &edit, NULL)) return false;
     bool is_done = !type->quota_type                        ? config_edit_apply(tool, type->owner, name, &edit)
                    : config_users_can_alter(subject, &edit) ? config_users_alter(tool, name, &edit)
                                                             : config_quotas_alter(tool, subject, &edit);

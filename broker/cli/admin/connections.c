@@ -89,7 +89,8 @@ static bool list_connections(struct tool *tool)
     if (!tool_connect(tool)) return false;
     struct ids nodes = tool_node_ids(tool);
     if (*only >= 0 && !ids_contain(nodes, (int32_t)*only))
-        return TOOL_FAIL(tool, "node %lld is no broker that serves; these are %s", (long long)*only, ids_text(tool->arena, nodes));
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "node %lld is no broker that serves; these are %s", (long long)*only,
+                            ids_text(tool->arena, nodes));
     table_begin(&report.table, tool->arena, TITLES, ARRAY_COUNT(TITLES));
     for (int32_t i = 0; i < nodes.count; i++)
         if (*only < 0 || *only == nodes.at[i]) is_complete &= report_connections_of(tool, nodes.at[i], &report);

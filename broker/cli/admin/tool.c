@@ -49,6 +49,7 @@ void tool_report_failure(const struct tool *tool, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    if (tool->client) cli_set_error(client_error(tool->client));
     if (tool->error_prefix && !tool->is_json)
         terminal_printf(stdout, "%s%s\n", tool->error_prefix, text);
     else
@@ -62,7 +63,7 @@ const char *tool_error_text(const struct tool *tool, int16_t error, struct slice
 
 bool tool_check(const struct tool *tool, int16_t error, struct slice message)
 {
-    return !error || TOOL_FAIL(tool, "%s", tool_error_text(tool, error, message));
+    return !error || TOOL_FAIL_AS(tool, error, "%s", tool_error_text(tool, error, message));
 }
 
 /* ---- questions ---- */

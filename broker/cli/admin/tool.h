@@ -71,6 +71,8 @@ void tool_report_failure(const struct tool *tool, const char *format, ...) PRINT
 /* These say what is wrong, and are false. */
 #define TOOL_FAIL(tool, ...)    (tool_report_failure((tool), __VA_ARGS__), false)
 #define TOOL_MISUSED(tool, ...) ((tool)->failure_status = cli_misused(&(tool)->command, __VA_ARGS__), false)
+/* TOOL_FAIL() leaves the error of the last request as the command's (cli_error()). This leaves another. */
+#define TOOL_FAIL_AS(tool, error, ...) (cli_set_error(error), TOOL_FAIL((tool), __VA_ARGS__))
 /* The broker's message, or the usual one for the error. */
 const char *tool_error_text(const struct tool *tool, int16_t error, struct slice message);
 /* Whether `error` is none. */

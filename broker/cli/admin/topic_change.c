@@ -34,7 +34,7 @@ static void advise_on_creation(struct tool *tool, const char *name, const struct
              strspn(name, TOPIC_NAME_CHARACTERS) + 1);
 }
 
-static struct create_topics_request_topics make_new_topic(struct tool *tool, const char *name, const struct topic_shape *shape)
+struct create_topics_request_topics topic_make_creation(struct tool *tool, const char *name, const struct topic_shape *shape)
 {
     struct arena *arena = tool->arena;
     struct create_topics_request_topics topic = {
@@ -52,7 +52,7 @@ static struct create_topics_request_topics make_new_topic(struct tool *tool, con
 
 bool topic_send_create(struct tool *tool, const char *name, const struct topic_shape *shape, bool *is_new)
 {
-    struct create_topics_request_topics topic = make_new_topic(tool, name, shape);
+    struct create_topics_request_topics topic = topic_make_creation(tool, name, shape);
     struct create_topics_response *answer;
     if (!TOOL_ASK_FOR(tool, answer, admin_create_topics(tool->client, CLIENT_ANY_NODE, &topic, 1, false, &answer))) return false;
     int16_t error = answer->topics->error_code;

@@ -16,6 +16,8 @@ struct topic_shape {
 
 /* Reads the tool's --replica-assignment, if that is given. */
 NODISCARD bool topic_parse_assignment(struct tool *tool, struct topic_shape *shape);
+/* The topic as an item of CreateTopics. */
+struct create_topics_request_topics topic_make_creation(struct tool *tool, const char *name, const struct topic_shape *shape);
 /* With --if-not-exists a topic that exists is no failure, and *is_new is false. */
 NODISCARD bool topic_send_create(struct tool *tool, const char *name, const struct topic_shape *shape, bool *is_new);
 NODISCARD bool topic_send_grow(struct tool *tool, const struct metadata_response_topics *topic, const struct topic_shape *shape);

@@ -142,6 +142,7 @@ static const struct delete_topics_response_skiff_topics *choose_deleted(struct c
         found = topic;
         count++;
     }
+    if (count == 0) cli_set_error(KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     if (count == 0)
         client_complain(client,
                         "no deleted topic of this name%s is kept, or you may not see it. `skiff topic deleted` lists those that are; "

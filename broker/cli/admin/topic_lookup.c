@@ -64,6 +64,7 @@ const struct metadata_response_topics *topic_lookup_named(struct tool *tool, con
 {
     const struct metadata_response_topics *topic = topic_lookup(metadata, slice_str(name));
     if (topic) return topic;
+    cli_set_error(KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     tool_report_failure(tool, "there is no topic %s, or you may not see it", name);
     topic_lookup_suggest(tool, metadata, name);
     return NULL;
@@ -81,8 +82,8 @@ bool topic_lookup_chosen_partitions(struct tool *tool, const struct metadata_res
         return TOOL_MISUSED(tool, "--partition takes different numbers such as 0,1,2, not '%s'", text);
     ids_sort(*chosen);
     return chosen->at[chosen->count - 1] < topic->partitions_count ||
-           TOOL_FAIL(tool, "%.*s has no partition %d: its last is %d", SLICE_ARG(topic->name), chosen->at[chosen->count - 1],
-                     topic->partitions_count - 1);
+           TOOL_FAIL_AS(tool, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "%.*s has no partition %d: its last is %d", SLICE_ARG(topic->name),
+                        chosen->at[chosen->count - 1], topic->partitions_count - 1);
 }
 
 const struct describe_log_dirs_response *topic_lookup_log_dirs(struct tool *tool, int32_t broker)

@@ -1,4 +1,5 @@
 /* `skiff topics`: Kafka's kafka-topics. */
+#include "broker/cli/admin/config_loss.h"
 #include "broker/cli/admin/topic_change.h"
 #include "broker/cli/admin/topic_describe.h"
 #include "broker/cli/admin/topic_lookup.h"
@@ -38,6 +39,7 @@ static bool create_named_topic(struct tool *tool, const struct topics_options *o
         return TOOL_FAIL(tool, "The replication factor must be between 1 and %d inclusive", INT16_MAX);
     if (has_partitions && options->shape.partitions < 1) return TOOL_FAIL(tool, "The partitions must be greater than 0");
     bool is_new = false;
+    if (!config_loss_check_new(tool, &options->topic, 1, &options->shape.edit)) return false;
     if (!topic_send_create(tool, options->topic, &options->shape, &is_new)) return false;
     if (is_new) tool_print(tool, "Created topic %s.\n", options->topic);
     tool_put_result(tool, "topic", options->topic, is_new ? "created" : "exists");
@@ -50,6 +52,7 @@ static bool alter_chosen_topic(struct tool *tool, const struct topics_options *o
 {
     const char *name = TEXT_OF_SLICE(tool->arena, topic->name);
     if (options->shape.edit.keys.count) {
+        if (!config_loss_check(tool, CONFIG_RESOURCE_TOPIC, name, &options->shape.edit, NULL)) return false;
         if (!config_edit_apply(tool, CONFIG_RESOURCE_TOPIC, name, &options->shape.edit)) return false;
         tool_print(tool, "Updated config for topic %s.\n", name);
     }

@@ -37,6 +37,7 @@ static const struct metadata_response *look_up_txn_options(struct txn_tool *t)
     } else {
         return metadata;
     }
+    cli_set_error(KAFKA_RESOURCE_NOT_FOUND);
     return NULL;
 }
 
@@ -50,7 +51,8 @@ static bool choose_asked_replica(struct txn_tool *t, struct asked_replica *at)
 {
     const struct metadata_response_partitions *partition = topic_lookup_partition(at->metadata, at->topic, at->partition);
     if (!partition || !is_on_chosen_broker(t, partition))
-        return TOOL_FAIL(&t->tool, "broker %lld has no replica of %.*s-%d", (long long)t->broker, SLICE_ARG(at->topic), at->partition);
+        return TOOL_FAIL_AS(&t->tool, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "broker %lld has no replica of %.*s-%d", (long long)t->broker,
+                            SLICE_ARG(at->topic), at->partition);
     at->broker = t->broker >= 0 ? (int32_t)t->broker : partition->leader_id;
     return at->broker >= 0 || check_replica_answer(t, at, client_judge(t->tool.client, KAFKA_LEADER_NOT_AVAILABLE, SLICE_NULL));
 }
@@ -204,9 +206,9 @@ static bool identify_aborted_producer(struct txn_tool *t, struct asked_replica a
         return TOOL_FAIL(&t->tool, "that transaction does not hang, and may still commit elsewhere. To abort all of it: %s %.*s",
                          txn_tool_is_verb(t) ? "skiff txn terminate" : "forceTerminateTransaction --transactional-id", SLICE_ARG(owner));
     if (!producer || !verdict.hangs)
-        return TOOL_FAIL(&t->tool, "no open transaction begins at offset %lld of %s-%d: %s shows those that are open",
-                         (long long)t->start_offset, t->topic, at.partition,
-                         txn_tool_is_verb(t) ? "skiff txn producers" : "describe-producers");
+        return TOOL_FAIL_AS(&t->tool, KAFKA_RESOURCE_NOT_FOUND,
+                            "no open transaction begins at offset %lld of %s-%d: %s shows those that are open", (long long)t->start_offset,
+                            t->topic, at.partition, txn_tool_is_verb(t) ? "skiff txn producers" : "describe-producers");
     t->producer_id = producer->producer_id;
     t->producer_epoch = producer->producer_epoch;
     t->coordinator_epoch = producer->coordinator_epoch;

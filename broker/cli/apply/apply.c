@@ -2,12 +2,9 @@
 #include "broker/cli/apply/plan.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
-#include "broker/client/credentials.h"
 #include "common/checked.h"
-#include "common/str.h"
-#include "controller/metadata/config_resource.h"
 
-#define REMOVALS_NAMED_MAX       5
+#define REMOVALS_NAMED_MAX 5
 
 /* ---- export ---- */
 
@@ -23,7 +20,13 @@ static bool run_export(struct tool *tool)
         known += state.sections[kind].is_present;
     }
     if (only && (!known || known < sections.count)) return TOOL_MISUSED(tool, "--only takes topics, users, acls or quotas, not '%s'", only);
-    if (!state_fetch(tool, NULL, &state)) return false;
+    if (!state_fetch(tool, NULL, &state)) {
+        /* A file without what is denied would look whole, and --prune would then remove that. */
+        if (cli_error() == KAFKA_TOPIC_AUTHORIZATION_FAILED || cli_error() == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+            cli_note(&tool->command, "topics need DescribeConfigs on each, users and ACLs Describe on the cluster, and quotas "
+                                     "DescribeConfigs on the cluster; --only leaves sections out");
+        return false;
+    }
     state_print(tool, &state);
     return true;
 }
@@ -46,32 +49,19 @@ int command_export(int argc, char **argv)
 
 /* ---- plan and apply ---- */
 
-/* Without the caller's own user the run could not go on, and without the super users the nodes may not reach each other. */
-static bool list_kept_users(struct tool *tool, struct names *users)
-{
-    const struct credentials *own = credentials_get();
-    int32_t node = client_any_node(tool->client);
-    struct slice value;
-    if (admin_read_setting(tool->client, node, CONFIG_RESOURCE_BROKER, arena_printf(tool->arena, "%d", node), "super.users", &value))
-        return TOOL_FAIL(tool, "--prune spares the super users, but cannot read who they are: %s", client_reason(tool->client));
-    struct names principals = names_split(tool->arena, arena_text(tool->arena, value), ';');
-    for (size_t i = 0; i < principals.count; i++)
-        if (str_begins_with(slice_str(principals.at[i]), "User:")) names_add(users, principals.at[i] + strlen("User:"));
-    if (own && own->login.user) names_add(users, own->login.user);
-    return true;
-}
-
 static bool make_valid_plan(struct tool *tool, struct plan *plan)
 {
     struct cluster_state wanted, found = {.arena = tool->arena};
-    struct names kept_users = {.arena = tool->arena};
+    struct spared spared;
     bool prunes = tool_has(tool, "--prune");
     if (!state_read_file(tool, tool->command.words[0], &wanted)) return false;
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) found.sections[kind].is_present = wanted.sections[kind].is_present;
     if (!state_fetch(tool, &wanted, &found)) return false;
-    if (prunes && found.sections[STATE_USER].count && !list_kept_users(tool, &kept_users)) return false;
-    return (plan_make(tool, &wanted, &found, prunes, &kept_users, plan) && plan_validate(tool, plan)) ||
-           TOOL_FAIL(tool, "nothing was changed");
+    if (prunes && !spared_find(tool, &found, &spared)) return false;
+    if (!plan_make(tool, &wanted, &found, prunes ? &spared : NULL, plan) || !plan_validate(tool, plan, NULL))
+        return TOOL_FAIL(tool, "nothing was changed");
+    plan_estimate_losses(tool, plan);
+    return true;
 }
 
 static const char *summarize_removals(const struct plan *plan)
@@ -89,11 +79,15 @@ static void print_plan_sum(struct tool *tool, const struct plan *plan, bool is_a
         for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) counts[action] += plan->steps[action][kind].count;
     if (plan->removals.count && !tool_has(tool, "--prune"))
         tool_print(tool, "Not in the file, and kept without --prune: %s.\n", summarize_removals(plan));
-    if (!plan->change_count)
+    if (!plan->change_count) {
         tool_print(tool, "No changes.\n");
-    else
-        tool_print(tool, is_applied ? "%zu created, %zu changed, %zu deleted.\n" : "%zu to create, %zu to change, %zu to delete.\n",
-                   counts[PLAN_CREATE], counts[PLAN_ALTER] + counts[PLAN_GROW], counts[PLAN_DELETE]);
+        return;
+    }
+    tool_print(tool, is_applied ? "%zu created, %zu changed" : "%zu to create, %zu to change", counts[PLAN_CREATE],
+               counts[PLAN_ALTER] + counts[PLAN_GROW]);
+    if (counts[PLAN_DELETE] || !plan->losses.count) tool_print(tool, is_applied ? ", %zu deleted" : ", %zu to delete", counts[PLAN_DELETE]);
+    if (plan->losses.count) tool_print(tool, ". The new settings delete %s", config_loss_text(tool->arena, &plan->losses));
+    tool_print(tool, ".\n");
 }
 
 static void print_whole_plan(struct tool *tool, const struct plan *plan)
@@ -116,12 +110,13 @@ static bool run_apply(struct tool *tool)
 {
     struct plan plan;
     if (!make_valid_plan(tool, &plan)) return false;
-    if (plan.removals.count && tool_has(tool, "--prune")) {
-        if (!tool_has(tool, "--yes") && !tool->is_json && confirm_has_terminal()) print_whole_plan(tool, &plan);
-        (void)fflush(stdout);
-        if (!confirm(&tool->command, tool->client, "delete %s", summarize_removals(&plan))) return false;
-    }
-    if (!plan_apply(tool, &plan)) return TOOL_FAIL(tool, "not all changes are made; skiff plan lists the others");
+    bool removes = plan.removals.count && tool_has(tool, "--prune");
+    bool asks = (removes || plan.losses.count) && confirm_has_terminal() && !tool_has(tool, "--yes");
+    if (asks && !tool->is_json) print_whole_plan(tool, &plan);
+    (void)fflush(stdout);
+    if (!config_loss_accept(tool, &plan.losses, !removes)) return false; /* one prompt is enough for both */
+    if (removes && !confirm(&tool->command, tool->client, "delete %s", summarize_removals(&plan))) return false;
+    if (!plan_apply(tool, &plan, plan_print_change)) return TOOL_FAIL(tool, "not all changes are made; skiff plan lists the others");
     print_plan_sum(tool, &plan, true);
     return true;
 }
@@ -145,11 +140,12 @@ int command_plan(int argc, char **argv)
 int command_apply(int argc, char **argv)
 {
     struct tool tool = {.bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT};
-    const struct cli_option options[] = {OPTION_PRUNE, CLI_OPTION_YES, VERB_OPTIONS(tool)};
+    const struct cli_option options[] = {OPTION_PRUNE, OPTION_KEEP_RECORDS_FOR(NULL), CLI_OPTION_YES, VERB_OPTIONS(tool)};
     tool.command =
         (struct cli_command){.name = "apply",
                              .arguments = "FILE",
-                             .usage = "FILE is YAML or JSON, as skiff export prints it; - is stdin. Nothing is deleted without --prune.\n",
+                             .usage = "FILE is YAML or JSON, as skiff export prints it; - is stdin. No entry is deleted without --prune.\n"
+                                      "If new settings delete records, it says how many, and asks on a terminal.\n",
                              .example = "cluster.yaml\ncluster.yaml --prune",
                              TOOL_OPTION_TABLE(options)};
     return tool_run(&tool, argc, argv, run_apply);

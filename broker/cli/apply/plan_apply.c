@@ -1,10 +1,8 @@
 /* Sends the changes of a plan, many to a request. */
 #include "broker/cli/admin/acl_change.h"
 #include "broker/cli/admin/config_users.h"
+#include "broker/cli/admin/topic_change.h"
 #include "broker/cli/apply/plan.h"
-#include "controller/metadata/config_resource.h"
-
-#include <stdlib.h>
 
 /* A controller takes 10,000 records at once: one for each partition and setting. The default number of partitions is not known here. */
 #define CHANGES_PER_REQUEST 50
@@ -14,7 +12,8 @@
 struct plan_batch {
     struct tool *tool;
     const struct plan *plan;
-    const struct plan_change *changes;
+    plan_printer *print;
+    struct plan_change *changes;
     int32_t count;
     bool only_validates;
     int32_t settled_count;
@@ -35,13 +34,12 @@ static bool has_plan_response(struct plan_batch *batch)
 static void settle_plan_change(struct plan_batch *batch, const struct plan_change *change, int16_t error, struct slice message)
 {
     struct tool *tool = batch->tool;
-    const struct state_entry *entry = change->entry;
-    const char *place = entry->line ? TEXT_OF(tool->arena, "%s:%zu: ", batch->plan->path, entry->line) : "";
+    const char *reason = tool_error_text(tool, error, message);
     batch->settled_count++;
     batch->has_failed |= error != KAFKA_NONE;
-    if (error)
-        tool_report_failure(tool, "%s%s %s: %s", place, state_kind_name(entry->kind), entry->title, tool_error_text(tool, error, message));
-    if (!error && !batch->only_validates) plan_print_change(tool, change);
+    if (error && !batch->plan->path) reason = TEXT_OF(tool->arena, "%s: %s", kafka_error_name(error), reason);
+    if (error) plan_report(tool, batch->plan, change->entry, ": ", reason);
+    if (!error && batch->print) batch->print(tool, change);
 }
 
 /* Kafka returns the results for topics in any order. */
@@ -59,39 +57,27 @@ static void create_planned_topics(struct plan_batch *batch)
     struct create_topics_response *response;
     for (int32_t i = 0; i < batch->count; i++) {
         const struct state_entry *entry = batch->changes[i].entry;
-        struct create_topics_request_topics *topic = &topics[i];
-        *topic = (struct create_topics_request_topics){.name = entry->key,
-                                                       .num_partitions = entry->topic.partitions,
-                                                       .replication_factor = (int16_t)entry->topic.replication_factor,
-                                                       .configs =
-                                                           arena_calloc(batch->tool->arena, entry->setting_count, sizeof *topic->configs)};
-        for (size_t s = 0; s < entry->setting_count; s++)
-            topic->configs[topic->configs_count++] = (struct create_topics_request_configs){.name = slice_str(entry->settings[s].name),
-                                                                                            .value = slice_str(entry->settings[s].value)};
+        struct topic_shape shape = {
+            .partitions = entry->topic.partitions, .factor = entry->topic.replication_factor, .edit = batch->changes[i].edit};
+        topics[i] = topic_make_creation(batch->tool, entry->title, &shape);
     }
     (void)admin_create_topics(batch->tool->client, CLIENT_ANY_NODE, topics, batch->count, batch->only_validates, &response);
     if (!has_plan_response(batch)) return;
-    for (int32_t i = 0; i < response->topics_count; i++)
-        settle_topic_change(batch, response->topics[i].name, response->topics[i].error_code, response->topics[i].error_message);
+    for (const struct create_topics_response_topics *made = response->topics; made < response->topics + response->topics_count; made++)
+        for (struct plan_change *change = batch->changes; change < batch->changes + batch->count; change++) {
+            if (!slice_equal(change->entry->key, made->name)) continue;
+            change->partitions = made->num_partitions;
+            change->replication_factor = made->replication_factor;
+            settle_plan_change(batch, change, made->error_code, made->error_message);
+        }
 }
 
 static void alter_planned_topics(struct plan_batch *batch)
 {
     struct incremental_alter_configs_request_resources *resources = NEW_FOR_BATCH(batch, resources);
     struct incremental_alter_configs_response *response;
-    for (int32_t i = 0; i < batch->count; i++) {
-        const struct plan_change *change = &batch->changes[i];
-        struct incremental_alter_configs_request_resources *resource = &resources[i];
-        *resource = (struct incremental_alter_configs_request_resources){
-            .resource_type = CONFIG_RESOURCE_TOPIC,
-            .resource_name = change->entry->key,
-            .configs = arena_calloc(batch->tool->arena, change->setting_count, sizeof *resource->configs)};
-        for (const struct state_setting *setting = change->settings; setting < change->settings + change->setting_count; setting++)
-            resource->configs[resource->configs_count++] =
-                (struct incremental_alter_configs_request_configs){.name = slice_str(setting->name),
-                                                                   .config_operation = setting->value ? CONFIG_SET : CONFIG_DELETE,
-                                                                   .value = slice_str(setting->value)};
-    }
+    for (int32_t i = 0; i < batch->count; i++)
+        resources[i] = config_edit_request(batch->tool, CONFIG_RESOURCE_TOPIC, batch->changes[i].entry->title, &batch->changes[i].edit);
     (void)admin_alter_configs(batch->tool->client, CLIENT_ANY_NODE, resources, batch->count, batch->only_validates, &response);
     if (!has_plan_response(batch)) return;
     for (int32_t i = 0; i < response->responses_count; i++)
@@ -125,26 +111,12 @@ static void delete_planned_topics(struct plan_batch *batch)
 
 /* ---- quotas and users: a request for each ---- */
 
-static void alter_planned_quota(struct plan_batch *batch, const struct plan_change *change)
-{
-    const struct quota_subject *subject = &change->entry->quota;
-    struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
-    struct alter_client_quotas_request_entries entry = {
-        .entity = parts, .entity_count = subject->count, .ops = arena_calloc(batch->tool->arena, change->setting_count, sizeof *entry.ops)};
-    for (int32_t i = 0; i < subject->count; i++) {
-        parts[i].entity_type = slice_str(subject->types[i]);
-        if (*subject->names[i]) parts[i].entity_name = slice_str(subject->names[i]);
-    }
-    for (const struct state_setting *limit = change->settings; limit < change->settings + change->setting_count; limit++)
-        entry.ops[entry.ops_count++] = (struct alter_client_quotas_request_ops){
-            .key = slice_str(limit->name), .value = limit->value ? strtod(limit->value, NULL) : 0, .remove = !limit->value};
-    int16_t error = admin_alter_quota(batch->tool->client, CLIENT_ANY_NODE, &entry, batch->only_validates);
-    if (has_plan_response(batch)) settle_plan_change(batch, change, error, slice_str(client_reason(batch->tool->client)));
-}
-
 static void alter_planned_quotas(struct plan_batch *batch)
 {
-    for (int32_t i = 0; i < batch->count && !batch->has_failed; i++) alter_planned_quota(batch, &batch->changes[i]);
+    for (const struct plan_change *change = batch->changes; change < batch->changes + batch->count && !batch->has_failed; change++) {
+        int16_t error = config_quotas_send(batch->tool, &change->entry->quota, &change->edit, batch->only_validates);
+        if (has_plan_response(batch)) settle_plan_change(batch, change, error, slice_str(client_reason(batch->tool->client)));
+    }
 }
 
 /* A new password keeps the iterations of the old one. */
@@ -152,12 +124,13 @@ static void alter_planned_users(struct plan_batch *batch)
 {
     struct arena *arena = batch->tool->arena;
     for (const struct plan_change *change = batch->changes; change < batch->changes + batch->count && !batch->has_failed; change++) {
-        struct config_edit edit = {.keys.arena = arena, .values.arena = arena};
-        for (const struct state_setting *mechanism = change->settings; mechanism < change->settings + change->setting_count; mechanism++) {
-            const char *iterations = change->before ? state_find_setting(change->before, mechanism->name) : NULL;
+        struct config_edit edit = config_edit_begin(batch->tool);
+        for (size_t i = 0; i < change->edit.keys.count; i++) {
+            const char *mechanism = change->edit.keys.at[i];
+            const char *iterations = change->before ? state_find_setting(change->before, mechanism) : NULL;
             const char *first = iterations ? TEXT_OF(arena, "iterations=%s,", iterations) : "";
-            names_add(&edit.keys, mechanism->name);
-            names_add(&edit.values, mechanism->value ? TEXT_OF(arena, "%spassword=%s", first, change->entry->user.password) : NULL);
+            config_edit_put(&edit, mechanism,
+                            change->edit.values.at[i] ? TEXT_OF(arena, "%spassword=%s", first, change->entry->user.password) : NULL);
         }
         if (config_users_alter(batch->tool, change->entry->title, &edit))
             settle_plan_change(batch, change, KAFKA_NONE, SLICE_NULL);
@@ -198,13 +171,13 @@ static int32_t count_changes_of_batch(const struct plan_change *changes, size_t 
     int32_t count = 0;
     for (int64_t records = 0; (size_t)count < left && count < CHANGES_PER_REQUEST; count++) {
         const struct state_entry *entry = changes[count].entry;
-        records += (int64_t)changes[count].setting_count + (entry->kind == STATE_TOPIC ? entry->topic.partitions : 0);
+        records += (int64_t)changes[count].edit.keys.count + (entry->kind == STATE_TOPIC ? entry->topic.partitions : 0);
         if (count > 0 && records > RECORDS_PER_REQUEST) break;
     }
     return count;
 }
 
-static bool send_plan(struct tool *tool, const struct plan *plan, bool only_validates)
+static bool send_plan(struct tool *tool, const struct plan *plan, plan_printer *print, bool only_validates)
 {
     for (enum plan_action action = 0; action < PLAN_ACTIONS; action++)
         for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
@@ -213,6 +186,7 @@ static bool send_plan(struct tool *tool, const struct plan *plan, bool only_vali
             for (size_t at = 0; at < step->count && (sender->can_validate || !only_validates);) {
                 struct plan_batch batch = {.tool = tool,
                                            .plan = plan,
+                                           .print = print,
                                            .changes = step->at + at,
                                            .count = count_changes_of_batch(step->at + at, step->count - at),
                                            .only_validates = only_validates};
@@ -226,5 +200,5 @@ static bool send_plan(struct tool *tool, const struct plan *plan, bool only_vali
     return true;
 }
 
-bool plan_validate(struct tool *tool, const struct plan *plan) { return send_plan(tool, plan, true); }
-bool plan_apply(struct tool *tool, const struct plan *plan) { return send_plan(tool, plan, false); }
+bool plan_validate(struct tool *tool, const struct plan *plan, plan_printer *print) { return send_plan(tool, plan, print, true); }
+bool plan_apply(struct tool *tool, const struct plan *plan, plan_printer *print) { return send_plan(tool, plan, print, false); }

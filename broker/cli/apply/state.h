@@ -31,6 +31,7 @@ struct state_entry {
     union {
         struct {
             int32_t partitions, replication_factor;
+            int32_t thinnest;   /* in the cluster: the first partition with that few replicas */
             bool may_have_more; /* partitions */
         } topic;
         struct quota_subject quota;
@@ -44,13 +45,14 @@ struct state_entry {
 
 struct state_section {
     bool is_present;
+    struct names kept; /* the patterns that the file has for this section under `keep` */
     struct state_entry *at;
     size_t count, capacity;
 };
 
 struct cluster_state {
     struct arena *arena;
-    const char *path; /* NULL: it is the cluster's */
+    const char *path; /* NULL: it is the cluster's, or the one topic of `skiff topic apply` */
     struct state_section sections[STATE_KINDS];
 };
 

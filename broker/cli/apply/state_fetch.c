@@ -5,7 +5,7 @@
 #include "controller/metadata/config_resource.h"
 #include "proto/auth/scram.h"
 
-#define TOPICS_PER_REQUEST       100 /* a node with little memory describes only about 1,500 at once */
+#define TOPICS_PER_REQUEST 100 /* a node with little memory describes only about 1,500 at once */
 
 static bool check_fetched(struct tool *tool, const char *what, int16_t error, struct slice message)
 {
@@ -53,18 +53,23 @@ static struct state_entry entry_of_topic(struct arena *arena, const struct metad
     struct state_entry entry = {.kind = STATE_TOPIC,
                                 .title = arena_text(arena, topic->name),
                                 .topic = {.partitions = topic->partitions_count, .replication_factor = INT32_MAX}};
-    for (int32_t i = 0; i < topic->partitions_count; i++)
-        entry.topic.replication_factor = min_i32(entry.topic.replication_factor, topic->partitions[i].replica_nodes_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].replica_nodes_count >= entry.topic.replication_factor) continue;
+        entry.topic.replication_factor = topic->partitions[i].replica_nodes_count;
+        entry.topic.thinnest = topic->partitions[i].partition_index;
+    }
     return entry;
 }
 
 static bool fetch_state_topics(struct tool *tool, const struct cluster_state *wanted, struct cluster_state *state)
 {
     struct metadata_response *metadata;
-    if (!TOOL_ASK(tool, admin_metadata(tool->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &metadata))) return false;
+    const struct slice *only = wanted && !wanted->path ? &wanted->sections[STATE_TOPIC].at->key : NULL;
+    if (!TOOL_ASK(tool, admin_metadata(tool->client, CLIENT_ANY_NODE, only, only ? 1 : ADMIN_ALL, &metadata))) return false;
     struct state_entry *described = arena_calloc(tool->arena, (size_t)metadata->topics_count, sizeof *described);
     size_t count = 0;
     for (const struct metadata_response_topics *topic = metadata->topics; topic < metadata->topics + metadata->topics_count; topic++) {
+        if (only && topic->error_code) continue; /* its creation will explain a name that is not allowed */
         struct state_entry entry = entry_of_topic(tool->arena, topic);
         if (!topic->partitions_count && !check_fetched(tool, TEXT_OF(tool->arena, "topic %s", entry.title), topic->error_code, SLICE_NULL))
             return false;

@@ -13,6 +13,7 @@
 
 #define ENTRIES_MAX    200000 /* of a section; each operation of an ACL counts */
 #define TEXT_BYTES_MAX 4096
+#define SECTION_KEYS   "topics users acls quotas"
 #define ACL_KEYS       "topic group cluster transactionalId delegationToken user"
 
 struct state_reader {
@@ -305,6 +306,16 @@ static bool check_state_repetitions(const struct state_reader *reader, struct st
     return true;
 }
 
+static bool read_state_kept(const struct state_reader *reader, const struct yaml *keep)
+{
+    if (keep && !check_state_keys(reader, keep, "keep", SECTION_KEYS)) return false;
+    for (enum state_kind kind = 0; keep && kind < STATE_KINDS; kind++) {
+        const char *key = state_section_name(kind);
+        if (!read_state_words(reader, yaml_get(keep, key), key, &reader->state->sections[kind].kept)) return false;
+    }
+    return true;
+}
+
 bool state_read_file(struct tool *tool, const char *path, struct cluster_state *state)
 {
     const struct state_reader reader = {tool, state};
@@ -312,7 +323,8 @@ bool state_read_file(struct tool *tool, const char *path, struct cluster_state *
     bool has_section = false;
     *state = (struct cluster_state){.arena = tool->arena, .path = path};
     if (!yaml_file_read(&tool->command, strcmp(path, "-") == 0 ? "/dev/stdin" : path, tool->arena, &root)) return false;
-    if (root->type != YAML_NULL && !check_state_keys(&reader, root, "the file", "topics users acls quotas")) return false;
+    if (root->type != YAML_NULL && !check_state_keys(&reader, root, "the file", SECTION_KEYS " keep")) return false;
+    if (!read_state_kept(&reader, yaml_get(root, "keep"))) return false;
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
         const struct yaml *list = yaml_get(root, state_section_name(kind));
         if (list && !read_state_section(&reader, kind, list)) return false;

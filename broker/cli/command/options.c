@@ -92,6 +92,15 @@ int cli_failed(const struct cli_command *command, const char *format, ...)
     return CLI_FAILED;
 }
 
+static int16_t first_error;
+
+void cli_set_error(int16_t error)
+{
+    if (!first_error) first_error = error;
+}
+
+int16_t cli_error(void) { return first_error; }
+
 static void print_command_usage(FILE *out, const struct cli_command *command)
 {
     const struct catalog_entry *entry = command->arguments ? catalog_find(command->name) : NULL;

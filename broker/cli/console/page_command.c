@@ -2,7 +2,6 @@
  * command takes. A visitor's text only follows the "=" of such an option, or the "--" that ends the options. */
 #include "broker/cli/command/options.h"
 #include "broker/cli/console/page_internal.h"
-#include "common/array.h"
 #include "common/os/os.h"
 #include "common/str.h"
 
@@ -126,14 +125,21 @@ static struct slice tidy_command_messages(struct page_job *job, const char *comm
     return tidy;
 }
 
-/* A command's exit status does not tell a missing right from other failures, but the brokers' messages do. */
-static unsigned status_of_failed_command(struct slice messages)
+static unsigned status_of_command_error(int16_t error)
 {
-    static const char *const DENIALS[] = {"uthorization failed", "ot authorized", " may not Describe", " permission on ",
-                                          " permissions on "};
-    for (size_t i = 0; i < ARRAY_COUNT(DENIALS); i++)
-        if (memmem(messages.p, messages.n, DENIALS[i], strlen(DENIALS[i]))) return HTTP_FORBIDDEN;
-    return HTTP_BAD_REQUEST;
+    switch (error) {
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return HTTP_FORBIDDEN;
+    case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+    case KAFKA_UNKNOWN_TOPIC_ID:
+    case KAFKA_GROUP_ID_NOT_FOUND:
+    case KAFKA_TRANSACTIONAL_ID_NOT_FOUND:
+    case KAFKA_RESOURCE_NOT_FOUND: return HTTP_NOT_FOUND;
+    case KAFKA_OPERATION_NOT_ATTEMPTED: return HTTP_CONFLICT; /* --keep-records */
+    default: return error && kafka_error_is_retriable(error) ? HTTP_UNAVAILABLE : HTTP_BAD_REQUEST;
+    }
 }
 
 static void put_command_output(struct page_job *job, struct slice output, struct slice messages)
@@ -165,5 +171,5 @@ void page_run_command(struct page_job *job)
     if (status == CLI_OK)
         put_command_output(job, printed, messages);
     else
-        page_fail(job, status_of_failed_command(messages), "%.*s", SLICE_ARG(messages.n ? messages : printed));
+        page_fail(job, status_of_command_error(cli_error()), "%.*s", SLICE_ARG(messages.n ? messages : printed));
 }

@@ -26,6 +26,7 @@ int group_command_complain_of(const struct group_options *options, struct client
 {
     bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
     const char *reason = is_unanswered ? client_reason(client) : "";
+    cli_set_error(error);
     return cli_failed(&options->command, "%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
                       *reason ? "; " : "", reason);
 }

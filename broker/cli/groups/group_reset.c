@@ -134,6 +134,7 @@ static bool take_partitions(struct reset *reset)
     for (size_t i = 0; i < reset->rows.count; i++) {
         const struct group_row *row = &reset->rows.at[i];
         if (row->leader >= 0) continue;
+        cli_set_error(row->leader == LEADER_NONE ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         is_fine = !cli_failed(&reset->options->command, "group %.*s: partition %.*s-%d %s", SLICE_ARG(reset->group), SLICE_ARG(row->topic),
                               row->partition, row->leader == LEADER_NONE ? "has no leader" : "does not exist");
     }

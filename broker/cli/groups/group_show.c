@@ -21,8 +21,8 @@ bool group_fail(struct tool *tool, struct slice name, int16_t error)
 {
     bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
     if (error == KAFKA_NON_EMPTY_GROUP) return TOOL_FAIL(tool, "group %.*s has members: stop them first", SLICE_ARG(name));
-    return TOOL_FAIL(tool, "%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
-                     is_unanswered ? "; " : "", is_unanswered ? client_reason(tool->client) : "");
+    return TOOL_FAIL_AS(tool, error, "%.*s: %s (%s)%s%s", SLICE_ARG(name), kafka_error_message(error), kafka_error_name(error),
+                        is_unanswered ? "; " : "", is_unanswered ? client_reason(tool->client) : "");
 }
 
 bool group_look_up(struct tool *tool, const char *name, struct group_description *described)
@@ -38,7 +38,8 @@ bool group_look_up(struct tool *tool, const char *name, struct group_description
     (void)group_list(tool->client, &listings, &count);
     for (size_t i = 0; i < count; i++) NAMES_ADD(&all, "%.*s", SLICE_ARG(listings[i].group));
     const char *nearest = names_nearest(&all, name);
-    return TOOL_FAIL(tool, "there is no group %s%s", name, nearest ? TEXT_OF(tool->arena, " (did you mean %s?)", nearest) : "");
+    return TOOL_FAIL_AS(tool, KAFKA_GROUP_ID_NOT_FOUND, "there is no group %s%s", name,
+                        nearest ? TEXT_OF(tool->arena, " (did you mean %s?)", nearest) : "");
 }
 
 /* ---- list ---- */

@@ -113,7 +113,8 @@ static bool run_group_reset(struct tool *tool)
     if (!translate_reset_options(tool, &group, &options) || !tool_connect(tool)) return false;
     options.is_new_share_group = tool_has(tool, "--share");
     if (!group_reset_make_plan(tool->client, &options, &plan)) return false;
-    if (plan.rows.count == 0) return TOOL_FAIL(tool, "group %.*s has no offsets: name its topics with --topic", SLICE_ARG(group));
+    if (plan.rows.count == 0)
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "group %.*s has no offsets: name its topics with --topic", SLICE_ARG(group));
     if (is_dry_run || !tool->is_json) print_reset_plan(tool, group, &plan.rows);
     if (is_dry_run) return true;
     if (!is_reset_confirmed(tool, group, &plan.rows) || !group_reset_commit_plan(tool->client, &options, &plan)) return false;
@@ -162,8 +163,8 @@ static bool choose_deleted_offsets(struct tool *tool, const struct describe_grou
                 (!scope->count || ids_contain((struct ids){scope->partitions, (int32_t)scope->count}, all.at[i].partition)))
                 (void)group_rows_add(chosen, scope->topic, all.at[i].partition);
         if (chosen->count == count)
-            return TOOL_FAIL(tool, "group %.*s has no such offsets of %.*s; nothing was changed", SLICE_ARG(group->group_id),
-                             SLICE_ARG(scope->topic));
+            return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "group %.*s has no such offsets of %.*s; nothing was changed",
+                                SLICE_ARG(group->group_id), SLICE_ARG(scope->topic));
     }
     group_rows_sort(chosen);
     return true;
@@ -186,7 +187,8 @@ static bool run_group_delete_offsets(struct tool *tool)
     listing_begin(&listing, tool, "topic,partition,result");
     for (const struct group_row *row = rows.at; row < rows.at + rows.count; row++) {
         if (row->error) {
-            is_whole = TOOL_FAIL(tool, "%.*s-%d: %s", SLICE_ARG(row->topic), row->partition, kafka_error_message(row->error));
+            is_whole =
+                TOOL_FAIL_AS(tool, row->error, "%.*s-%d: %s", SLICE_ARG(row->topic), row->partition, kafka_error_message(row->error));
             continue;
         }
         listing_text(&listing, row->topic);

@@ -36,6 +36,7 @@ static bool take_unknown_link(struct link_run *run)
     run->selection.wants_read_only = true;
     if (!link_run_load(run)) return false;
     if (!cli_has(run->command, "resume") || run->view.topic_count == 0) {
+        cli_set_error(KAFKA_RESOURCE_NOT_FOUND);
         cli_note(run->command, "this cluster has no link %s: %s", run->selection.name,
                  run->view.topic_count ? "it is that link's source, and commands go to the destination" : "see `skiff link list`");
         return false;

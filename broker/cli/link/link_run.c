@@ -13,6 +13,7 @@
 bool link_run_fail(const struct link_run *run, const char *what)
 {
     struct slice text = table_printable(run->arena, arena_printf(run->arena, "%s: %s", what, client_reason(run->client)));
+    cli_set_error(client_error(run->client));
     cli_note(run->command, "%.*s", SLICE_ARG(text));
     return false;
 }

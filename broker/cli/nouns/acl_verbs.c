@@ -176,7 +176,8 @@ static bool run_acl_remove(struct tool *tool)
     if (!tool->command.word_count && !cli_count(&tool->command, "--topic --group --transactional-id --cluster"))
         return TOOL_MISUSED(tool, "name a user or a resource");
     if (!find_matching_acls(tool, ACL_LITERAL, &found)) return false;
-    if (found.count == 0) return TOOL_FAIL(tool, "no ACL matches; skiff acl list shows them, and a prefix needs --prefix");
+    if (found.count == 0)
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "no ACL matches; skiff acl list shows them, and a prefix needs --prefix");
     for (size_t i = 0; i < found.count; i++) denials += found.at[i].permission == ACL_DENY;
     if (!tool->is_json) access_print_acls(tool, &found, NULL);
     if (!confirm(&tool->command, tool->client, "remove these %zu ACL(s), of which %zu deny", found.count, denials)) return false;

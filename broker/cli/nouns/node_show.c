@@ -47,8 +47,8 @@ static bool run_node_disks(struct tool *tool)
     int32_t only = -1;
     bool is_whole = true;
     if ((tool->command.word_count && !take_node_word(tool, &only)) || !noun_view_load(tool, &view)) return false;
-    if (view.is_denied) return TOOL_FAIL(tool, VIEW_DENIED_TEXT);
-    if (only >= 0 && !view_node(&view, only)) return TOOL_FAIL(tool, "the cluster has no broker %d", only);
+    if (view.is_denied) return TOOL_FAIL_AS(tool, KAFKA_CLUSTER_AUTHORIZATION_FAILED, VIEW_DENIED_TEXT);
+    if (only >= 0 && !view_node(&view, only)) return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "the cluster has no broker %d", only);
     listing_begin(&listing, tool, "node,dir,state,replicas,arriving,bytes:SIZE,free_bytes:FREE,total_bytes:TOTAL");
     for (const struct view_node *node = view.nodes; node < view.nodes + view.node_count; node++) {
         if (only >= 0 && node->id != only) continue;

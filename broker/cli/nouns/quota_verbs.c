@@ -100,7 +100,7 @@ static bool run_quota_delete(struct tool *tool)
     const struct describe_client_quotas_response *now =
         take_quota_subject(tool, &subject, &label) ? config_quotas_read(tool, &subject) : NULL;
     if (!now) return false;
-    if (now->entries_count == 0) return TOOL_FAIL(tool, "no quota is set for %s", label);
+    if (now->entries_count == 0) return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "no quota is set for %s", label);
     for (size_t i = 0; i < tool->command.word_count; i++) config_edit_put(&edit, tool->command.words[i], NULL);
     for (int32_t i = 0; tool->command.word_count == 0 && i < now->entries->values_count; i++)
         config_edit_put(&edit, TEXT_OF_SLICE(tool->arena, now->entries->values[i].key), NULL);

@@ -1,11 +1,12 @@
 #include "broker/cli/nouns/settings.h"
 
+#include "broker/cli/admin/config_loss.h"
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/units.h"
 #include "common/str.h"
-#include "controller/metadata/config_resource.h"
 
 struct settings_options {
     struct cli_texts unset;
@@ -133,8 +134,10 @@ bool settings_change(struct tool *tool, enum config_resource owner, const char *
     const char *label = !*name                                                             ? "cluster"
                         : owner == CONFIG_RESOURCE_TOPIC || owner == CONFIG_RESOURCE_GROUP ? name
                                                                                            : TEXT_OF(tool->arena, "node %s", name);
-    if (!check_setting_names(tool, owner, name, edit) || !config_edit_apply(tool, owner, name, edit)) return false;
-    listing_begin(&listing, tool, "setting,value,result");
+    int64_t lost = 0;
+    if (!check_setting_names(tool, owner, name, edit) || !config_loss_check(tool, owner, name, edit, &lost)) return false;
+    if (!config_edit_apply(tool, owner, name, edit)) return false;
+    listing_begin(&listing, tool, "setting,value,result," LOSS_JSON_KEY);
     for (size_t i = 0; i < edit->keys.count; i++) {
         const char *key = edit->keys.at[i], *value = config_edit_value(tool, edit, i);
         bool is_secret = is_secret_setting(key);
@@ -146,6 +149,7 @@ bool settings_change(struct tool *tool, enum config_resource owner, const char *
         listing_text(&listing, slice_str(key));
         listing_text(&listing, slice_str(is_secret ? NULL : value));
         listing_text(&listing, slice_str(value ? "set" : "unset"));
+        listing_number(&listing, lost);
     }
     return true;
 }
@@ -193,7 +197,8 @@ static bool run_node_config(struct tool *tool)
     }
     if (!tool_connect(tool)) return false;
     if (!client_find_node(tool->client, id))
-        return TOOL_FAIL(tool, "no broker %d is running; these are: %s", id, ids_text(tool->arena, tool_node_ids(tool)));
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "no broker %d is running; these are: %s", id,
+                            ids_text(tool->arena, tool_node_ids(tool)));
     return show_or_change_settings(tool, CONFIG_RESOURCE_BROKER, TEXT_OF(tool->arena, "%d", id), 1);
 }
 
@@ -215,6 +220,8 @@ int verb_settings(int argc, char **argv)
     const struct cli_option options[] = {
         {"--all", NULL, "also show the settings that have their default", .letter = 'a'},
         {"--unset", "SETTING", "put this back to its default; may be repeated", .texts = &to.unset},
+        OPTION_KEEP_RECORDS_FOR(NULL),
+        CLI_OPTION_YES,
         VERB_OPTIONS(tool),
     };
     return TOOL_RUN_VERB(&tool, VERBS, options, argc, argv);

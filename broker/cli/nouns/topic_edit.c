@@ -1,4 +1,5 @@
 /* The verbs of `skiff topic` that create, change, empty and delete topics. A name is a name, never a pattern. */
+#include "broker/cli/admin/config_loss.h"
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_change.h"
@@ -35,7 +36,8 @@ static bool run_topic_create(struct tool *tool)
     bool is_whole = true;
     while (count < tool->command.word_count && !strchr(tool->command.words[count], '=')) count++;
     if (count == 0) return TOOL_MISUSED(tool, "the topic's name comes before its settings");
-    if (!settings_parse(tool, count, NULL, &shape->edit) || !topic_parse_assignment(tool, shape) || !tool_connect(tool)) return false;
+    if (!settings_parse(tool, count, NULL, &shape->edit) || !topic_parse_assignment(tool, shape)) return false;
+    if (!config_loss_check_new(tool, tool->command.words, count, &shape->edit)) return false;
     for (size_t i = 0; i < count; i++) {
         const char *name = tool->command.words[i];
         bool is_new = false, is_there = topic_send_create(tool, name, shape, &is_new);
@@ -119,7 +121,7 @@ static bool run_topic_elect(struct tool *tool)
 static bool ask_emptied_offsets(struct tool *tool, struct group_rows *rows, int64_t timestamp)
 {
     int16_t error = group_ask_offsets(tool->client, rows, timestamp);
-    return !error || TOOL_FAIL(tool, "the offsets are unknown, so nothing was deleted: %s", kafka_error_message(error));
+    return !error || TOOL_FAIL_AS(tool, error, "the offsets are unknown, so nothing was deleted: %s", kafka_error_message(error));
 }
 
 /* The targets are fixed before the prompt, so that records which arrive meanwhile stay. */
@@ -153,7 +155,8 @@ static bool run_topic_empty(struct tool *tool)
         return TOOL_MISUSED(tool, "each partition has its own offsets: add --partition");
     for (int32_t i = 0; i < chosen.count; i++) {
         int32_t leader = topic->partitions[chosen.at[i]].leader_id;
-        if (leader < 0) return TOOL_FAIL(tool, "partition %d has no leader; nothing was deleted", chosen.at[i]);
+        if (leader < 0)
+            return TOOL_FAIL_AS(tool, KAFKA_LEADER_NOT_AVAILABLE, "partition %d has no leader; nothing was deleted", chosen.at[i]);
         group_rows_add(&rows, topic->name, chosen.at[i])->leader = leader;
     }
     if (!aim_emptied_rows(tool, &rows)) return false;
@@ -165,8 +168,8 @@ static bool run_topic_empty(struct tool *tool)
     listing_begin(&listing, tool, "topic,partition,start_offset:START,end_offset:END");
     for (const struct group_row *row = rows.at; row < rows.at + rows.count; row++) {
         if (row->error) {
-            is_whole = TOOL_FAIL(tool, "partition %d: %s%s", row->partition, kafka_error_message(row->error),
-                                 row->error == KAFKA_POLICY_VIOLATION ? " Its cleanup.policy must include delete." : "");
+            is_whole = TOOL_FAIL_AS(tool, row->error, "partition %d: %s%s", row->partition, kafka_error_message(row->error),
+                                    row->error == KAFKA_POLICY_VIOLATION ? " Its cleanup.policy must include delete." : "");
             continue;
         }
         listing_text(&listing, row->topic);
@@ -264,7 +267,8 @@ int verb_topic_change(int argc, char **argv)
         {"--unclean", NULL, "for offline partitions, even a replica that lacks records", .only_with = "elect"},
         {"--match", "PATTERN", "also the topics that match, except internal ones", .only_with = "delete"},
         {"--if-exists", NULL, "a missing topic is no failure", .only_with = "delete"},
-        CLI_OPTION_YES_FOR("empty delete elect"),
+        OPTION_KEEP_RECORDS_FOR("create alter"),
+        CLI_OPTION_YES_FOR("create alter empty delete elect"),
         VERB_OPTIONS(tool),
     };
     return TOOL_RUN_VERB(&tool, VERBS, options, argc, argv);

@@ -128,7 +128,8 @@ static bool run_user_password(struct tool *tool)
     const struct describe_user_scram_credentials_response_results *user = look_up_user(tool, name);
     if (!user) return false;
     if (is_new && user->credential_infos_count) return TOOL_FAIL(tool, "user %s exists already: skiff user set-password changes it", name);
-    if (!is_new && !user->credential_infos_count) return TOOL_FAIL(tool, "there is no user %s: skiff user create makes one", name);
+    if (!is_new && !user->credential_infos_count)
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "there is no user %s: skiff user create makes one", name);
     return store_user_password(tool, user);
 }
 
@@ -143,7 +144,7 @@ static bool run_user_delete(struct tool *tool)
         const struct describe_user_scram_credentials_response_results *user = look_up_user(tool, users.at[i]);
         if (!user) return false;
         struct names mechanisms = mechanisms_of_user(tool, user);
-        if (!mechanisms.count) return TOOL_FAIL(tool, "there is no user %s; nothing was changed", users.at[i]);
+        if (!mechanisms.count) return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "there is no user %s; nothing was changed", users.at[i]);
         edits[i] = config_edit_begin(tool);
         for (size_t m = 0; m < mechanisms.count; m++) config_edit_put(&edits[i], mechanisms.at[m], NULL);
     }
@@ -195,7 +196,7 @@ static bool run_user_describe(struct tool *tool)
     struct names mechanisms = mechanisms_of_user(tool, user);
     if (!quotas) return false;
     if (!mechanisms.count && !acls.count && !quotas->entries_count)
-        return TOOL_FAIL(tool, "no credential, ACL or quota names the user %s", name);
+        return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "no credential, ACL or quota names the user %s", name);
     tool_print(tool, "%s: %s\n", name, mechanisms.count ? names_join(&mechanisms, ", ") : "no SCRAM credentials");
     if (tool->is_json) {
         json_begin_object(&tool->json, NULL);

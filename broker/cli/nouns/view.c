@@ -48,6 +48,6 @@ bool noun_view_find_topic(struct tool *tool, const struct cluster_view *view, co
     for (size_t i = 0; i < view->partition_count; i++)
         if (view->partitions[i].index == 0) NAMES_ADD(&all, "%.*s", SLICE_ARG(view->partitions[i].topic));
     const char *nearest = names_nearest(&all, name);
-    return TOOL_FAIL(tool, "there is no topic %s, or you may not see it%s", name,
-                     nearest ? TEXT_OF(tool->arena, " (did you mean %s?)", nearest) : "");
+    return TOOL_FAIL_AS(tool, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "there is no topic %s, or you may not see it%s", name,
+                        nearest ? TEXT_OF(tool->arena, " (did you mean %s?)", nearest) : "");
 }

@@ -171,7 +171,7 @@ function openQuotaDialog() {
       el(
         'div.row',
         field('Quota', select('quota', QUOTAS)),
-        field('Value', input('value', { required: true }), 'Per second, such as 10MB.'),
+        field('Value, in the unit that the quota names', input('value', { required: true }), 'Rates are per second, such as 10MB.'),
       ),
     ],
     async run(values) {

@@ -1,5 +1,5 @@
 // Controls, and the dialog in which each change is made.
-import { messageOf, session } from './api.js';
+import { messageOf, Refusal, session } from './api.js';
 import { refusalNotice, reload } from './live.js';
 import { button, el, fill, find, notice, set } from './parts.js';
 
@@ -73,7 +73,9 @@ export function toast(text) {
 /** A form that cannot be sent twice, and shows why it failed. @type {(run: (values: FormValues) => Promise<void>) => HTMLFormElement} */
 export function guardedForm(run) {
   const form = document.createElement('form');
-  form.oninput = () => form.querySelector('[role=alert]')?.remove();
+  form.oninput = ({ target }) => {
+    if (target !== form.elements.namedItem('deletes')) form.querySelector('[role=alert]')?.remove();
+  };
   form.onsubmit = async (event) => {
     event.preventDefault();
     if (form.ariaBusy) return;
@@ -91,13 +93,24 @@ export function guardedForm(run) {
   return form;
 }
 
+/** After status 409: a box that must be ticked to go on. It goes when a value changes. @type {(form: HTMLFormElement) => void} */
+function askToDeleteRecords(form) {
+  const box = checkbox('Delete these records', 'deletes');
+  set(box.children[0], { required: true });
+  form.lastChild?.before(box);
+  form.addEventListener('input', ({ target }) => target !== box.children[0] && box.remove());
+}
+
 /** @type {(options: Dialog) => void} */
 export function openDialog({ title, submit, fields, text, destroys, need = 'change', run }) {
   const dialog = set(document.createElement('dialog'), { ariaLabel: title, onclose: () => dialog.remove() });
   fill(find('#toast'));
   const refusal = session.refused[need];
   const form = guardedForm(async (values) => {
-    const outcome = await run(values);
+    const outcome = await run(values).catch((error) => {
+      if (error instanceof Refusal && error.status === 409) askToDeleteRecords(form);
+      throw error;
+    });
     if (outcome === null) return;
     dialog.close();
     toast(outcome);

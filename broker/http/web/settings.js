@@ -10,7 +10,14 @@ import { filterField, table } from './table.js';
 /** @typedef {{setting: string, source: string, value: string | null, sensitive: boolean}} Setting */
 
 const EVERY_MS = 30000;
-export const UNITS_HINT = 'Times and sizes may be written as 7d and 10MB.';
+export const UNITS_HINT = "A plain number has the unit in the setting's name. Times and sizes may be written as 7d and 10MB.";
+const UNITS = { ms: 'milliseconds', seconds: 'seconds', minutes: 'minutes', hours: 'hours', bytes: 'bytes' };
+
+/** The unit that a setting's name has. @type {(setting: string) => string | undefined} */
+const unitOf = (setting) => Object.entries(UNITS).find(([ending]) => setting.endsWith(`.${ending}`))?.[1];
+
+/** Settings that delete records are refused until the box is ticked. @type {(deletes?: string) => {'keep-records': boolean}} */
+export const keepRecords = (deletes) => ({ 'keep-records': !deletes });
 
 /** The lines of a text area as SETTING=VALUE. @type {(text: string) => string[]} */
 export function settingsOf(text) {
@@ -30,20 +37,22 @@ function valueCell({ setting, value, sensitive }) {
 
 /** @type {(owner: string, name: string, row: Setting) => void} */
 function openSettingDialog(owner, name, { setting, source, value, sensitive }) {
+  const unit = unitOf(setting);
   openDialog({
     title: `Change ${setting}`,
     submit: 'Save',
     text: `For the ${owner} ${name}.`,
     fields: [
       field(
-        'Value',
+        unit ? `Value in ${unit}, or with a unit` : 'Value',
         input('value', { value: value ?? '', type: sensitive ? 'password' : 'text' }),
-        /\.(ms|bytes)$/.test(setting) && UNITS_HINT,
+        unit && UNITS_HINT,
       ),
       source === owner && checkbox('Use the default instead', 'unset'),
     ],
     async run(values) {
-      await post(`commands/${owner}/config`, values.unset ? { name, unset: setting } : { name, argument: `${setting}=${values.value}` });
+      const change = values.unset ? { unset: setting } : { argument: `${setting}=${values.value}` };
+      await post(`commands/${owner}/config`, { name, ...change, ...keepRecords(values.deletes) });
       return `${setting} is ${values.unset ? 'back to its default' : 'changed'}.`;
     },
   });
@@ -57,7 +66,7 @@ function openNewSettingDialog(owner, name) {
     text: `For the ${owner} ${name}: one that the list lacks${owner === 'topic' ? ', such as schema.check' : ''}.`,
     fields: [field('Setting', input('setting', { required: true })), field('Value', input('value', {}), UNITS_HINT)],
     async run(values) {
-      await post(`commands/${owner}/config`, { name, argument: `${values.setting}=${values.value}` });
+      await post(`commands/${owner}/config`, { name, argument: `${values.setting}=${values.value}`, ...keepRecords(values.deletes) });
       return `${values.setting} is set.`;
     },
   });

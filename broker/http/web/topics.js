@@ -9,7 +9,7 @@ import { live } from './live.js';
 import { anchor, badge, button, el, notice, patch, tile } from './parts.js';
 import { recordBrowser } from './records.js';
 import { openSendDialog } from './send.js';
-import { settingsOf, settingsView, UNITS_HINT } from './settings.js';
+import { keepRecords, settingsOf, settingsView, UNITS_HINT } from './settings.js';
 import { filterField, gaps, table } from './table.js';
 
 /** @typedef {import('./parts.js').Child} Child */
@@ -43,14 +43,16 @@ function openCreateDialog() {
       el(
         'div.row',
         field('Cleanup', select('policy', POLICIES)),
-        field('Keep records for', input('retention', { placeholder: 'default' }), 'Such as 12h or 7d; -1 is for ever.'),
+        field('Keep records for', input('retention', { placeholder: 'default' }), 'With a unit, such as 12h or 7d; -1 is for ever.'),
       ),
       field('More settings', textArea('settings', { rows: 2 }), `NAME=VALUE, one on each line. ${UNITS_HINT}`),
     ],
-    async run({ policy, retention, settings, ...values }) {
+    async run({ policy, retention, settings, deletes, ...values }) {
+      const number = retention.trim();
+      if (/^\+?[\d.]+$/.test(number)) throw new Error(`The time to keep records needs a unit, such as ${number}d or ${number}h.`);
       const name = values.name.trim();
       const argument = [policy && `cleanup.policy=${policy}`, retention && `retention.ms=${retention.trim()}`, ...settingsOf(settings)];
-      await post('commands/topic/create', { ...values, name, argument });
+      await post('commands/topic/create', { ...values, name, argument, ...keepRecords(deletes) });
       location.hash = hrefOf('topics', name);
       return `The topic ${name} is created.`;
     },

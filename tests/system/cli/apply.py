@@ -1,12 +1,14 @@
 """See apply.sh."""
 
 import json
+import os
+import re
 
 import secured_node
-from rig import check, finish, matches, same, write
+from rig import certificate, check, finish, matches, same, write
 from secured_node import User
 
-node = secured_node.start(**{"schema.registry.listener": None})
+node = secured_node.start(more_protocols={"SSL": "SSL"}, **{"schema.registry.listener": None, "ssl.client.auth": "requested"})
 admin = User(node)
 FILE = """\
 # The shop.
@@ -97,6 +99,10 @@ def test_mistakes():
         (new + "acls: [{principal: 'User:a', topic: t, host: , operations: Read}]", "host has no value"),
         (new + "acls: [{principal: 'User:a', group: g, operations: Write}]", "operations on a group are All, Read"),
         (new + "quotas: [{user: a, config: {speed: 1}}]", ":3: quota user a: .*speed"),
+        (new + "acls: [{principal: 'User:a', topic: !env TOPIC, operations: Read}]", ":3: the tag !env has no meaning"),
+        (new + "users: !!set {a}", ":3: the tag !!set has no meaning"),
+        (new + "keep: {topic: a}", r":3: .*did you mean topics\?"),
+        (r'{"users": [{"name": "\ud83d"}]}', "invalid Unicode"),
         ("topics: " + "[" * 100_000, "more than 16 deep"),
         ("topics: &a [*a]", r"\*a has no &a above it"),
     ):
@@ -132,13 +138,63 @@ def test_prune():
     matches("an empty list is one", "4 deleted", run("apply", "acls: []", "--prune", "--yes"))
 
 
+def test_syntax():
+    merged = "topics:\n- &a {name: a, partitions: 2}\n- &b {name: b, partitions: 3, replicationFactor: 1}\n- {<<: [*a, *b], name: !!str 1}"
+    matches("of merged mappings the first counts", "topic 1: partitions 2, replication factor 1", run("plan", merged))
+    name = '"\U0001f600 \\ud83d\\ude00'
+    acl = {"principal": "User:" + name, "topic": "t", "operations": "Read"}
+    matches("JSON may escape a character as two surrogates", re.escape(name), run("plan", json.dumps({"acls": [acl]})))
+
+
+def test_keep():
+    theirs = """
+topics: [{name: b-log}, {name: stray}]
+users: [{name: b-app, passwordEnv: ANN}]
+acls: [{principal: "User:b-app", topic: t, operations: Read}, {principal: "User:x", topic: b-log, operations: Read}]
+quotas: [{clientId: b-app, config: {producer_byte_rate: 1MB}}]
+"""
+    run("apply", theirs)
+    empty = "topics: [{name: orders, config: {retention.ms: 14d}}]\nusers: []\nacls: []\nquotas: []\n"
+    matches("all that is not in the file would go", "6 to delete", run("plan", empty, "--prune"))
+    keep = "keep: {topics: b-*, users: [b-*], acls: ['User:b-*', b-*], quotas: [b-*]}"
+    matches("but not what others manage", "^0 - topic stray.*\n0 created, 0 changed, 1 d", run("apply", empty + keep, "--prune", "-y"))
+    run("apply", empty, "--prune", "--yes")
+
+
+def test_own_rights():
+    rights = """
+users: [{name: deploy, passwordEnv: ANN}]
+acls:
+  - {principal: "User:deploy", cluster: true, operations: All}
+  - {principal: "User:deploy", group: g, operations: Read, deny: true}
+  - {principal: "User:*", topic: "*", operations: [DescribeConfigs, Describe, Write]}
+  - {principal: "User:*", cluster: true, operations: Describe}
+  - {principal: "User:ops", cluster: true, operations: Alter}
+  - {principal: "User:CN=pipeline", cluster: true, operations: All}
+"""
+    run("apply", rights)
+    certificate("pipeline", "/CN=pipeline", "ca")
+    keys = {"ssl.keystore.type": "PEM", "ssl.keystore.location": os.path.abspath("pipeline.pem")}
+    pipeline = User(node, **keys, **{"security.protocol": "SSL", "bootstrap.servers": node.address("SSL")})
+    planned = run("plan", "acls: []", "--prune", user=pipeline)
+    matches("with a certificate, any administrator may be the caller", "CN=pipeline .* may be you", planned)
+    deploy = User(node, "deploy", "iterations=1,a b", "SCRAM-SHA-256")
+    file = "topics: [{name: orders, config: {retention.ms: 14d}}]\nusers: [{name: deploy, mechanisms: SCRAM-SHA-512}]\nacls: []"
+    matches("--prune says what it spares", "^0 .*5 deleted.*it is your own", run("apply", file, "--prune", "--yes", user=deploy))
+    left = [(acl["principal"], acl["operations"]) for acl in json.loads(admin.run("export", "--json").stdout)["acls"]]
+    same("these are the rights that it needs", [("User:*", ["Describe", "DescribeConfigs"]), ("User:deploy", ["All"])], left)
+    matches("so it can run again", "^0 No changes", run("plan", file, "--prune", "--check", user=deploy))
+    run("apply", "acls: [{principal: 'User:deploy', topic: orders, operations: Read}]", "--prune", "--yes")
+    matches("an export is whole, or says which rights it needs", "^1 skiff export: .*need DescribeConfigs", deploy.run("export").said)
+
+
 def test_many():
     file = "topics:\n" + "".join(f"  - {{name: t{i}, config: {{retention.ms: {i + 1}d}}}}\n" for i in range(230))
     matches("many topics take several requests", "230 created", run("apply", file))
     same("and are all found again", [], admin.objects("plan", "cluster.yaml"))
 
 
-for test in (test_apply, test_export, test_mistakes, test_prune, test_many):
+for test in (test_apply, test_export, test_mistakes, test_prune, test_syntax, test_keep, test_own_rights, test_many):
     test()
 node.stop()
 finish()

@@ -12,7 +12,7 @@ certificate("ca", "/CN=authority")
 certificate("node", "/CN=node", "ca")
 
 
-def start(name="node", **changes):
+def start(name="node", more_protocols=None, **changes):
     """PLAINTEXT is for the nodes and for raw requests."""
     settings = {
         **TRUST,
@@ -27,7 +27,7 @@ def start(name="node", **changes):
         "schema.registry.security.protocol": "SASL_SSL",
         "admin.http.listener": f"127.0.0.1:{reserve_port()}",
     }
-    return Node(name, {"PLAINTEXT": "PLAINTEXT", "SASL_SSL": "SASL_SSL"}, settings | changes).start()
+    return Node(name, {"PLAINTEXT": "PLAINTEXT", "SASL_SSL": "SASL_SSL", **(more_protocols or {})}, settings | changes).start()
 
 
 class User:

@@ -76,6 +76,30 @@ def case_the_browser_has_no_complaint_and_would_refuse_markup():
     same(tab.js("try { document.body.innerHTML = '<b>x</b>' } catch (error) { error.name }"), "TypeError")
 
 
+def case_forms_want_units_and_ask_before_records_go():
+    def retention():
+        return next(row["value"] for row in ask("/commands/topic/config?name=orders")["output"] if row["setting"] == "retention.ms")
+
+    visit("topics", "orders")
+    tab.submit("Create a topic", "Create", "needs a unit, such as 30d", name="invoices", retention="30")
+    tab.fill(retention="", settings="retention.ms=30")
+    tab.activate("Create")
+    tab.sees("all future records of topic invoices")
+    ask("/topics/invoices", status=404)
+    visit("topics/orders?tab=settings", "retention.ms")
+    tab.submit("Edit", "Save", "Value in milliseconds", "about 53 record(s) of topic orders", row="retention.ms\t604800000", value="30")
+    tab.fill(deletes=True)
+    tab.fill(value="40")
+    tab.misses("Delete these records")
+    tab.activate("Save")
+    tab.sees("Delete these records")
+    same(retention(), "604800000")
+    tab.fill(deletes=True)
+    tab.activate("Save")
+    tab.sees("retention.ms is changed")
+    same(retention(), "40")
+
+
 def case_a_form_of_another_site_sends_nothing():
     class OtherSite(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

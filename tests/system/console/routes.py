@@ -18,6 +18,8 @@ from urllib.parse import quote, urlencode
 from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, ROOT, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
 from wire_transact import transact
 
+NO_LOGIN = {"X-Skiff-Token": "none"}
+
 
 def read(topic, start="earliest", **query):
     return ask(f"/topics/{topic}/records?" + urlencode({"from": start, **query}), node=1)
@@ -236,6 +238,27 @@ def case_records_are_off_until_they_are_switched_on():
         refused(403, "admin.http.records=write", "/topics/numbers/records", b"x", node=node)
 
 
+def case_a_missing_thing_is_404_whatever_its_name():
+    for name in "none", "not%20authorized":
+        for verb in "topic/config", "group/describe", "txn/describe":
+            ask(f"/commands/{verb}?name={name}", status=404)
+        for verb, form in {"topic/config": "argument=retention.ms=1d", "topic/alter": "partitions=9", "topic/empty": "", "topic/delete": "",
+                           "topic/undelete": "", "topic/purge": "", "group/delete": "", "group/delete-offsets": "argument=aged",
+                           "group/reset": "to=0", "user/delete": "", "user/set-password": "password=x",
+                           "txn/abort": "partition=0&start-offset=0"}.items():
+            ask(f"/commands/{verb}?name={name}", form.encode(), 404, headers=NO_LOGIN)
+    for path in "node/disks?name=9", "node/config?name=9", "cluster/connections?node=9", "group/reset?name=done&topic=none&to=0", "group/reset?name=done&topic=aged:9&to=0":
+        ask("/commands/" + path, status=404)
+    for path, form in {"link/pause?name=none": "", "quota/delete": "user=none", "topic/empty?name=aged": "partition=9"}.items():
+        ask("/commands/" + path, form.encode(), 404, headers=NO_LOGIN)
+    ask("/commands/topic/config?name=aged", b"argument=retention.ms=not+authorized", 400, headers=NO_LOGIN)
+
+
+def case_settings_that_delete_records_are_refused_on_request():
+    refused(409, "about 2 record(s) of topic aged", "/commands/topic/config?name=aged", b"argument=retention.ms=5m&keep-records=1", headers=NO_LOGIN)
+    same(ask("/commands/topic/config?name=aged", b"argument=retention.ms=1d&keep-records=1", headers=NO_LOGIN)["output"][0]["records_to_delete"], 0)
+
+
 def case_host_is_checked_but_not_for_monitoring():
     for host in "localhost", "LOCALHOST:1", "[::1]", "[::1]:80", "192.0.2.1:9644", "one.example", "two.example:443", os.uname().nodename:
         ask("/", headers={"Host": host})
@@ -292,6 +315,7 @@ def case_one_node_is_down():
     until(lambda: list(problems()) == ["SkiffPartitionsOffline", "SkiffUnderMinIsr", "SkiffBrokerFenced", "SkiffUnderReplicated"])
     assert f"single-{lost}" in problems()["SkiffPartitionsOffline"]["text"]
     same(numbers(), list(range(30)))
+    refused(409, "an unknown number", "/commands/topic/config?name=single", b"argument=retention.ms=1d&keep-records=1", headers=NO_LOGIN)
     refused(503, "not written", "/topics/all-three/records", b"needs acks=all")
     refused(503, "not written", f"/topics/single/records?partition={lost}", b"x")
     ask("/topics/single/records", b"x")

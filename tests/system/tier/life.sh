@@ -44,6 +44,9 @@ check "and keeps that much" offset_is years earliest '< 46500'
 
 check "local retention may not exceed the total" refuses 'must not keep more' set_on years local.retention.bytes=4000000
 check "tiering is not switched off by accident" refuses 'remote.log.delete.on.disable' set_on years remote.storage.enable=false
+stored=$(($(offset_at years earliest-local) - $(offset_at years earliest)))
+check "a verb counts the records that only the store has" shows "about $stored record.*only in the object store" \
+  "$tools/skiff" topic apply years remote.storage.enable=false remote.log.delete.on.disable=true --dry-run -b "$bootstrap"
 must "but on purpose" set_on years remote.storage.enable=false,remote.log.delete.on.disable=true
 check "which empties the store" await_slowly count_is "$id" '' '== 0'
 check "and leaves the local records" has_numbered years "$(offset_at years earliest-local)" 60000
