@@ -7,6 +7,7 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/version.h"
+#include "proto/errors.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -29,6 +30,14 @@ static const struct command commands[] = {
     {"cluster", command_cluster}, /* kafka-cluster finds its verb itself */
 };
 
+/* A script that asks for JSON gets the cause of a failure as a code, so that it need not read the sentence before it. */
+static void print_error_code(int argc, char **argv)
+{
+    bool is_json = false;
+    for (int at = 1; at < argc && strcmp(argv[at], "--") != 0; at++) is_json |= strcmp(argv[at], "--json") == 0;
+    if (is_json && cli_error()) (void)fprintf(stderr, "{\"error\":\"%s\"}\n", kafka_error_name(cli_error()));
+}
+
 static int run_named_command(const char *name, int argc, char **argv)
 {
     size_t i = 0;
@@ -36,7 +45,9 @@ static int run_named_command(const char *name, int argc, char **argv)
         i++;
         ASSERT(i < ARRAY_COUNT(commands));
     }
-    return commands[i].run(argc, argv);
+    int status = commands[i].run(argc, argv);
+    if (status == CLI_FAILED) print_error_code(argc, argv);
+    return status;
 }
 
 static bool is_either_argument(const char *argument, const char *first, const char *second)

@@ -16,6 +16,10 @@ struct slice client_rollback(const struct client *client) { return client->rollb
 struct slice client_cluster_id(const struct client *client) { return client->cluster_id; }
 size_t client_seed_index(const struct client *client) { return client->seed_index; }
 int16_t client_error(const struct client *client) { return client->core->error; }
+struct refusal client_refusal(const struct client *client)
+{
+    return (struct refusal){client_error(client), slice_str(client_reason(client))};
+}
 enum err client_failure(const struct client *client) { return client->core->failure; }
 void client_set_timeout(struct client *client, int64_t timeout_ms) { client->core->timeout_us = timeout_ms * 1000; }
 struct arena *client_arena(struct client *client) { return &client->core->arena; }

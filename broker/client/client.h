@@ -11,6 +11,7 @@
 #include "common/env.h"
 #include "common/slice.h"
 #include "gen/kmsg.h"
+#include "proto/errors.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,9 +33,9 @@ struct client_node {
     } versions[CLIENT_API_KEYS];
 };
 
-/* `bootstrap` is "HOST:PORT,...". NULL: no node answered, and *reason says why (static). `timeout_ms` is the time for one question, and
- * also how long one is repeated. */
-struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason);
+/* `bootstrap` is "HOST:PORT,...". NULL: no node answered, and *why has the error and a static text. `timeout_ms` is the time for one
+ * question, and also how long one is repeated. */
+struct client *client_create(const char *bootstrap, int64_t timeout_ms, struct refusal *why);
 /* Knows no broker: for client_node_at(). */
 struct client *client_create_unconnected(int64_t timeout_ms);
 /* For the source of a link, which only the brokers of `via` can reach and log in to. It shares the arena, the timeout and the failures of
@@ -70,6 +71,8 @@ void client_announce_change(struct client *client);
 
 /* The Kafka error of the last request. */
 int16_t client_error(const struct client *client);
+/* That error with client_reason(). */
+struct refusal client_refusal(const struct client *client);
 /* Why the last request got no usable response. ERR_OK: it got one, which may be a refusal. */
 enum err client_failure(const struct client *client);
 /* The broker's message if it has sent one. */

@@ -63,13 +63,13 @@ bool client_connect(struct client *client, const char *addresses, enum client_en
     return false;
 }
 
-struct client *client_create(const char *bootstrap, int64_t timeout_ms, const char **reason)
+struct client *client_create(const char *bootstrap, int64_t timeout_ms, struct refusal *why)
 {
-    static char why[CLIENT_REASON_BYTES];
+    static char reason[CLIENT_REASON_BYTES];
     struct client *client = client_create_unconnected(timeout_ms);
     if (client_connect(client, bootstrap, CLIENT_BROKERS)) return client;
-    (void)snprintf(why, sizeof why, "%s", client_reason(client));
-    *reason = why;
+    (void)snprintf(reason, sizeof reason, "%s", client_reason(client));
+    *why = (struct refusal){client_error(client), slice_str(reason)};
     client_destroy(client);
     return NULL;
 }

@@ -206,7 +206,8 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
 
 int command_quorum(int argc, char **argv)
 {
-    const char *bootstrap = NULL, *reason = NULL;
+    const char *bootstrap = NULL;
+    struct refusal why;
     bool is_json = false;
     const char *client_config = NULL;
     const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
@@ -220,8 +221,8 @@ int command_quorum(int argc, char **argv)
     bool is_add = cli_has(&command, "add");
     for (size_t i = 0; i < command.word_count; i++)
         if (!cli_parse_node_id(&command, command.words[i], &ids[i])) return CLI_MISUSED;
-    struct quorum quorum = {.client = client_create(bootstrap, QUESTION_TIMEOUT_MS, &reason)};
-    if (!quorum.client) return cli_failed(&command, "%s", reason);
+    struct quorum quorum = {.client = client_create(bootstrap, QUESTION_TIMEOUT_MS, &why)};
+    if (!quorum.client) return cli_refused(&command, why);
     if (cli_has(&command, "remove") &&
         !confirm_on_terminal(&command, quorum.client, "take the vote from node %s",
                              ids_text(client_arena(quorum.client), (struct ids){ids, (int32_t)command.word_count})))
@@ -232,7 +233,7 @@ int command_quorum(int argc, char **argv)
     if (status == CLI_OK && load_quorum(&quorum))
         (is_json ? print_quorum_json : print_quorum_table)(&quorum);
     else if (status == CLI_OK)
-        status = cli_failed(&command, "%s", client_reason(quorum.client));
+        status = cli_refused(&command, client_refusal(quorum.client));
     client_destroy(quorum.client);
     return status;
 }

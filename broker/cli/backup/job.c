@@ -60,9 +60,9 @@ struct arena *job_scratch(struct job *job) { return client_arena(job->client); }
 /* Keeps the client that the job has if no address answers. */
 static bool look_up_brokers(struct job *job, const char *addresses)
 {
-    const char *reason = NULL;
-    struct client *client = client_create(addresses, ANSWER_WAIT_MS, &reason);
-    if (!client) return job_fail(job, "%s", reason);
+    struct refusal why;
+    struct client *client = client_create(addresses, ANSWER_WAIT_MS, &why);
+    if (!client) return job_fail(job, "%.*s", SLICE_ARG(why.message));
     if (!job->cluster_id) job->cluster_id = arena_text(&job->arena, client_cluster_id(client));
     if (!slice_equal_str(client_cluster_id(client), job->cluster_id)) {
         job_fail(job, "a broker of cluster %.*s answers instead of one of %s", SLICE_ARG(client_cluster_id(client)), job->cluster_id);

@@ -288,6 +288,7 @@ struct client *bootstrap_connect(const struct cli_command *command, struct boots
 {
     struct client *client = client_create_unconnected(FIRST_ROUND_MS);
     if (connect_bootstrap_client(command, bootstrap, client)) return client;
+    cli_set_error(client_error(client));
     client_destroy(client);
     return NULL;
 }

@@ -101,6 +101,12 @@ void cli_set_error(int16_t error)
 
 int16_t cli_error(void) { return first_error; }
 
+int cli_refused(const struct cli_command *command, struct refusal refusal)
+{
+    cli_set_error((int16_t)refusal.error);
+    return cli_failed(command, "%.*s", SLICE_ARG(refusal.message));
+}
+
 static void print_command_usage(FILE *out, const struct cli_command *command)
 {
     const struct catalog_entry *entry = command->arguments ? catalog_find(command->name) : NULL;

@@ -5,6 +5,7 @@
 
 #include "broker/cli/command/profile.h"
 #include "common/attr.h"
+#include "proto/errors.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -114,8 +115,11 @@ int cli_misused(const struct cli_command *command, const char *format, ...) PRIN
 int cli_failed(const struct cli_command *command, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The same for a remark after which the command goes on. */
 #define cli_note(...) ((void)cli_failed(__VA_ARGS__))
-/* The Kafka error for which this process's command has failed, for the console. The first one that is set stays; 0: none is. */
+/* The Kafka error for which this process's command has failed, for --json and the console. The first one that is set stays.
+ * 0: none is. */
 void cli_set_error(int16_t error);
 int16_t cli_error(void);
+/* cli_failed() with the message, and cli_set_error(). */
+int cli_refused(const struct cli_command *command, struct refusal refusal);
 
 #endif

@@ -1,29 +1,28 @@
 /* GET /topics/NAME/records. A place is what `from` and `to` name: an offset in each partition. A cursor is a place spelled out,
  * "0:12,1:40". */
+#include "broker/cli/command/units.h"
 #include "broker/cli/console/page_internal.h"
 #include "broker/cli/console/record_json.h"
 #include "broker/cli/console/record_scan.h"
 #include "common/checked.h"
 #include "common/str.h"
 
+#include <ctype.h>
+
 #define LIMIT_DEFAULT  100
 #define LIMIT_MAX      1000
 #define PARTITIONS_MAX 256 /* their cursor must fit into the head of a request */
-#define TIME_TEXT_MAX  40
 #define SCAN_MS_MIN       100
 #define SEARCHED_BACK_MAX 10000000
 
 /* ---- places: these set `found` in each row -------------------------------------------------------------------------- */
 
-static bool parse_page_time(struct slice text, int64_t *ms)
+static bool parse_page_time(struct page_job *job, struct slice text, int64_t *ms)
 {
-    char time[TIME_TEXT_MAX + 16];
-    if (text.n > 0 && text.p[0] == '@') return str_parse_i64(slice_make(text.p + 1, text.n - 1), ms);
-    if (text.n > TIME_TEXT_MAX) return false;
-    (void)snprintf(time, sizeof time, "%.*s%s", SLICE_ARG(text), text.n == strlen("2026-01-31") ? "T00:00:00" : "");
-    char *blank = strchr(time, ' '); /* the "+" of a zone, as a URL reads it */
-    if (blank) *blank = '+';
-    return group_text_parse_time(slice_str(time), ms);
+    char *time = arena_text(job->arena, text), *clock = strchr(time, ':'), *blank = clock ? strrchr(clock, ' ') : NULL;
+    if (*time == '@') return str_parse_i64(slice_str(time + 1), ms);
+    if (blank && isdigit((unsigned char)blank[1])) *blank = '+'; /* the "+" of a zone, as a URL reads it */
+    return units_parse_time(slice_str(time), env_wall_ms(client_env(job->client)), ms);
 }
 
 static void find_time_place(struct page_job *job, struct group_rows *rows, int64_t ms)
@@ -58,7 +57,7 @@ static bool find_page_place(struct page_job *job, struct group_rows *rows, const
     bool is_offset = str_parse_i64(text, &offset) && offset >= 0, is_latest = slice_equal_str(text, "latest");
     for (size_t i = 0; i < rows->count; i++) rows->at[i].found = is_offset ? offset : is_latest ? rows->at[i].end : 0;
     if (is_offset || is_latest || slice_equal_str(text, "earliest") || find_cursor_place(rows, text)) return true;
-    if (!parse_page_time(text, &ms))
+    if (!parse_page_time(job, text, &ms))
         return page_fail(job, HTTP_BAD_REQUEST,
                          "%s must be earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z, or the 'next' of a response, not "
                          "'%.*s'; from=-N gives the newest N records, up to %d",

@@ -89,14 +89,14 @@ static bool run_link_verb(struct link_run *run)
 static int connect_and_run_link(struct link_run *run, const struct cli_texts *topics, const char *servers, const char *config_path)
 {
     const struct cli_command *command = run->command;
-    const char *reason = NULL;
+    struct refusal why;
     bool is_list = command->word_count == 0;
     if (!is_list && !link_is_valid_name(command->words[0])) return cli_misused(command, LINK_NAME_RULE);
     if (cli_has(command, "create") && cli_count(command, "--source --topic") < 2)
         return cli_misused(command, "create needs --source, and --topic NAME or --topic '*'");
     if (!bootstrap_resolve(command, config_path, &servers)) return CLI_FAILED;
-    run->client = client_create(servers, LINK_CONNECT_MS, &reason);
-    if (!run->client) return cli_failed(command, "%s", reason);
+    run->client = client_create(servers, LINK_CONNECT_MS, &why);
+    if (!run->client) return cli_refused(command, why);
     run->arena = client_arena(run->client);
     run->own = (struct link_cluster){.client = run->client};
     run->source = link_cluster_behind(&run->own);

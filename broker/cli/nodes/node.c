@@ -19,11 +19,11 @@ static const struct cli_verb NODE_VERBS[] = {
 
 static int run_node_list(const struct cli_command *command, const char *bootstrap, bool is_json)
 {
-    const char *reason = NULL;
+    struct refusal why;
     struct cluster_view view;
-    struct client *client = client_create(bootstrap, NODE_QUESTION_TIMEOUT_MS, &reason);
-    if (!client) return cli_failed(command, "%s", reason);
-    int status = view_load(&view, client) ? CLI_OK : cli_failed(command, "%s", client_reason(client));
+    struct client *client = client_create(bootstrap, NODE_QUESTION_TIMEOUT_MS, &why);
+    if (!client) return cli_refused(command, why);
+    int status = view_load(&view, client) ? CLI_OK : cli_refused(command, client_refusal(client));
     if (status == CLI_OK) {
         view_load_versions(&view);
         (is_json ? node_list_print_json : node_list_print)(&view);
@@ -35,12 +35,12 @@ static int run_node_list(const struct cli_command *command, const char *bootstra
 /* The job reports a cluster that cannot be reached, or that lacks the node. */
 static bool is_node_removal_confirmed(const struct cli_command *command, const struct node_job *job)
 {
-    const char *reason = NULL;
+    struct refusal why;
     struct cluster_view view;
     if (job->action != NODE_REMOVE || job->is_dry_run || cli_has(command, "--yes") || !confirm_has_terminal()) return true;
-    struct client *client = client_create(job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &reason);
-    if (!client) return !cli_failed(command, "%s", reason);
-    bool is_confirmed = view_load(&view, client) || !cli_failed(command, "%s", client_reason(client));
+    struct client *client = client_create(job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &why);
+    if (!client) return !cli_refused(command, why);
+    bool is_confirmed = view_load(&view, client) || !cli_refused(command, client_refusal(client));
     const struct view_node *node = is_confirmed ? view_node(&view, job->id) : NULL;
     struct slice needing = node ? node_list_deleted_topics(client, node->id) : SLICE_NULL;
     if (needing.n) cli_note(command, "these deleted topics can then no longer be undeleted: %.*s", SLICE_ARG(needing));

@@ -276,10 +276,10 @@ static void remember_addresses(struct run *run)
 
 static enum round_end run_round(struct run *run)
 {
-    const char *reason = NULL;
-    struct client *client = run->addresses[0] ? client_create(run->addresses, NODE_QUESTION_TIMEOUT_MS, &reason) : NULL;
-    if (!client) client = client_create(run->job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &reason);
-    if (!client) return end_round(run, run->addresses[0] ? ROUND_HINDERED : ROUND_FAILED, "%s", reason);
+    struct refusal why;
+    struct client *client = run->addresses[0] ? client_create(run->addresses, NODE_QUESTION_TIMEOUT_MS, &why) : NULL;
+    if (!client) client = client_create(run->job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &why);
+    if (!client) return end_round(run, run->addresses[0] ? ROUND_HINDERED : ROUND_FAILED, "%.*s", SLICE_ARG(why.message));
     run->arena = client_arena(client);
     bool is_loaded = view_load(&run->view, client);
     if (is_loaded) remember_addresses(run);

@@ -114,6 +114,26 @@ def test_librdkafka_names():
     matches("a registry can have a truststore of its own", "^1 .*schema registry.*certificate", as_kcat(other_trust, "schema", "list"))
 
 
+def test_error_codes():
+    wrong = properties(
+        "wrong.properties",
+        {
+            "security.protocol": "SASL_SSL",
+            "ssl.ca.location": "ca.crt",
+            "sasl.mechanisms": "PLAIN",
+            "sasl.username": "admin",
+            "sasl.password": "wrong",
+        },
+    )
+    for code, words in {
+        "GROUP_ID_NOT_FOUND": ("group", "describe", "not authorized", "-b", PLAIN),
+        "UNKNOWN_TOPIC_OR_PARTITION": ("topic", "describe", "missing", "-b", PLAIN),
+        "SASL_AUTHENTICATION_FAILED": ("node", "list", "-b", node.address("SASL_SSL"), "-c", wrong),
+    }.items():
+        matches(f"with --json a failure ends in {code}", f'^1 skiff .*\n{{"error":"{code}"}}\n$', skiff(*words, "--json"))
+        check("and not without it", "{" not in skiff(*words))
+
+
 def test_schema_checks():
     write("string.avsc", '"string"')
     for subject in "nmaed-value", "named":
@@ -125,7 +145,7 @@ def test_schema_checks():
     matches("a real comparison passes", "^0 .*is compatible", said)
 
 
-for test in test_prompts, test_times, test_addresses, test_naming, test_librdkafka_names, test_schema_checks:
+for test in test_prompts, test_times, test_addresses, test_naming, test_librdkafka_names, test_error_codes, test_schema_checks:
     test()
 node.stop()
 finish()

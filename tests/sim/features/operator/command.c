@@ -238,8 +238,8 @@ void operator_ask(struct cluster *cluster, void (*ask)(struct cluster *cluster, 
     const struct command_host host = host_of_operator(cluster);
     start_tool(&host);
     if (!setjmp(tool.killed)) {
-        const char *reason = NULL;
-        struct client *client = client_create(tool.host.brokers, ASK_TIMEOUT_MS, &reason);
+        struct refusal why;
+        struct client *client = client_create(tool.host.brokers, ASK_TIMEOUT_MS, &why);
         if (client) ask(cluster, client);
         if (client) client_destroy(client);
         exit_tool();
