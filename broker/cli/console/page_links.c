@@ -1,6 +1,6 @@
 /* /links: what `skiff link list --json` prints. */
 #include "broker/cli/console/page_internal.h"
-#include "broker/cli/link/link_view.h"
+#include "broker/client/views/link_view.h"
 
 /* Needs no metadata, so a cluster without links pays one small request. NULL: it has failed. */
 static const Skiff__LinkAnswer *list_page_links(struct page_job *job)

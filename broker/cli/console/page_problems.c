@@ -1,8 +1,8 @@
 /* What is wrong now, and what to do. A problem has the name and the threshold of its alert in deploy/monitoring/alerts.yml, which is also
  * its heading in docs/operate/runbook.md. They come in the runbook's order: the first one is the one to begin with. */
 #include "broker/cli/console/page_internal.h"
-#include "broker/cli/link/link_view.h"
 #include "broker/client/views/diagnosis.h"
+#include "broker/client/views/link_view.h"
 #include "common/checked.h"
 
 #include <ctype.h>

@@ -2,7 +2,7 @@
 #ifndef SKIFF_BROKER_CLI_LINK_BATCH_READER_INTERNAL_H
 #define SKIFF_BROKER_CLI_LINK_BATCH_READER_INTERNAL_H
 
-#include "broker/cli/link/link_cluster.h"
+#include "broker/client/views/link_cluster.h"
 #include "proto/records/record_batch.h"
 
 struct batch_reader {

@@ -3,7 +3,7 @@
 #define SKIFF_BROKER_CLI_LINK_LINK_RUN_INTERNAL_H
 
 #include "broker/cli/command/options.h"
-#include "broker/cli/link/link_view.h"
+#include "broker/client/views/link_view.h"
 
 struct link_run {
     struct cli_command *command;

@@ -1,4 +1,4 @@
-#include "broker/cli/link/link_cluster.h"
+#include "broker/client/views/link_cluster.h"
 
 #include "common/str.h"
 

@@ -1,7 +1,7 @@
 /* Requests of `skiff link` to either cluster. Those to a source go through a broker of the destination, which has the way there and the
  * login. Results live in the client's arena. After NULL or false, client_reason() says why. */
-#ifndef SKIFF_BROKER_CLI_LINK_LINK_CLUSTER_H
-#define SKIFF_BROKER_CLI_LINK_LINK_CLUSTER_H
+#ifndef SKIFF_BROKER_CLIENT_VIEWS_LINK_CLUSTER_H
+#define SKIFF_BROKER_CLIENT_VIEWS_LINK_CLUSTER_H
 
 #include "broker/client/admin.h"
 #include "broker/link/core/source_view.h"

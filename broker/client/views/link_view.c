@@ -1,4 +1,4 @@
-#include "broker/cli/link/link_view.h"
+#include "broker/client/views/link_view.h"
 
 #include "common/checked.h"
 

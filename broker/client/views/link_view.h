@@ -1,8 +1,8 @@
 /* The state of a link, put together from all brokers and shards. For `skiff link` and the dashboard. */
-#ifndef SKIFF_BROKER_CLI_LINK_LINK_VIEW_H
-#define SKIFF_BROKER_CLI_LINK_LINK_VIEW_H
+#ifndef SKIFF_BROKER_CLIENT_VIEWS_LINK_VIEW_H
+#define SKIFF_BROKER_CLIENT_VIEWS_LINK_VIEW_H
 
-#include "broker/cli/link/link_cluster.h"
+#include "broker/client/views/link_cluster.h"
 #include "common/json.h"
 
 #define LINK_QUIET_MS 1500
