@@ -48,25 +48,24 @@ enum store_trait {
     STORE_KEEPS_VERSIONS = 1,
     STORE_LACKS_CONDITIONS = 2,
     STORE_LACKS_CHECKSUMS = 4,
-    STORE_TRAITS_END = 8,
 };
 
 struct store_trait_words {
-    const char *check, *text, *cure;
+    const char *text, *cure;
 };
 static inline struct store_trait_words store_trait_words(enum store_trait trait)
 {
     if (trait == STORE_KEEPS_VERSIONS)
         return (struct store_trait_words){
-            "store-versions", "the object store's bucket keeps versions: deleted objects stay, and the owner object gains thousands a day",
+            "the object store's bucket keeps versions: deleted objects stay, and the owner object gains thousands a day",
             "suspend its versioning if you can, and give it a lifecycle rule with NoncurrentVersionExpiration (1 day) and "
             "ExpiredObjectDeleteMarker"};
     if (trait == STORE_LACKS_CONDITIONS)
         return (struct store_trait_words){
-            "store-conditions", "the object store's conditional writes do not work: two clusters that claim it at once can both write",
+            "the object store's conditional writes do not work: two clusters that claim it at once can both write",
             "never start a copy of this cluster with the same remote.log.storage.url, or upgrade the store"};
     return (struct store_trait_words){
-        "store-checksums", "the object store does not verify CRC-32C: each replica downloads a segment before it deletes its own",
+        "the object store does not verify CRC-32C: each replica downloads a segment before it deletes its own",
         "allow for that traffic and its price, or upgrade the store"};
 }
 

@@ -35,7 +35,8 @@ int16_t admin_update_features(struct client *client, int32_t node, struct update
                               bool only_validates);
 int16_t admin_describe_log_dirs(struct client *client, int32_t node, bool lists_logs, struct describe_log_dirs_response **out);
 int16_t admin_move_log(struct client *client, int32_t node, struct slice topic, int32_t partition, const char *path);
-/* If this client has changed the metadata, waits a short time until each broker has applied what is committed. */
+/* Waits a short time until each broker has applied the metadata that is committed; the second only if this client has changed it. */
+void admin_await_metadata(struct client *client);
 void admin_await_changes(struct client *client);
 
 /* ---- topics and their replicas (admin_topics.c) ---- */

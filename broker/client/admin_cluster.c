@@ -85,10 +85,9 @@ int16_t admin_update_features(struct client *client, int32_t node, struct update
 
 /* The features epoch of a node is the offset of its metadata. The change is made either way, so a node that does not answer is no failure.
  */
-void admin_await_changes(struct client *client)
+void admin_await_metadata(struct client *client)
 {
     struct describe_quorum_response *quorum;
-    if (!client->has_changed) return;
     int64_t began_us = client_now_us(client), timeout_us = client->core->timeout_us;
     client->core->timeout_us = SETTLE_US;
     bool is_known = admin_describe_quorum(client, client_any_node(client), &quorum) == KAFKA_NONE;
@@ -99,6 +98,11 @@ void admin_await_changes(struct client *client)
         if (!is_behind || !client_may_try_again(client, began_us)) i++;
     }
     client->core->timeout_us = timeout_us;
+}
+
+void admin_await_changes(struct client *client)
+{
+    if (client->has_changed) admin_await_metadata(client);
     client->has_changed = false;
 }
 

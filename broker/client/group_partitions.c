@@ -98,3 +98,21 @@ int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_
     } while (group_reroute(client, rows, error, began_us));
     return error;
 }
+
+void group_skip_silent_leaders(struct client *client, struct group_rows *rows)
+{
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->at[i].leader >= 0 && !client_find_node(client, rows->at[i].leader)) rows->at[i].leader = LEADER_NONE;
+}
+
+void group_measure_logs(struct client *client, struct group_rows *rows)
+{
+    group_skip_silent_leaders(client, rows);
+    (void)group_ask_offsets(client, rows, OFFSETS_EARLIEST);
+    for (size_t i = 0; i < rows->count; i++) {
+        rows->at[i].start = rows->at[i].found;
+        if (rows->at[i].error) rows->at[i].leader = LEADER_NONE;
+    }
+    (void)group_ask_offsets(client, rows, OFFSETS_LATEST);
+    for (size_t i = 0; i < rows->count; i++) rows->at[i].end = rows->at[i].start == ROW_UNKNOWN ? ROW_UNKNOWN : rows->at[i].found;
+}

@@ -67,13 +67,31 @@ bool group_reroute(struct client *client, struct group_rows *rows, int16_t error
 /* ListOffsets: OFFSETS_LATEST, OFFSETS_EARLIEST, or the first record from a time on. Sets `found` in sorted rows that have a leader.
  * Returns the first error that a row got. */
 int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
+/* Gives LEADER_NONE to the rows whose leader the client does not know or has forgotten, so that no question waits for it. */
+void group_skip_silent_leaders(struct client *client, struct group_rows *rows);
+/* Sets `start` and `end` in the rows whose leader answers. */
+void group_measure_logs(struct client *client, struct group_rows *rows);
 
+/* Adds a row with its owner for each partition that a member has. */
+void group_add_assigned(struct client *client, const struct describe_groups_response_groups *group, struct group_rows *rows);
 /* NULL: the bytes are not the assignment of a consumer. */
 const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes);
 /* Fetches about `bytes` from the row's leader, but at least one whole batch. The last batch may be cut. Asks only once. */
 struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
                                                      bool is_read_committed);
-/* The age of the first record that the group has not committed, or ROW_UNKNOWN. Fetches one batch, or more if that was emptied. */
-int64_t group_ask_lag_ms(struct client *client, const struct group_row *row);
+/* A batch's part in a transaction. */
+struct batch_transaction {
+    const char *state; /* "committed", "aborted", or "pending" from the last stable offset on; NULL: it is in none */
+    int64_t producer_id;
+    bool is_marker;
+};
+/* The same fetch, which also tells how transactions have ended. */
+struct fetch_response_partitions group_fetch_with_outcomes(struct client *client, const struct group_row *row, int64_t at, int32_t bytes);
+/* To be called for each batch of such a fetch in turn, since a marker takes its transaction off the list of aborted ones. */
+struct record_batch;
+struct batch_transaction group_transaction_of_batch(struct fetch_response_partitions *fetched, const struct record_batch *batch);
+/* Looks for the first record that a consumer of the group would get, and sets `lag_ms`, `next_record` and `is_at_open_transaction`.
+ * Markers and aborted records do not count, nor does an open transaction unless the group has read into it. */
+void group_find_next_record(struct client *client, struct group_row *row);
 
 #endif

@@ -1,5 +1,5 @@
 # Docs that agree with the code.
-CHECK_RUN += $(addprefix tests/lint/,docs.sh generated.py invariants.sh links.py manual.py messages.py)
+CHECK_RUN += $(addprefix tests/lint/,docs.sh generated.py invariants.sh links.py manual.py messages.py problems.py)
 docs: all ## generate the reference pages and the man page again
 	tests/lint/generated.py --write
 .PHONY: docs

@@ -1,5 +1,6 @@
 #include "broker/cli/command/table.h"
 
+#include "broker/client/views/cluster_view.h"
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
@@ -33,14 +34,7 @@ void table_put_number(struct table *table, int64_t number)
     table_put(table, number == -1 ? SLICE_LITERAL("-") : arena_printf(table->arena, "%lld", (long long)number));
 }
 
-struct slice table_bytes(struct arena *arena, int64_t bytes)
-{
-    if (bytes < 0) return SLICE_LITERAL("-");
-    if (bytes < 1024) return arena_printf(arena, "%lld B", (long long)bytes);
-    const char *unit = "KMGTPE";
-    for (; bytes >= INT64_C(1024) * 1024; unit++) bytes /= 1024;
-    return arena_printf(arena, "%.1f %ciB", (double)bytes / 1024, *unit);
-}
+struct slice table_bytes(struct arena *arena, int64_t bytes) { return view_bytes_text(arena, bytes); }
 
 void table_print(const struct table *table)
 {

@@ -129,21 +129,3 @@ void page_keep_partition(struct group_rows *rows, size_t partition)
     rows->at[0] = rows->at[partition];
     rows->count = 1;
 }
-
-void page_skip_silent_leaders(const struct page_job *job, struct group_rows *rows)
-{
-    for (size_t i = 0; i < rows->count; i++)
-        if (rows->at[i].leader >= 0 && !client_find_node(job->client, rows->at[i].leader)) rows->at[i].leader = LEADER_NONE;
-}
-
-void page_measure_logs(struct page_job *job, struct group_rows *rows)
-{
-    page_skip_silent_leaders(job, rows);
-    (void)group_ask_offsets(job->client, rows, OFFSETS_EARLIEST);
-    for (size_t i = 0; i < rows->count; i++) {
-        rows->at[i].start = rows->at[i].found;
-        if (rows->at[i].error) rows->at[i].leader = LEADER_NONE;
-    }
-    (void)group_ask_offsets(job->client, rows, OFFSETS_LATEST);
-    for (size_t i = 0; i < rows->count; i++) rows->at[i].end = rows->at[i].start == ROW_UNKNOWN ? ROW_UNKNOWN : rows->at[i].found;
-}

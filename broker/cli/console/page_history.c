@@ -1,14 +1,15 @@
 /* GET /history: the last hour of the cluster's traffic, of a topic's, or of a group's lag. Each broker has a part (proto/history.h), and
  * shows a user only what that user may describe. */
 #include "broker/cli/console/page_internal.h"
+#include "broker/client/views/group_lag.h"
 #include "common/checked.h"
 #include "proto/codec.h"
 #include "proto/history.h"
 
 #include <stdlib.h>
 
-#define POINT_COUNT              (HISTORY_MINUTES + 1) /* the last one is the present */
-#define SHORTEST_SPAN_MS         2000                  /* a broker's present value may be a second old */
+#define POINT_COUNT      (HISTORY_MINUTES + 1) /* the last one is the present */
+#define SHORTEST_SPAN_MS 2000                  /* a broker's present value may be a second old */
 
 struct page_history {
     struct page_job *job;
@@ -23,13 +24,6 @@ struct page_history {
 static int64_t time_of_point(const struct page_history *history, int64_t index)
 {
     return min_i64((history->first_minute + index) * HISTORY_MINUTE_MS, history->now_ms);
-}
-
-static int64_t series_value_at(const struct api_versions_response_skiff_history *series, int64_t minute)
-{
-    int64_t value = HISTORY_UNKNOWN;
-    for (int32_t i = 0; i < series->points_count && series->points[i].minute <= minute; i++) value = series->points[i].value;
-    return value;
 }
 
 /* ---- collecting ---- */
@@ -117,7 +111,7 @@ static double rate_at_point(const struct page_history *history, enum history_kin
     if (from_ms > to_ms - SHORTEST_SPAN_MS) return -1;
     for (size_t i = 0; i < history->count; i++) {
         if (history->series[i].kind != (int)kind) continue;
-        int64_t before = series_value_at(&history->series[i], minute - 1), after = series_value_at(&history->series[i], minute);
+        int64_t before = history_value_at(&history->series[i], minute - 1), after = history_value_at(&history->series[i], minute);
         if (before != HISTORY_UNKNOWN && after != HISTORY_UNKNOWN) sum += after >= before ? after - before : after; /* it began again */
     }
     return (double)sum * 1000 / (double)(to_ms - from_ms);
@@ -129,7 +123,7 @@ static int64_t lag_at_point(const struct page_history *history, int64_t index)
     int64_t lag = HISTORY_UNKNOWN, committed = HISTORY_UNKNOWN, end = HISTORY_UNKNOWN;
     for (size_t i = 0; i < history->count; i++) {
         const struct api_versions_response_skiff_history *series = &history->series[i];
-        int64_t value = series_value_at(series, history->first_minute + index);
+        int64_t value = history_value_at(series, history->first_minute + index);
         if (series->kind == HISTORY_COMMITTED_OFFSET) committed = max_i64(committed, value);
         if (series->kind == HISTORY_END_OFFSET) end = max_i64(end, value);
         if (i + 1 < history->count && compare_history_series(series, series + 1) == 0) continue;
@@ -138,6 +132,24 @@ static int64_t lag_at_point(const struct page_history *history, int64_t index)
         committed = end = HISTORY_UNKNOWN;
     }
     return lag;
+}
+
+/* The present is measured as on every other page. The brokers keep no log start offsets, so earlier points can count deleted records. */
+static int64_t measure_present_lag(struct page_history *history, struct slice group)
+{
+    struct client *client = history->job->client;
+    struct group_description described;
+    struct group_lag lag;
+    bool is_cut = false;
+    struct group_listing *listings = NULL;
+    size_t count = 0;
+    (void)group_list(client, &listings, &count); /* asking for a coordinator would create the offsets topic in a new cluster */
+    if (count == 0 || group_describe_any(client, group, &described) || group_lag_load(client, described.group, NULL, &lag))
+        return HISTORY_UNKNOWN;
+    for (size_t i = 0; i < lag.rows.count; i++) is_cut |= lag.rows.at[i].committed >= 0 && lag.rows.at[i].committed < lag.rows.at[i].start;
+    if (is_cut)
+        json_put_text(&history->notes_json, NULL, SLICE_LITERAL("unread records were deleted, and earlier points still count them"));
+    return group_lag_total(&lag);
 }
 
 /* ---- answering ---- */
@@ -156,16 +168,17 @@ static void put_history_rates(const struct page_history *history, const char *ke
     json_end(json);
 }
 
-static void put_history_answer(struct page_history *history, bool is_of_group)
+static void put_history_answer(struct page_history *history, struct slice group)
 {
     struct json *json = &history->job->json;
     json_begin_object(json, NULL);
     json_begin_array(json, "times");
     for (int64_t i = 0; i < POINT_COUNT; i++) json_put_number(json, NULL, time_of_point(history, i));
     json_end(json);
-    if (is_of_group) {
+    if (group.p) {
         json_begin_array(json, "lag");
-        for (int64_t i = 0; i < POINT_COUNT; i++) json_put_known(json, NULL, lag_at_point(history, i));
+        for (int64_t i = 0; i < POINT_COUNT - 1; i++) json_put_known(json, NULL, lag_at_point(history, i));
+        json_put_known(json, NULL, measure_present_lag(history, group));
         json_end(json);
     } else {
         put_history_rates(history, "records_in", HISTORY_RECORDS_IN);
@@ -190,7 +203,7 @@ void page_history(struct page_job *job)
     history.notes_json = (struct json){.buffer = &history.notes, .closers = "]", .depth = 1};
     if (collect_history(&history, scope, group.p ? group : topic.p ? topic : SLICE_LITERAL(""))) {
         if (group.p) collect_topics_of_group(&history);
-        put_history_answer(&history, group.p != NULL);
+        put_history_answer(&history, group);
     } else {
         page_fail(job, HTTP_FORBIDDEN, "this user may not Describe the %s", group.p ? "group" : topic.p ? "topic" : "cluster");
     }

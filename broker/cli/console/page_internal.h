@@ -68,41 +68,12 @@ bool page_load_topic(struct page_job *job, struct group_rows *rows);
 bool page_lacks_topic(struct page_job *job, struct slice topic);
 /* Drops all rows of a topic but one. */
 void page_keep_partition(struct group_rows *rows, size_t partition);
-/* Gives LEADER_NONE to the rows whose leader does not answer, so that no question waits for it. */
-void page_skip_silent_leaders(const struct page_job *job, struct group_rows *rows);
-/* Sets `start` and `end` in the rows whose leader answers. */
-void page_measure_logs(struct page_job *job, struct group_rows *rows);
 /* A clock for deadlines. */
 int64_t page_now_ms(const struct page_job *job);
-
-/* ---- page_groups.c ---- */
-
-struct page_laggards {
-    int64_t count;
-    struct slice worst;
-    int64_t worst_lag;
-    size_t worst_uncommitted; /* partitions */
-    const char *rebalancing;  /* a sentence about one such group, or NULL */
-    struct slice rebalancing_group;
-};
-/* The groups that are more than `lag_max` records behind, as far as a short look finds them. */
-struct page_laggards page_find_laggards(struct page_job *job, int64_t lag_max);
 
 /* ---- page_schemas.c: after page_connect(); neither contacts the registry yet ---- */
 
 struct registry_client *page_registry(struct page_job *job);
 struct record_codec *page_codec(struct page_job *job);
-
-/* ---- page_links.c ---- */
-
-/* NULL: client_reason() says why. */
-const struct link_view *page_load_links(struct page_job *job, size_t *count);
-
-/* ---- page_problems.c ---- */
-
-#define PAGE_LAG_MAX 100000
-/* Writes "problems". `vitals` has an element for each node. A view without nodes means that no broker answers, and job->error says why. */
-void page_put_problems(struct page_job *job, const struct cluster_view *view, const struct api_versions_response *vitals,
-                       const struct page_laggards *laggards);
 
 #endif

@@ -166,12 +166,13 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 static void put_scan_cursors(struct page_job *job, const struct record_scan *scan)
 {
     struct writer previous = {0}, next = {0};
-    int64_t older = 0, remaining = 0;
+    int64_t older = 0, remaining = 0, covered = 0;
     for (size_t i = 0; i < scan->range_count; i++) {
         const struct scan_range *range = &scan->ranges[i];
         writer_bytes(&previous, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->from));
         writer_bytes(&next, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->to));
         if (range->row->end == ROW_UNKNOWN) continue;
+        covered = saturating_add_i64(covered, max_i64(range->to - range->from, 0));
         older = saturating_add_i64(older, max_i64(range->from - range->row->start, 0));
         remaining = saturating_add_i64(remaining, max_i64(range->row->target - range->to, 0));
     }
@@ -180,6 +181,7 @@ static void put_scan_cursors(struct page_job *job, const struct record_scan *sca
     json_put_flag(&job->json, "more", remaining > 0);
     json_put_number(&job->json, "remaining", remaining);
     json_put_number(&job->json, "older", older);
+    json_put_number(&job->json, "covered", covered);
     writer_deinit(&previous);
     writer_deinit(&next);
 }
@@ -210,7 +212,7 @@ void page_read_records(struct page_job *job)
     if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows) || !read_record_filter(job, &filter) ||
         !page_number(job, "scan_ms", SCAN_MS_MIN, PAGE_WORK_MS, &time_ms))
         return;
-    page_measure_logs(job, &rows);
+    group_measure_logs(job->client, &rows);
     struct record_scan scan = {
         .client = job->client, .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL, .user = &filter};
     if (!plan_record_scan(job, &rows, &scan)) return;

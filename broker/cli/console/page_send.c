@@ -61,7 +61,7 @@ static bool prepare_posted_record(struct page_job *job, struct slice *key)
 
 static bool choose_send_partition(struct page_job *job, struct group_rows *rows, struct slice key)
 {
-    page_skip_silent_leaders(job, rows);
+    group_skip_silent_leaders(job->client, rows);
     int64_t partition = (int64_t)(slice_is_null(key) ? any_led_partition(job, rows) : java_key_hash(key) % rows->count);
     if (!page_number(job, "partition", 0, (int64_t)rows->count - 1, &partition)) return false;
     page_keep_partition(rows, (size_t)partition);

@@ -6,38 +6,30 @@ static struct group_rows measure_page_partitions(struct page_job *job, const str
 {
     struct group_rows rows = {.arena = job->arena};
     for (size_t i = 0; i < count; i++) group_rows_add(&rows, partitions[i].topic, partitions[i].index)->leader = partitions[i].leader;
-    page_measure_logs(job, &rows);
+    group_measure_logs(job->client, &rows);
     return rows;
 }
 
-static int64_t longest_replica_bytes(const struct view_partition *partition)
+/* A partition also counts as offline if its leader does not answer, as when no controller is there to replace it. */
+static void put_topic_summary(struct json *json, struct topic_span topic, const struct group_row *rows)
 {
-    int64_t bytes = 0;
-    for (uint32_t i = 0; i < partition->replicas.count; i++) bytes = max_i64(bytes, partition->sizes[i]);
-    return bytes;
-}
-
-static void put_topic_summary(struct json *json, const struct cluster_view *view, const struct view_partition *partitions,
-                              const struct group_row *rows, size_t count)
-{
-    int64_t records = 0, written = 0, bytes = 0, offline = 0, under_replicated = 0;
-    for (size_t i = 0; i < count; i++) {
+    const struct view_partition *partitions = topic.at;
+    int64_t records = 0, written = 0, offline = 0;
+    for (int32_t i = 0; i < topic.count; i++) {
         records = saturating_add_i64(records, rows[i].end - rows[i].start);
         written = saturating_add_i64(written, rows[i].end);
-        bytes += longest_replica_bytes(&partitions[i]);
         offline += rows[i].end == ROW_UNKNOWN;
-        under_replicated += view_is_under_replicated(&partitions[i]);
     }
     json_put_text(json, "name", partitions->topic);
     json_put_flag(json, "internal", partitions->is_internal);
-    json_put_number(json, "partition_count", (int64_t)count);
-    json_put_number(json, "replication_factor", partitions->replicas.count - partitions->adding.count);
+    json_put_number(json, "partition_count", topic.count);
+    json_put_number(json, "replication_factor", topic.factor);
     json_put_number(json, "min_insync_replicas", partitions->min_isr);
     json_put_known(json, "records", offline ? ROW_UNKNOWN : records);
     json_put_known(json, "records_written", offline ? ROW_UNKNOWN : written);
-    json_put_known(json, "bytes", view->is_denied ? VIEW_UNKNOWN : bytes);
+    json_put_known(json, "bytes", topic.bytes);
     json_put_number(json, "offline_partitions", offline);
-    json_put_number(json, "under_replicated_partitions", under_replicated);
+    json_put_number(json, "under_replicated_partitions", topic.under_replicated);
 }
 
 void page_topics(struct page_job *job)
@@ -52,7 +44,7 @@ void page_topics(struct page_job *job)
     for (size_t end = 0; at < rows.count && page_has_room(); at = end) {
         end = group_rows_topic_end(&rows, at);
         json_begin_object(json, NULL);
-        put_topic_summary(json, &view, &view.partitions[at], &rows.at[at], end - at);
+        put_topic_summary(json, view_topic_at(&view, at), &rows.at[at]);
         json_end(json);
     }
     json_end(json);
@@ -77,7 +69,7 @@ static void put_page_partition(struct json *json, const struct cluster_view *vie
     put_page_node_ids(json, "in_sync", partition->isr);
     json_put_known(json, "start_offset", row->start);
     json_put_known(json, "end_offset", row->end);
-    json_put_known(json, "bytes", view->is_denied ? VIEW_UNKNOWN : longest_replica_bytes(partition));
+    json_put_known(json, "bytes", view_partition_bytes(view, partition));
     json_end(json);
 }
 
@@ -96,7 +88,7 @@ void page_topic(struct page_job *job)
     }
     struct group_rows rows = measure_page_partitions(job, &view.partitions[first], count);
     json_begin_object(json, NULL);
-    put_topic_summary(json, &view, &view.partitions[first], rows.at, count);
+    put_topic_summary(json, view_topic_at(&view, first), rows.at);
     json_put_text(json, "records_access", slice_str(page_access_name(job->order.access)));
     json_begin_array(json, "partitions");
     for (; at < count && page_has_room(); at++) put_page_partition(json, &view, &view.partitions[first + at], &rows.at[at]);

@@ -44,7 +44,7 @@ static void drop_worst_pick(struct record_scan *scan)
 }
 
 static void pick_record(struct record_scan *scan, struct scan_range *range, const struct record *record,
-                        struct scan_transaction transaction)
+                        struct batch_transaction transaction)
 {
     struct scan_pick pick = {range, range->rank, *record, transaction, mem_alloc(record->key.n + record->value.n + record->headers.n)};
     move_into_pick(move_into_pick(move_into_pick(pick.bytes, &pick.record.key), &pick.record.value), &pick.record.headers);
@@ -61,37 +61,6 @@ static void pick_record(struct record_scan *scan, struct scan_range *range, cons
     while (scan->pick_count > scan->limit || (scan->pick_count > 1 && scan->picked_bytes > PICKED_BYTES_MAX)) drop_worst_pick(scan);
 }
 
-/* ---- transactions -------------------------------------------------------------------------------------------------- */
-
-/* Only a read_committed fetch names the aborted transactions, and it ends at the last stable offset. */
-static struct fetch_response_partitions fetch_with_outcomes(struct client *client, const struct group_row *row, int64_t at, int32_t bytes)
-{
-    struct fetch_response_partitions stable = group_fetch_batches(client, row, at, bytes, true);
-    if (stable.error_code || at < stable.last_stable_offset) return stable;
-    struct fetch_response_partitions all = group_fetch_batches(client, row, at, bytes, false);
-    all.last_stable_offset = stable.last_stable_offset;
-    return all;
-}
-
-/* To be called for each batch of the fetch in turn, since a marker takes its transaction off the list of aborted ones. */
-static struct scan_transaction transaction_of_batch(struct fetch_response_partitions *fetched, const struct record_batch *batch)
-{
-    struct txn_marker marker = {0};
-    struct scan_transaction found = {.producer_id = batch->producer_id};
-    if (!record_batch_is_transactional(batch)) return found;
-    found.is_marker = record_batch_read_marker(batch, &marker);
-    found.state = record_batch_last_offset(batch) < fetched->last_stable_offset ? "committed" : "pending";
-    for (int32_t i = 0; i < fetched->aborted_transactions_count; i++) {
-        struct fetch_response_aborted_transactions *aborted = &fetched->aborted_transactions[i];
-        if (aborted->producer_id != batch->producer_id || aborted->first_offset > record_batch_last_offset(batch)) continue;
-        found.state = "aborted";
-        if (record_batch_is_control(batch)) *aborted = fetched->aborted_transactions[--fetched->aborted_transactions_count];
-        break;
-    }
-    if (found.is_marker) found.state = marker.is_abort ? "aborted" : "committed";
-    return found;
-}
-
 /* ---- reading ------------------------------------------------------------------------------------------------------- */
 
 static bool may_scan_on(const struct record_scan *scan, const struct scan_range *range, int64_t at)
@@ -103,7 +72,7 @@ static bool may_scan_on(const struct record_scan *scan, const struct scan_range 
 
 /* Reads the records from `at` on. A batch that cannot be read is reported and stepped over, so that the next request gets past it. */
 static void scan_page_batch(struct record_scan *scan, struct scan_range *range, const struct record_batch *batch, int64_t at,
-                            struct scan_transaction transaction)
+                            struct batch_transaction transaction)
 {
     struct record_iterator it;
     struct record record;
@@ -132,7 +101,7 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
 /* Returns the offset behind what was read. */
 static int64_t scan_one_fetch(struct record_scan *scan, struct scan_range *range, int64_t at, int32_t bytes)
 {
-    struct fetch_response_partitions fetched = fetch_with_outcomes(scan->client, range->row, at, bytes);
+    struct fetch_response_partitions fetched = group_fetch_with_outcomes(scan->client, range->row, at, bytes);
     struct slice rest = fetched.records;
     struct record_batch batch;
     int16_t error = fetched.error_code;
@@ -141,7 +110,7 @@ static int64_t scan_one_fetch(struct record_scan *scan, struct scan_range *range
         (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
                        (long long)at, error ? kafka_error_message(error) : "try again");
     while (may_scan_on(scan, range, at) && !record_batch_parse(rest, &batch)) {
-        struct scan_transaction transaction = transaction_of_batch(&fetched, &batch);
+        struct batch_transaction transaction = group_transaction_of_batch(&fetched, &batch);
         if (!record_batch_is_control(&batch) || (transaction.is_marker && scan->wants_markers))
             scan_page_batch(scan, range, &batch, at, transaction);
         at = max_i64(at, record_batch_next_offset(&batch));

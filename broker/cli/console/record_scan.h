@@ -15,17 +15,11 @@ struct scan_range {
     int64_t rank;
     char trouble[160]; /* why it was not read; empty: it was */
 };
-/* A batch's part in a transaction. */
-struct scan_transaction {
-    const char *state; /* "committed", "aborted", or "pending" from the last stable offset on; NULL: it is in none */
-    int64_t producer_id;
-    bool is_marker;
-};
 struct scan_pick {
     struct scan_range *range;
     int64_t rank;
     struct record record;
-    struct scan_transaction transaction;
+    struct batch_transaction transaction;
     uint8_t *bytes; /* owns what the record points to */
 };
 struct record_scan {

@@ -21,17 +21,17 @@ struct visit {
 };
 
 /* No answer of Kafka's protocol says who gives it. But a broker describes only its own settings, and names itself when it refuses. */
-static int32_t ask_own_node_id(struct exam *exam, const char *host, uint16_t port, int32_t guess)
+static int32_t ask_own_node_id(struct findings *exam, const char *host, uint16_t port, int32_t guess)
 {
     struct client *client = exam->client;
     struct slice name = slice_str(EXAM_TEXT(exam, "%d", guess)), value;
     if (!admin_read_setting(client, client_node_at(client, slice_str(host), port), CONFIG_RESOURCE_BROKER, name, "broker.id", &value))
         return guess;
     const char *named = client_failure(client) ? NULL : strstr(client_reason(client), OWN_ID_BEHIND);
-    return named ? (int32_t)strtol(named + strlen(OWN_ID_BEHIND), NULL, 10) : EXAM_NO_NODE;
+    return named ? (int32_t)strtol(named + strlen(OWN_ID_BEHIND), NULL, 10) : FINDING_NO_NODE;
 }
 
-static struct visit *visit_address(struct exam *exam, const char *host, uint16_t port, int32_t guess)
+static struct visit *visit_address(struct findings *exam, const char *host, uint16_t port, int32_t guess)
 {
     struct visit *visit = arena_alloc(client_arena(exam->client), sizeof *visit);
     visit->host = host;
@@ -40,11 +40,11 @@ static struct visit *visit_address(struct exam *exam, const char *host, uint16_t
     (void)admin_metadata(exam->client, client_node_at(exam->client, slice_str(host), port), NULL, 0, &answer);
     visit->err = answer ? ERR_OK : client_failure(exam->client);
     visit->cluster_id = answer ? answer->cluster_id : SLICE_NULL;
-    visit->node = answer ? ask_own_node_id(exam, host, port, guess) : EXAM_NO_NODE;
+    visit->node = answer ? ask_own_node_id(exam, host, port, guess) : FINDING_NO_NODE;
     return visit;
 }
 
-static bool is_of_examined_cluster(const struct exam *exam, const struct visit *visit)
+static bool is_of_examined_cluster(const struct findings *exam, const struct visit *visit)
 {
     return !visit->err && slice_equal(visit->cluster_id, client_cluster_id(exam->client));
 }
@@ -60,7 +60,7 @@ static bool resolves_to_loopback(const char *host)
 }
 
 /* Returns the visits that have led into the cluster. */
-static const struct visit *examine_bootstrap(struct exam *exam, const char *bootstrap)
+static const struct visit *examine_bootstrap(struct findings *exam, const char *bootstrap)
 {
     struct visit *good = NULL;
     uint16_t port = 0;
@@ -68,14 +68,11 @@ static const struct visit *examine_bootstrap(struct exam *exam, const char *boot
          str_split(&rest, ',', &address) && str_parse_host_port(address, &host, &port);) {
         struct visit *visit = visit_address(exam, EXAM_TEXT(exam, "%.*s", SLICE_ARG(host)), port, 0);
         if (visit->err) {
-            exam_add(exam, FINDING_WARNING, "bootstrap", EXAM_NO_NODE,
-                     EXAM_TEXT(exam, "no broker answers at %s: %s", visit->address, err_text(visit->err)),
-                     "start it, or take it off the list of bootstrap servers: clients lose time with it");
+            findings_add(exam, PROBLEM_DEAD_BOOTSTRAP, FINDING_NO_NODE, "no broker answers at %s: %s", visit->address,
+                         err_text(visit->err));
         } else if (!is_of_examined_cluster(exam, visit)) {
-            exam_add(exam, FINDING_ERROR, "bootstrap", EXAM_NO_NODE,
-                     EXAM_TEXT(exam, "%s belongs to cluster %.*s, not to %.*s", visit->address, SLICE_ARG(visit->cluster_id),
-                               SLICE_ARG(client_cluster_id(exam->client))),
-                     "list the brokers of one cluster only: a client takes whichever answers first");
+            findings_add(exam, PROBLEM_FOREIGN_BOOTSTRAP, FINDING_NO_NODE, "%s belongs to cluster %.*s, not to %.*s", visit->address,
+                         SLICE_ARG(visit->cluster_id), SLICE_ARG(client_cluster_id(exam->client)));
         } else {
             visit->next = good;
             good = visit;
@@ -86,55 +83,54 @@ static const struct visit *examine_bootstrap(struct exam *exam, const char *boot
 
 /* `other` is a cure besides another address. */
 struct address_fault {
-    const char *check, *text, *other;
+    enum problem_id id;
+    const char *text, *other;
 };
 
-static struct address_fault find_address_fault(struct exam *exam, const struct client_node *node, const struct visit *visit)
+static struct address_fault find_address_fault(struct findings *exam, const struct client_node *node, const struct visit *visit)
 {
     static const char MEND_MAPPING[] = "fix the port mapping or the name";
     if (visit->err == ERR_UNRESOLVED)
-        return (struct address_fault){"unresolved", "a name that does not resolve here",
+        return (struct address_fault){PROBLEM_UNRESOLVED, "a name that does not resolve here",
                                       EXAM_TEXT(exam, "add %s to DNS or to /etc/hosts of every client", node->host)};
     if (visit->err == ERR_REFUSED)
-        return (struct address_fault){"unreachable", "where nothing listens",
+        return (struct address_fault){PROBLEM_UNREACHABLE, "where nothing listens",
                                       "see that it runs, that its `listeners` cover this address, and that a container publishes the port"};
     if (visit->err == ERR_RESET || visit->err == ERR_CORRUPT || visit->err == ERR_LIMIT || visit->err == ERR_CLOSED)
-        return (struct address_fault){"not-a-broker", "where something other than a broker answers", MEND_MAPPING};
+        return (struct address_fault){PROBLEM_NOT_A_BROKER, "where something other than a broker answers", MEND_MAPPING};
     if (visit->err)
-        return (struct address_fault){"unreachable", EXAM_TEXT(exam, "which is not reached from here (%s)", err_text(visit->err)),
+        return (struct address_fault){PROBLEM_UNREACHABLE, EXAM_TEXT(exam, "which is not reached from here (%s)", err_text(visit->err)),
                                       EXAM_TEXT(exam, "see that it runs, and that routes and firewalls let port %u through", node->port)};
     if (!is_of_examined_cluster(exam, visit))
-        return (struct address_fault){"wrong-cluster",
+        return (struct address_fault){PROBLEM_WRONG_CLUSTER,
                                       EXAM_TEXT(exam, "which leads to cluster %.*s, not to %.*s", SLICE_ARG(visit->cluster_id),
                                                 SLICE_ARG(client_cluster_id(exam->client))),
                                       MEND_MAPPING};
-    if (visit->node != node->id && visit->node != EXAM_NO_NODE)
-        return (struct address_fault){"wrong-node", EXAM_TEXT(exam, "which leads to node %d", visit->node), MEND_MAPPING};
-    return (struct address_fault){0};
+    if (visit->node != node->id && visit->node != FINDING_NO_NODE)
+        return (struct address_fault){PROBLEM_WRONG_NODE, EXAM_TEXT(exam, "which leads to node %d", visit->node), MEND_MAPPING};
+    return (struct address_fault){.id = PROBLEM_NONE};
 }
 
-/* `known` is a bootstrap address that has led to this node, or NULL. */
-static void follow_advertised(struct exam *exam, const struct client_node *node, const struct visit *known)
+/* `known` is a bootstrap address that has led to this node, or NULL. Returns whether the node is where it says. */
+static bool follow_advertised(struct findings *exam, const struct client_node *node, const struct visit *known)
 {
     const struct visit *visit = visit_address(exam, node->host, node->port, node->id);
     struct address_fault fault = find_address_fault(exam, node, visit);
     const char *told = EXAM_TEXT(exam, "node %d sends clients to %s", node->id, visit->address);
     const char *cure = EXAM_TEXT(exam, "in advertised.listeners of node %d replace %s by %s, and restart it", node->id, visit->address,
                                  known ? known->address : "an address at which clients reach that node");
-    if (fault.check) {
-        exam_add(exam, FINDING_ERROR, fault.check, node->id, EXAM_TEXT(exam, "%s, %s", told, fault.text),
-                 EXAM_TEXT(exam, "%s; or %s", known ? cure : fault.other, known ? fault.other : cure));
-        return;
+    if (fault.id != PROBLEM_NONE) {
+        findings_add(exam, fault.id, node->id, "%s, %s", told, fault.text)->kind.advice =
+            EXAM_TEXT(exam, "%s; or %s", known ? cure : fault.other, known ? fault.other : cure);
+        return false;
     }
     if (known && resolves_to_loopback(node->host) && !resolves_to_loopback(known->host))
-        exam_add(exam, FINDING_WARNING, "loopback", node->id, EXAM_TEXT(exam, "%s, which works only on this host", told), cure);
+        findings_add(exam, PROBLEM_LOOPBACK, node->id, "%s, which works only on this host", told)->kind.advice = cure;
     else
-        exam_add(
-            exam, FINDING_OK, "address", node->id,
-            EXAM_TEXT(exam, "%s, %s", told, visit->node == node->id ? "and answers there" : "and a broker of its cluster answers there"),
-            NULL);
-    exam->reached_count++;
-    exam_machine(exam, node);
+        findings_note(exam, "address", node->id, "%s, %s", told,
+                      visit->node == node->id ? "and answers there" : "and a broker of its cluster answers there");
+    exam_machine(exam, node->id);
+    return true;
 }
 
 static int compare_examined_nodes(const void *first, const void *second)
@@ -143,16 +139,17 @@ static int compare_examined_nodes(const void *first, const void *second)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-void exam_addresses(struct exam *exam, const char *bootstrap)
+size_t exam_addresses(struct findings *exam, const char *bootstrap)
 {
     const struct visit *visits = examine_bootstrap(exam, bootstrap);
-    size_t count = 0;
+    size_t count = 0, reached = 0;
     const struct client_node *told = client_nodes(exam->client, &count);
     struct client_node *nodes = memcpy(arena_calloc(client_arena(exam->client), count, sizeof *told), told, count * sizeof *told);
     qsort(nodes, count, sizeof *nodes, compare_examined_nodes);
     for (size_t i = 0; i < count; i++) {
         const struct visit *known = visits;
         while (known && known->node != nodes[i].id) known = known->next;
-        follow_advertised(exam, &nodes[i], known);
+        reached += follow_advertised(exam, &nodes[i], known);
     }
+    return reached;
 }

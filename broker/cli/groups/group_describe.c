@@ -25,18 +25,6 @@ static void take_members(struct client *client, struct group_report *report)
 
 /* ---- offsets ------------------------------------------------------------------------------------------------------- */
 
-static void add_owned(struct group_report *report)
-{
-    for (size_t i = 0; i < report->member_count; i++) {
-        const struct group_report_member *from = &report->members[i];
-        for (int32_t t = 0; from->assignment && t < from->assignment->assigned_partitions_count; t++) {
-            const struct consumer_protocol_assignment_assigned_partitions *of = &from->assignment->assigned_partitions[t];
-            for (int32_t p = 0; p < of->partitions_count; p++)
-                group_rows_add(&report->rows, of->topic, of->partitions[p])->owner = from->member;
-        }
-    }
-}
-
 /* Finds ends and lags. What cannot be found out stays unknown. */
 static void measure_group(struct client *client, struct group_rows *rows, bool is_verbose)
 {
@@ -49,7 +37,7 @@ static void measure_group(struct client *client, struct group_rows *rows, bool i
         if (row->committed >= row->end)
             row->lag_ms = 0;
         else if (is_verbose)
-            row->lag_ms = group_ask_lag_ms(client, row);
+            group_find_next_record(client, row);
     }
 }
 
@@ -59,7 +47,7 @@ static int describe_offsets(struct client *client, const struct group_options *o
 {
     int16_t error = group_fetch_offsets(client, report->group->group_id, &report->rows);
     if (error) return group_command_complain_of(options, client, report->group->group_id, error);
-    add_owned(report);
+    group_add_assigned(client, report->group, &report->rows);
     group_rows_sort(&report->rows);
     struct progress *progress = progress_begin("measuring the lag of %zu partitions", report->rows.count);
     measure_group(client, &report->rows, is_verbose);

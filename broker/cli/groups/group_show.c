@@ -3,9 +3,9 @@
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/units.h"
-#include "broker/cli/groups/group_lag.h"
 #include "broker/cli/groups/group_options.h"
 #include "broker/cli/groups/group_report.h"
+#include "broker/cli/groups/group_trend.h"
 #include "broker/client/views/diagnosis.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -13,7 +13,7 @@
 #include <math.h>
 #include <strings.h>
 
-#define AGES_MAX      200 /* partitions; each costs a fetch */
+#define AGES_US       5000000 /* for each group */
 #define REASONS_SHOWN 5
 #define GROUP_TYPES   "classic,consumer,share,streams"
 
@@ -52,42 +52,36 @@ static bool is_listed_by(struct tool *tool, const char *option, struct slice val
     return wanted.count == 0;
 }
 
-struct listed_lag {
-    int64_t members, records; /* -1: unknown */
-    bool reads_topic;
-};
-
-static struct listed_lag measure_listed_group(struct tool *tool, struct slice name, int16_t *error)
+static int16_t measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic, struct group_lag *lag)
 {
-    const char *topic = tool_value(tool, "--topic");
-    struct arena_mark mark = arena_mark(client_arena(tool->client));
-    struct group_description described;
-    struct group_lag lag = {0};
-    *error = group_describe_any(tool->client, name, &described);
-    if (!*error) *error = group_lag_load(tool->client, &described, &lag);
-    struct listed_lag listed = {*error ? -1 : described.group->members_count, *error ? -1 : 0, !topic || *error};
-    for (const struct group_row *row = lag.rows.at; row && row < lag.rows.at + lag.rows.count; row++) {
-        if (topic && !slice_equal_str(row->topic, topic)) continue;
-        listed.reads_topic = true;
-        listed.records = listed.records < 0 || group_lag_of_row(row) < 0 ? -1 : listed.records + group_lag_of_row(row);
-    }
-    arena_rewind(client_arena(tool->client), mark);
-    return listed;
+    int16_t error = group_lag_load(tool->client, described->group, topic, lag);
+    if (!error) group_lag_judge(tool->client, lag, &(struct lag_budget){.until_us = client_now_us(tool->client) + AGES_US});
+    return error;
 }
 
 static bool list_one_group(struct listing *listing, const struct group_listing *group, bool has_lag)
 {
     struct tool *tool = listing->tool;
-    int16_t error = KAFKA_NONE;
+    const char *topic = tool_value(tool, "--topic");
+    struct group_description described;
+    struct group_lag lag = {.records = ROW_UNKNOWN, .oldest_ms = ROW_UNKNOWN};
     if (!is_listed_by(tool, "--state", group->state) || !is_listed_by(tool, "--type", group->type)) return true;
-    struct listed_lag lag = has_lag ? measure_listed_group(tool, group->group, &error) : (struct listed_lag){.reads_topic = true};
-    if (!lag.reads_topic || error == KAFKA_GROUP_ID_NOT_FOUND) return true;
+    struct arena_mark mark = arena_mark(client_arena(tool->client));
+    int16_t error = KAFKA_NONE;
+    if (has_lag) error = group_describe_any(tool->client, group->group, &described);
+    if (has_lag && !error) error = measure_shown_group(tool, &described, topic, &lag);
+    int64_t members = has_lag && !error ? described.group->members_count : ROW_UNKNOWN;
+    arena_rewind(client_arena(tool->client), mark);
+    if ((topic && !error && lag.rows.count == 0) || error == KAFKA_GROUP_ID_NOT_FOUND) return true;
     listing_text(listing, group->group);
     listing_text(listing, group->type);
     listing_text(listing, group->state);
     listing_text(listing, group->protocol_type);
-    if (has_lag) listing_number(listing, lag.members);
-    if (has_lag) listing_number(listing, lag.records);
+    if (!has_lag) return true;
+    listing_number(listing, members);
+    listing_number(listing, group_lag_total(&lag));
+    listing_duration(listing, lag.oldest_ms);
+    listing_text(listing, lag_verdict_name(lag.verdict));
     return !error || group_fail(tool, group->group, error);
 }
 
@@ -106,7 +100,8 @@ bool group_show_list(struct tool *tool)
     struct progress *progress = progress_begin("asking for groups");
     bool is_whole = group_list(tool->client, &groups, &count) ||
                     TOOL_FAIL(tool, "not every broker said which groups it coordinates: %s", client_reason(tool->client));
-    listing_begin(&listing, tool, has_lag ? "group,type,state,protocol_type:,members,lag" : "group,type,state,protocol_type:");
+    listing_begin(&listing, tool,
+                  has_lag ? "group,type,state,protocol_type:,members,lag,lag_ms:AGE,verdict" : "group,type,state,protocol_type:");
     for (size_t i = 0; i < count; i++) {
         progress_update(progress, (int64_t)i, (int64_t)count);
         is_whole &= list_one_group(&listing, &groups[i], has_lag);
@@ -130,34 +125,25 @@ static void end_group_section(struct listing *listing)
     if (listing->tool->is_json) json_end(&listing->tool->json);
 }
 
-/* Returns the age of the oldest record that the group has yet to read, or ROW_UNKNOWN. */
-static int64_t print_group_partitions(struct tool *tool, const struct group_lag *lag, bool is_share)
+static void print_group_partitions(struct tool *tool, const struct group_lag *lag, bool is_share)
 {
     struct listing listing;
-    int64_t oldest_ms = lag->records ? ROW_UNKNOWN : 0, fetches = 0;
     begin_group_section(tool, "partitions");
     listing_begin(&listing, tool,
                   is_share ? "topic,partition,offset:START,end_offset:END,lag,lag_ms:AGE,member_id:,client_id:"
                            : "topic,partition,offset,end_offset:END,lag,lag_ms:AGE,member_id:,client_id");
     for (size_t i = 0; i < lag->rows.count; i++) {
         struct group_row row = lag->rows.at[i];
-        int64_t records = group_lag_of_row(&row), age_ms = records == 0 ? 0 : ROW_UNKNOWN;
-        struct arena_mark mark = arena_mark(client_arena(tool->client));
-        row.committed = max_i64(row.committed, row.start);
-        if (records > 0 && fetches++ < AGES_MAX) age_ms = group_ask_lag_ms(tool->client, &row);
-        arena_rewind(client_arena(tool->client), mark);
-        if (records > 0) oldest_ms = max_i64(oldest_ms, age_ms);
         listing_text(&listing, row.topic);
         listing_number(&listing, row.partition);
-        listing_number(&listing, lag->rows.at[i].committed);
+        listing_number(&listing, row.committed);
         listing_number(&listing, row.end);
-        listing_number(&listing, records);
-        listing_duration(&listing, age_ms);
+        listing_number(&listing, group_lag_of_row(&row));
+        listing_duration(&listing, row.lag_ms);
         listing_text(&listing, row.owner && !is_share ? row.owner->member_id : SLICE_NULL);
         listing_text(&listing, row.owner && !is_share ? row.owner->client_id : SLICE_NULL);
     }
     end_group_section(&listing);
-    return oldest_ms;
 }
 
 /* "0_1", as Kafka Streams names a task. */
@@ -246,8 +232,7 @@ static void print_lag_trend(struct tool *tool, const struct lag_trend *trend, bo
     if (trend->direction == LAG_STALLED) tool_print(tool, "It does not change: nothing was committed or written in %s.\n", window);
     if (trend->direction == LAG_STEADY) tool_print(tool, "It is steady (%s).\n", rates);
     if (trend->direction == LAG_GROWS)
-        tool_print(tool, "It grows by %s records a second (%s), so it will not go away.\n",
-                   rate_text(arena, trend->write_rate - trend->read_rate), rates);
+        tool_print(tool, "It grows by %s records a second (%s).\n", rate_text(arena, trend->write_rate - trend->read_rate), rates);
     if (trend->direction == LAG_SHRINKS)
         tool_print(tool, "It shrinks by %s records a second (%s), %s%s.\n", rate_text(arena, trend->read_rate - trend->write_rate), rates,
                    trend->gone_in_ms < 0 ? "but some partitions do not catch up" : "and will be gone in about ",
@@ -268,18 +253,39 @@ static void put_lag_trend(struct json *json, const struct lag_trend *trend)
     json_put_known(json, "stalled_partitions", trend->window_ms ? (int64_t)trend->stalled : -1);
 }
 
-static void print_total_lag(struct tool *tool, const struct group_lag *lag, int64_t oldest_ms)
+static void print_lag_verdict(struct tool *tool, const struct group_lag *lag)
 {
-    tool_print(tool, "\nLag: %s%lld record(s)%s%s.\n", lag->unknown ? "at least " : "", (long long)lag->records,
-               oldest_ms > 0 ? ", the oldest from " : "",
-               oldest_ms > 0 ? TEXT_OF(tool->arena, "%s ago", units_duration_text(tool->arena, oldest_ms)) : "");
+    const char *waited = units_duration_text(tool->arena, lag->waited_ms);
+    if (lag->verdict == VERDICT_CAUGHT_UP && lag->records > 0)
+        tool_print(tool, "The group has read everything: the rest are transaction markers, aborted records or gaps.\n");
+    if (lag->verdict == VERDICT_OPEN_TRANSACTION)
+        tool_print(tool, "The group has read everything up to a transaction that is still open.\n");
+    if (lag->verdict == VERDICT_KEEPING_UP) tool_print(tool, "The group keeps up: no record has waited longer than %s.\n", waited);
+    if (lag->verdict == VERDICT_BEHIND && lag->waited_ms >= LAG_BEHIND_MS)
+        tool_print(tool, "The group is behind: a record has waited for %s.\n", waited);
+    else if (lag->verdict == VERDICT_BEHIND)
+        tool_print(tool, "The group is behind by more than %d records.\n", LAG_RECORDS_MAX);
+    if (lag->rows.count == 0) tool_print(tool, "The group has no offset and no partition in a topic that you may see.\n");
+}
+
+static void print_total_lag(struct tool *tool, const struct group_lag *lag)
+{
+    int64_t oldest_ms = lag->oldest_ms;
+    if (lag->records == ROW_UNKNOWN)
+        tool_print(tool, "\nLag: unknown.\n");
+    else
+        tool_print(tool, "\nLag: %s%lld %s(s)%s.\n", lag->unknown ? "at least " : "", (long long)lag->records,
+                   lag->records && lag->verdict == VERDICT_CAUGHT_UP ? "offset" : "record",
+                   oldest_ms > 0 ? TEXT_OF(tool->arena, ", the oldest from %s ago", units_duration_text(tool->arena, oldest_ms)) : "");
+    print_lag_verdict(tool, lag);
     if (lag->unknown)
         tool_print(tool, "That of %zu partition(s) is unknown: no leader responds, or you may not see the topic.\n", lag->unknown);
     if (lag->uncommitted) tool_print(tool, "%zu partition(s) have no offset yet, and count from their start.\n", lag->uncommitted);
     (void)fflush(stdout);
     if (!tool->is_json) return;
-    json_put_number(&tool->json, "lag", lag->records);
+    json_put_known(&tool->json, "lag", lag->records);
     json_put_known(&tool->json, "lag_ms", oldest_ms);
+    json_put_text(&tool->json, "verdict", lag_verdict_name(lag->verdict));
     json_put_number(&tool->json, "unknown_partitions", (int64_t)lag->unknown);
     json_put_number(&tool->json, "uncommitted_partitions", (int64_t)lag->uncommitted);
 }
@@ -307,14 +313,14 @@ bool group_show_one(struct tool *tool, const char *name, int64_t window_ms)
     struct group_lag lag;
     if (!group_look_up(tool, name, &described)) return false;
     struct progress *progress = progress_begin("measuring the lag");
-    int16_t error = group_lag_load(tool->client, &described, &lag);
+    int16_t error = measure_shown_group(tool, &described, NULL, &lag);
     progress_end(progress);
     if (error) return group_fail(tool, slice_str(name), error);
     begin_shown_group(tool, &described);
-    int64_t oldest_ms = print_group_partitions(tool, &lag, group_is_share(described.group));
+    print_group_partitions(tool, &lag, group_is_share(described.group));
     print_group_members(tool, &described);
     print_group_rebalances(tool, described.group);
-    print_total_lag(tool, &lag, oldest_ms);
+    print_total_lag(tool, &lag);
     struct lag_trend trend = group_lag_watch(tool->client, &described, &lag, window_ms);
     print_lag_trend(tool, &trend, described.group->members_count > 0);
     if (tool->is_json) put_lag_trend(&tool->json, &trend);

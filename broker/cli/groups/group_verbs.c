@@ -204,7 +204,7 @@ int verb_group(int argc, char **argv)
     static const struct tool_verb VERBS[] = {
         {{"group list", "", "--lag\n--topic orders", NULL}, group_show_list},
         {{"group describe", "GROUP...", "billing\nbilling --window 1m --json",
-          "AGE is that of the oldest record that is not committed. If there is a lag, it watches the group\n"
+          "AGE is that of the oldest record that a consumer would get. If there is a lag, it watches the group\n"
           "until each partition has had two commits, to say whether the lag grows and when it will be gone.\n"},
          run_group_describe},
         {{"group reset", "GROUP", "billing --to earliest\nbilling --topic orders:0,1 --to 2026-12-27T09:30\nbilling --to 1h --dry-run",

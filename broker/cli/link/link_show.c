@@ -1,6 +1,7 @@
 /* `skiff link list` and `status`. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
+#include "broker/client/views/problems.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/os/terminal.h"
@@ -96,8 +97,10 @@ bool link_status(struct link_run *run)
         print_link_outlook(run, lag, left_s);
     else
         link_print(run, "ended: the topics are writable, and the source is watched until `skiff link delete %s`", link->name);
-    if (sync && sync->source_growth > 0)
-        link_print(run, "warning: the source has grown by %lld offsets that are not here", (long long)sync->source_growth);
+    struct findings findings = {.client = run->client};
+    findings_check_link(&findings, &run->view);
+    for (const struct finding *each = findings.first; each; each = each->next)
+        link_print(run, "warning: %s; see %s", each->text, each->kind.manual);
     for (size_t i = 0; sync && lag.state == LINK_OWN && i < sync->n_problems; i++) link_print(run, "note: %s", sync->problems[i]);
     for (size_t i = 0; sync && i < sync->n_notes; i++) link_print(run, "note: %s", sync->notes[i]);
     return true;

@@ -10,8 +10,8 @@
 #include <time.h>
 #include <uv.h>
 
-#define WAIT_PAUSE_NS           250000000
-#define REASON_BYTES            512
+#define WAIT_PAUSE_NS 250000000
+#define REASON_BYTES  512
 
 struct wait_options {
     int64_t node, timeout_ms; /* -1: not given */
@@ -137,7 +137,7 @@ static bool check_awaited_cluster(const struct tool *tool, const char *servers, 
     bool is_final = !is_connected && (client_failure(client) == ERR_TLS || client_failure(client) == ERR_LOGIN);
     const char *text = is_connected ? find_reason_to_wait(tool, client, &is_final) : client_reason(client);
     /* A restarted broker responds once it has registered, which takes it out of the ISRs. The first view may be from just before. */
-    if (!text) (void)nanosleep(&(struct timespec){.tv_nsec = WAIT_PAUSE_NS}, NULL);
+    if (!text) admin_await_metadata(client);
     if (!text) text = find_reason_to_wait(tool, client, &is_final);
     (void)snprintf(reason, REASON_BYTES, "%s", text ? text : "");
     client_destroy(client);

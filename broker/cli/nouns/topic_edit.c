@@ -202,7 +202,7 @@ static bool choose_deleted_topics(struct tool *tool, struct names *names, struct
         names_add(&named, tool->command.words[i]);
     }
     for (size_t i = 0; i < view.partition_count; i += (size_t)topic.count) {
-        topic = noun_view_topic_at(&view, i);
+        topic = view_topic_at(&view, i);
         const char *name = TEXT_OF_SLICE(tool->arena, topic.at->topic);
         if (!names_contain(&named, name) && !is_matched_for_deletion(tool, topic.at)) continue;
         names_add(names, name);

@@ -51,7 +51,7 @@ static bool run_topic_list(struct tool *tool)
     if (!noun_view_load(tool, &view)) return false;
     struct topic_span *topics = arena_calloc(tool->arena, view.partition_count + 1, sizeof *topics);
     for (size_t i = 0; i < view.partition_count;) {
-        topics[count] = noun_view_topic_at(&view, i);
+        topics[count] = view_topic_at(&view, i);
         i += (size_t)topics[count].count;
         count += is_topic_listed(tool, &topics[count]);
     }
@@ -96,7 +96,7 @@ static void list_partition_cells(struct listing *listing, const struct cluster_v
     listing_ids(listing, ids_of_nodes(arena, partition->replicas));
     listing_ids(listing, ids_of_nodes(arena, partition->isr));
     listing_text(listing, partition_state_text(arena, partition));
-    listing_bytes(listing, noun_view_partition_bytes(view, partition));
+    listing_bytes(listing, view_partition_bytes(view, partition));
 }
 
 static bool is_partition_wanted(const struct tool *tool, const struct view_partition *partition)

@@ -13,36 +13,12 @@ bool noun_view_load(struct tool *tool, struct cluster_view *view)
     return is_loaded || TOOL_FAIL(tool, "%s", client_reason(tool->client));
 }
 
-int64_t noun_view_partition_bytes(const struct cluster_view *view, const struct view_partition *partition)
-{
-    int64_t bytes = VIEW_UNKNOWN;
-    for (uint32_t i = 0; i < partition->replicas.count; i++) {
-        const struct view_node *node = view_node(view, partition->replicas.ids[i]);
-        if (node && node->bytes != VIEW_UNKNOWN) bytes = max_i64(bytes, partition->sizes[i]);
-    }
-    return bytes;
-}
-
-struct topic_span noun_view_topic_at(const struct cluster_view *view, size_t index)
-{
-    const struct view_partition *first = &view->partitions[index], *end = view->partitions + view->partition_count;
-    struct topic_span topic = {.at = first, .factor = (int32_t)(first->replicas.count - first->adding.count)};
-    for (const struct view_partition *partition = first; partition < end && slice_equal(partition->topic, first->topic); partition++) {
-        int64_t bytes = noun_view_partition_bytes(view, partition);
-        topic.count++;
-        topic.offline += partition->leader == NO_LEADER;
-        topic.under_replicated += view_is_under_replicated(partition);
-        topic.bytes = bytes == VIEW_UNKNOWN || topic.bytes == VIEW_UNKNOWN ? VIEW_UNKNOWN : topic.bytes + bytes;
-    }
-    return topic;
-}
-
 bool noun_view_find_topic(struct tool *tool, const struct cluster_view *view, const char *name, struct topic_span *topic)
 {
     struct names all = {.arena = tool->arena};
     for (size_t i = 0; i < view->partition_count; i++) {
         if (!slice_equal_str(view->partitions[i].topic, name)) continue;
-        *topic = noun_view_topic_at(view, i);
+        *topic = view_topic_at(view, i);
         return true;
     }
     for (size_t i = 0; i < view->partition_count; i++)

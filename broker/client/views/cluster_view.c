@@ -199,6 +199,39 @@ int64_t view_replica_bytes(const struct view_partition *partition, int32_t broke
     return 0;
 }
 
+int64_t view_partition_bytes(const struct cluster_view *view, const struct view_partition *partition)
+{
+    int64_t bytes = VIEW_UNKNOWN;
+    for (uint32_t i = 0; partition->leader != NO_LEADER && i < partition->replicas.count; i++) {
+        const struct view_node *node = view_node(view, partition->replicas.ids[i]);
+        if (node && node->bytes != VIEW_UNKNOWN) bytes = max_i64(bytes, partition->sizes[i]);
+    }
+    return bytes;
+}
+
+struct topic_span view_topic_at(const struct cluster_view *view, size_t index)
+{
+    const struct view_partition *first = &view->partitions[index], *end = view->partitions + view->partition_count;
+    struct topic_span topic = {.at = first, .factor = (int32_t)(first->replicas.count - first->adding.count)};
+    for (const struct view_partition *partition = first; partition < end && slice_equal(partition->topic, first->topic); partition++) {
+        int64_t bytes = view_partition_bytes(view, partition);
+        topic.count++;
+        topic.offline += partition->leader == NO_LEADER;
+        topic.under_replicated += view_is_under_replicated(partition);
+        topic.bytes = bytes == VIEW_UNKNOWN || topic.bytes == VIEW_UNKNOWN ? VIEW_UNKNOWN : topic.bytes + bytes;
+    }
+    return topic;
+}
+
+struct slice view_bytes_text(struct arena *arena, int64_t bytes)
+{
+    if (bytes < 0) return SLICE_LITERAL("-");
+    if (bytes < 1024) return arena_printf(arena, "%lld B", (long long)bytes);
+    const char *unit = "KMGTPE";
+    for (; bytes >= INT64_C(1024) * 1024; unit++) bytes /= 1024;
+    return arena_printf(arena, "%.1f %ciB", (double)bytes / 1024, *unit);
+}
+
 static void add_view_logs(struct cluster_view *view, struct view_node *node, const struct describe_log_dirs_response_topics *topic)
 {
     for (int32_t p = 0; p < topic->partitions_count; p++) {

@@ -55,6 +55,15 @@ struct cluster_view {
     int64_t under_replicated, offline; /* partitions; replicas that a reassignment is adding do not count as missing */
 };
 
+/* The partitions of one topic in a view. */
+struct topic_span {
+    const struct view_partition *at;
+    int32_t count;
+    int32_t factor;                    /* of its first partition, without replicas that are being added */
+    int32_t offline, under_replicated; /* partitions */
+    int64_t bytes;                     /* of one replica of each partition; VIEW_UNKNOWN if that of any is unknown */
+};
+
 /* Returns false if no broker describes the cluster: client_reason() says why. */
 NODISCARD bool view_load(struct cluster_view *view, struct client *client);
 /* The two halves of view_load(). Without an active controller the second one waits for the client's timeout. */
@@ -74,5 +83,12 @@ struct view_node *view_node(const struct cluster_view *view, int32_t id);
 bool view_is_under_replicated(const struct view_partition *partition);
 /* The size of the partition's log on that broker; 0 if it has none. */
 int64_t view_replica_bytes(const struct view_partition *partition, int32_t broker_id);
+/* The size of the largest replica whose broker has answered. VIEW_UNKNOWN without one, and without a leader: the replicas that are left
+ * may lack anything. */
+int64_t view_partition_bytes(const struct cluster_view *view, const struct view_partition *partition);
+/* The topic whose first partition has this index. */
+struct topic_span view_topic_at(const struct cluster_view *view, size_t index);
+/* Such as "1.5 GiB"; "-" if it is unknown. */
+struct slice view_bytes_text(struct arena *arena, int64_t bytes);
 
 #endif

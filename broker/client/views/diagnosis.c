@@ -1,9 +1,6 @@
 /* See diagnosis.h. */
 #include "broker/client/views/diagnosis.h"
 
-#include "common/checked.h"
-
-#define VOTERS_WANTED       3
 #define DISTURBANCES_MIN    4
 #define REBALANCE_WINDOW_MS 1800000 /* several times the default of max.poll.interval.ms */
 #define REBALANCE_APART_MS  1000
@@ -51,38 +48,6 @@ const char *partition_cause_advice(enum partition_cause cause)
                                 "Bring that disk back. Only if it is permanently lost, see \"Give up lost records\" in the runbook"),
         [CAUSE_REPLICA_BEHIND] = "their brokers run: let the replicas catch up. If they do not, read the logs of those brokers"};
     return advice[cause];
-}
-
-/* ---- nodes ---- */
-
-bool diagnose_few_voters(const struct cluster_view *view, struct quorum_size *size)
-{
-    *size = (struct quorum_size){0};
-    for (const struct view_node *node = view->nodes; node < view->nodes + view->node_count; node++) {
-        size->voters += node->is_voter;
-        size->controllers += node->is_controller;
-        size->nodes += node->is_voter || node->is_broker;
-    }
-    size->controllers += view->idle_controllers;
-    size->nodes += view->idle_controllers;
-    return size->voters > 0 && size->voters < VOTERS_WANTED && size->nodes >= VOTERS_WANTED;
-}
-
-bool diagnose_unfinished_upgrade(const struct cluster_view *view, int *level, int *supported)
-{
-    *level = 0;
-    *supported = INT16_MAX;
-    for (const struct view_node *node = view->nodes; node < view->nodes + view->node_count; node++) {
-        const struct api_versions_response *facts = node->facts;
-        for (int32_t i = 0; facts && i < facts->finalized_features_count; i++)
-            if (slice_equal_str(facts->finalized_features[i].name, "skiff.version"))
-                *level = max_i32(*level, facts->finalized_features[i].max_version_level);
-        for (int32_t i = 0; facts && i < facts->supported_features_count; i++)
-            if (slice_equal_str(facts->supported_features[i].name, "skiff.version"))
-                *supported = min_i32(*supported, facts->supported_features[i].max_version);
-        if (!facts && node->is_broker) return false;
-    }
-    return *level > 0 && *level < *supported;
 }
 
 /* ---- groups ---- */

@@ -21,16 +21,7 @@ const char *partition_cause_advice(enum partition_cause cause);
 
 static inline bool view_node_is_full(const struct view_node *node) { return node->facts && node->facts->skiff_full_log_dirs_count > 0; }
 
-struct quorum_size {
-    size_t voters, controllers, nodes;
-};
-/* Whether there are three nodes or more, and one voter's failure stops the quorum. */
-bool diagnose_few_voters(const struct cluster_view *view, struct quorum_size *size);
-/* Whether all nodes support a higher skiff.version than the cluster has. */
-bool diagnose_unfinished_upgrade(const struct cluster_view *view, int *level, int *supported);
 /* NULL, or how often and why the group keeps rebalancing: "has rebalanced ...". */
 const char *diagnose_rebalances(struct client *client, const struct describe_groups_response_groups *group);
-
-#define REBALANCES_ADVICE "look for consumers that crash, or that need longer than max.poll.interval.ms for the records of one poll"
 
 #endif

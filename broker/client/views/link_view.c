@@ -62,6 +62,23 @@ bool link_view_load(struct link_view *view, struct link_cluster *cluster, const 
     return view->topics != NULL;
 }
 
+/* The list needs no metadata, so a cluster without links pays one small request. */
+const struct link_view *link_view_load_all(struct client *client, size_t *count)
+{
+    const Skiff__LinkAnswer *all;
+    struct link_cluster cluster = {.client = client};
+    int32_t broker = client_any_node(client);
+    *count = 0;
+    if (admin_query_links(client, broker, 0, PB_NEW(client_arena(client), link_query), &all) && !client_failure(client))
+        client_complain(client, "broker %d shows no links. %s", broker, client_reason(client));
+    if (!all || (all->n_links > 0 && !link_cluster_load(&cluster))) return NULL;
+    struct link_view *views = arena_calloc(client_arena(client), all->n_links, sizeof *views);
+    for (size_t i = 0; i < all->n_links; i++)
+        if (link_view_load(&views[*count], &cluster, &(struct link_selection){.name = all->links[i]->name}) && views[*count].link) ++*count;
+    link_cluster_deinit(&cluster);
+    return views;
+}
+
 /* ---- conclusions ---- */
 
 bool linked_view_is_compacted(const struct linked_view *topic)

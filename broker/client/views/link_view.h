@@ -1,4 +1,4 @@
-/* The state of a link, put together from all brokers and shards. For `skiff link` and the dashboard. */
+/* The state of a link, put together from all brokers and shards. For `skiff link`, the doctor and the console. */
 #ifndef SKIFF_BROKER_CLIENT_VIEWS_LINK_VIEW_H
 #define SKIFF_BROKER_CLIENT_VIEWS_LINK_VIEW_H
 
@@ -38,6 +38,8 @@ static inline bool link_selects(const struct link_selection *selection, struct s
 
 /* Fails only if no broker answers. */
 NODISCARD bool link_view_load(struct link_view *view, struct link_cluster *cluster, const struct link_selection *selection);
+/* All links of the client's cluster. NULL: client_reason() says why. */
+const struct link_view *link_view_load_all(struct client *client, size_t *count);
 const struct linked_view *link_view_find(const struct link_view *view, const char *topic);
 bool linked_view_is_compacted(const struct linked_view *topic);
 enum link_state linked_view_state(const struct linked_view *topic, int32_t partition);

@@ -24,11 +24,16 @@ const TARGETS = [
   ['shift', 'Shift by'],
 ];
 
-/** @type {(group: {state: string}) => HTMLElement} */
+/** @type {Record<string, string>} */
+const VERDICT_TONES = { 'caught-up': 'good', 'keeping-up': 'good', behind: 'warning' };
+
+/** A stable group can be far behind, so only the verdict is ever green. @type {(group: {state: string}) => HTMLElement} */
 function groupState({ state }) {
-  if (state === 'Stable') return badge('good', 'stable');
   return /Rebalance|Assigning|Reconciling/.test(state) ? badge('warning', 'rebalancing') : badge('plain', state.toLowerCase());
 }
+
+/** @type {(group: {verdict: string | null}) => Child} */
+const groupVerdict = ({ verdict }) => verdict && badge(VERDICT_TONES[verdict] ?? 'plain', verdict.replace('-', ' '));
 
 // ---- changes ----
 
@@ -130,7 +135,8 @@ const GROUP_COLUMNS = [
   ['Type', (group) => group.type],
   ['State', groupState, 'text', (group) => group.state],
   ['Members', (group) => count(group.member_count), 'number', (group) => group.member_count],
-  ['Lag in records', (group) => count(group.lag), 'number', (group) => group.lag],
+  ['Lag', (group) => count(group.lag), 'number', (group) => group.lag],
+  ['Verdict', groupVerdict, 'text', (group) => group.verdict],
   ['Oldest unread', (group) => duration(group.lag_seconds), 'number', (group) => group.lag_seconds],
   ['Topics', (group) => commas(group.topics.map((/** @type {string} */ name) => link('topics', name))), 'name'],
 ];
@@ -140,7 +146,7 @@ const OFFSET_COLUMNS = [
   ['Partition', (row) => row.partition, 'number'],
   ['Committed', (row) => (row.offset === null ? null : link('topics', row.topic, nextRecordOf(row), row.offset)), 'number'],
   ['End offset', (row) => row.end_offset, 'number'],
-  ['Lag in records', (row) => count(row.lag), 'number', (row) => row.lag],
+  ['Lag', (row) => count(row.lag), 'number', (row) => row.lag],
   ['Oldest unread', (row) => age(row.lag_ms), 'number', (row) => row.lag_ms],
   ['Client', (row) => row.client_id, 'text', (row) => row.client_id],
 ];
@@ -176,7 +182,7 @@ export function groupsPage() {
 export const groupsOfTopic = (topic) =>
   live(withQuery('commands/group/list', { topic }), EVERY_MS, (/** @type {{output: any[]}} */ { output }) => {
     const groups = output.map((row) => ({ ...row, name: row.group, member_count: row.members }));
-    return table(GROUP_COLUMNS.slice(0, 5), groups, { empty: 'No group that you may see reads this topic.' });
+    return table(GROUP_COLUMNS.slice(0, 6), groups, { empty: 'No group that you may see reads this topic.' });
   });
 
 /** @type {(group: any) => Child} */
@@ -189,8 +195,9 @@ function groupSummary(group) {
       tile('State', groupState(group)),
       tile('Type', group.type),
       tile('Members', count(group.members.length)),
-      tile('Lag in records', lag),
+      tile('Lag', lag),
       tile('Oldest unread', age(group.lag_ms)),
+      tile('Verdict', groupVerdict(group)),
     ),
     group.unknown_partitions > 0 && el('p.soft', `The lag of ${counted(group.unknown_partitions, 'partition')} is unknown.`),
     group.uncommitted_partitions > 0 &&

@@ -11,7 +11,7 @@ import { table } from './table.js';
 /** @typedef {import('./parts.js').Child} Child */
 /** @typedef {import('./parts.js').Page} Page */
 /** @typedef {{topic?: string, partition?: number, group?: string}} Subject */
-/** @typedef {{alert: string, severity: string, text: string, advice: string} & Subject} Problem */
+/** @typedef {{alert: string, severity: string, text: string, advice: string, manual: string} & Subject} Problem */
 
 const EVERY_MS = 3000;
 const DISKS_EVERY_MS = 10000;
@@ -22,13 +22,13 @@ const TONES = { up: 'good', down: 'critical', unreachable: 'critical', online: '
 const stateBadge = ({ state }) => badge(TONES[state] ?? 'warning', state);
 
 /** @type {(problem: Problem) => HTMLElement} */
-function problemNotice({ severity, text, advice, alert, topic, partition, group }) {
+function problemNotice({ severity, text, advice, alert, manual, topic, partition, group }) {
   const [what, ...details] = text.split('\n');
   const links = [
     topic !== undefined && anchor(hrefOf('topics', topic, { tab: 'partitions', marked: partition }), `Partition ${topic}-${partition}`),
     group !== undefined && anchor(hrefOf('groups', group), 'The group'),
     alert.startsWith('SkiffLink') && anchor('#links', 'The links'),
-    alert !== 'NotChecked' && anchor(hrefOf('runbook', alert.toLowerCase()), `Steps for ${alert}`),
+    alert.startsWith('Skiff') ? anchor(hrefOf('runbook', alert.toLowerCase()), `Steps for ${alert}`) : el('span.soft', manual),
   ];
   return notice(
     severity,
@@ -82,7 +82,11 @@ export function overviewPage() {
   const nodes = el('div');
   const problems = live('cluster', EVERY_MS, (cluster) => {
     patch(nodes, el('h2', 'Nodes'), nodeTable(cluster, meter));
-    return [el('p.soft', `Cluster ${cluster.cluster_id ?? ''} as node ${cluster.node} sees it`), el('div', verdict(cluster))];
+    return [
+      el('p.soft', `Cluster ${cluster.cluster_id ?? ''} as node ${cluster.node} sees it`),
+      el('div', verdict(cluster)),
+      el('p.soft', cluster.not_checked.join(' ')),
+    ];
   });
   return { title: 'Overview', content: [problems, el('h2', 'Traffic of the last hour'), trafficCharts(), nodes] };
 }

@@ -74,7 +74,7 @@ async function stepLive(reading) {
 /** @type {(reading: Reading, answer: any) => void} */
 function takeAnswer(reading, answer) {
   const { list, records, isLive } = reading;
-  set(reading, { cursor: answer.cursor, left: answer.remaining, scanned: reading.scanned + answer.scanned });
+  set(reading, { cursor: answer.cursor, left: answer.remaining, scanned: reading.scanned + answer.covered });
   for (const warning of answer.warnings) reading.warnings.add(warning);
   for (const record of answer.records) {
     records.push(record);
@@ -89,7 +89,7 @@ function statusWords({ records, scanned, left, skipped, isSearch, isLive, isBack
   const found = counted(records.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
   if (isLive)
     return `${isRunning ? 'Following' : 'Stopped'}: ${found}, the newest first${skipped ? `; about ${count(skipped)} left out` : ''}.`;
-  if (isSearch) return `${found} found among ${count(scanned)}${left > 0 ? `; ${count(left)} not searched yet` : ''}.`;
+  if (isSearch) return `${found} found among ${counted(scanned, 'offset')}${left > 0 ? `; ${count(left)} not searched yet` : ''}.`;
   if (isRunning) return 'Reading…';
   return records.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : 'No records here.';
 }

@@ -76,7 +76,7 @@ function openEmptyDialog(name, records) {
     title: `Empty ${name}`,
     submit: 'Empty it',
     destroys: true,
-    text: `Its records${records ? `, now about ${count(records)} in all,` : ''} are deleted for good. Its settings and offsets stay.`,
+    text: `Its records${records ? `, now at most ${count(records)} in all,` : ''} are deleted for good. Its settings and offsets stay.`,
     fields: [ownTopicWarning(name), field('Partitions', input('partition', { placeholder: 'all' }), 'Such as 0,2.'), confirmField(name)],
     async run({ partition }) {
       await post('commands/topic/empty', { name, partition });
@@ -92,7 +92,7 @@ function openDeleteDialog(name, records) {
     title: `Delete ${name}`,
     submit: 'Delete it',
     destroys: true,
-    text: `The topic goes${records ? `, with about ${count(records)} records` : ''}. It can be undeleted as long as the cluster keeps it.`,
+    text: `The topic goes${records ? `, with up to ${count(records)} records` : ''}. It can be undeleted as long as the cluster keeps it.`,
     fields: [ownTopicWarning(name), confirmField(name)],
     async run() {
       await post('commands/topic/delete', { name });
@@ -140,7 +140,7 @@ const TOPIC_COLUMNS = [
   ['State', topicState, 'text', (topic) => (topic.offline_partitions ? 0 : topic.under_replicated_partitions ? 1 : 2)],
   ['Partitions', (topic) => count(topic.partition_count), 'number', (topic) => topic.partition_count],
   ['Replicas', (topic) => topic.replication_factor, 'number'],
-  ['Records', (topic) => count(topic.records), 'number', (topic) => topic.records],
+  ['Offsets', (topic) => count(topic.records), 'number', (topic) => topic.records],
   ['Size', (topic) => size(topic.bytes), 'number', (topic) => topic.bytes],
   ['Records in', (topic) => perSecond(count(topic.rate)), 'number', (topic) => topic.rate],
 ];
@@ -204,7 +204,7 @@ export function topicPage(name) {
       tile('State', topicState(topic)),
       tile('Partitions', count(topic.partition_count)),
       tile('Replicas', topic.replication_factor),
-      tile('Records', count(topic.records)),
+      tile('Offsets', count(topic.records)),
       tile('Size', size(topic.bytes)),
       tile('Records in', perSecond(count(meter(name, topic.records_written, topic.receivedMs)))),
     );

@@ -50,7 +50,7 @@ def case_records_stay_text_and_are_searched_and_sent():
     tab.check_screens("open-records")
     tab.fill(search="customer-3")
     tab.press("Enter")
-    tab.sees("3 records found among 52.")
+    tab.sees("3 records found among 52 offsets.")
     tab.submit("Send a record", "Send", "Written to partition 0 at offset 52", "4 records found", key="customer-3", value="x")
 
 
@@ -120,7 +120,7 @@ def case_a_form_of_another_site_sends_nothing():
 def case_a_lost_quorum_and_a_lost_node_are_explained():
     cluster("kill", 1)
     cluster("kill", 2)
-    visit("overview", "no active controller", "Do not empty any disk")
+    visit("overview", "No controller is active", "Do not empty any disk")
     tab.check_screens("open-trouble")
     cluster("kill", 0)
     tab.sees("This node does not answer")

@@ -15,7 +15,7 @@ DIR = pathlib.Path(sys.argv[1])
 PATIENCE_S = 60
 MARKUP = '<img src=x onerror="window.ran=1"></td><script>window.ran=1</script>\'\\/?#%&'
 HOUR_AGO_MS = int(time.time() - 3600) * 1000
-MACHINE_ALERTS = {"SkiffDiskFilling", "SkiffDiskSlow"}  # these depend on where the test runs
+MACHINE_ALERTS = {"SkiffDiskFilling", "SkiffDiskSlow", "Saturated"}  # these depend on where the test runs
 
 
 def run(*command, stdin=b""):

@@ -152,9 +152,9 @@ def case_records_are_searched_by_key_value_and_header():
     search(search='": 42', **{"in": "value"})
     sees_orders([42])
     search(search="trace-7")
-    tab.sees("0 records found among 62.")
+    tab.sees("0 records found among 62 offsets.")
     search(**{"in": "header"})
-    tab.sees("1 record found among 62.", MARKUP)
+    tab.sees("1 record found among 62 offsets.", MARKUP)
 
 
 def case_a_long_search_shows_progress_and_stops():
@@ -172,7 +172,7 @@ def case_a_long_search_shows_progress_and_stops():
     tab.call("Network.disable")
     tab.check_screens("search")
     tab.activate("Search on")
-    tab.sees("1 record found among 2,000,001.")
+    tab.sees("1 record found among 2,000,001 offsets.")
 
 
 def case_records_are_followed_and_sent():
@@ -218,7 +218,7 @@ def case_records_are_encoded_decoded_and_searched_by_their_schema():
     tab.sees("Written to partition 2", '{"id":9223372036854775807,')
     assert api.ask("/topics/orders/records?partition=2", struct.pack(">bi", 0, 999) + b"x")[0] == 200
     search(search='"id":92233')
-    tab.sees("1 record found among 2.")
+    tab.sees("1 record found among 2 offsets.")
     search(search="")
     tab.sees("2 records, the newest")
     for index in 0, 1:
@@ -253,7 +253,7 @@ def case_a_group_is_reset_after_a_preview():
     visit("groups", IDLE_GROUP, "share\tempty\t0\t3")
     tab.check_screens("groups")
     tab.activate(IDLE_GROUP)
-    tab.sees("Lag in records\n53")
+    tab.sees("Lag\n53")
     tab.submit("Reset offsets", "Preview", "skip 53 records", target="latest")
     tab.fill(target="shift", shift=-4)
     tab.activate("Preview")
@@ -261,7 +261,7 @@ def case_a_group_is_reset_after_a_preview():
     tab.check_screens("group-reset")
     assert offsets_of(IDLE_GROUP) == [10]
     tab.activate("Reset")
-    tab.sees("1 offset reset", "Lag in records\n57")
+    tab.sees("1 offset reset", "Lag\n57")
     assert offsets_of(IDLE_GROUP) == [6]
 
 
@@ -281,7 +281,7 @@ def case_charts_show_what_happened_before_the_page_was_opened():
     assert 1_990_000 < total, total
     visit("topics/clicks?tab=traffic", "Records in", "peak")
     tab.check_screens("topic-traffic")
-    visit("overview", "No problems found", "peak", "active controller")
+    visit("overview", "has no members, and is 13 records behind", "peak", "active controller")
     assert tab.js("document.querySelectorAll('.chart .line').length") == 3
     tab.check_screens("overview")
 
@@ -423,7 +423,7 @@ def case_a_user_who_may_only_look_changes_nothing():
         visit(page, opener)
         tab.submit(opener, button, **values)
         tab.until(lambda: tab.js("Boolean(document.querySelector('dialog [role=alert]'))"), f"a refusal of {opener}")
-    visit(group, "Lag in records\n13")
+    visit(group, "Lag\n13")
     tab.submit("Reset offsets", "Preview", "read 50 records again")
     tab.activate("Reset")
     tab.sees(DENIED)
@@ -444,7 +444,7 @@ def case_a_user_with_markup_reads_what_an_acl_allows_until_it_is_deleted():
 
 def case_a_visitor_of_a_node_with_its_own_login_is_led_to_the_form():
     url = f"https://{cluster.nodes[1].settings['admin.http.listener']}/#topics/orders"
-    tab.visit(url, "Records\n67", "Log in to do this")
+    tab.visit(url, "Offsets\n67", "Log in to do this")
     tab.check_screens("visitor")
     tab.activate("Delete")
     tab.activate("Log in")
@@ -459,7 +459,7 @@ def case_a_visitor_of_a_node_with_its_own_login_is_led_to_the_form():
 
 def case_things_are_emptied_deleted_and_undeleted():
     log_in("admin")
-    visit("groups/" + quote(IDLE_GROUP, safe=""), "Lag in records\n13")
+    visit("groups/" + quote(IDLE_GROUP, safe=""), "Lag\n13")
     tab.submit("Delete", "Delete it", "is deleted", confirmation=IDLE_GROUP)
     assert IDLE_GROUP not in [group["name"] for group in get("/groups")["groups"]]
     visit("access?tab=quotas", MARKUP)
@@ -467,8 +467,8 @@ def case_things_are_emptied_deleted_and_undeleted():
     skiff("user", "create", MARKUP, text="x")
     tab.activate("Users")
     tab.submit("Delete", "Delete it", "There is no SCRAM user", confirmation=MARKUP)
-    visit("topics/orders", "Records\n67")
-    tab.submit("Delete", "Delete it", "about 67 records", confirmation="order")
+    visit("topics/orders", "Offsets\n67")
+    tab.submit("Delete", "Delete it", "up to 67 records", confirmation="order")
     tab.check_screens("topic-delete")
     tab.fill(confirmation="orders")
     tab.activate("Delete it")
@@ -476,8 +476,8 @@ def case_things_are_emptied_deleted_and_undeleted():
     tab.check_screens("topics-deleted")
     tab.submit("Purge", "Purge it", "gone for good", row="gone", confirmation="gone")
     tab.submit("Undelete", "Undelete it", "The topic orders is back", "No deleted topic", row="orders")
-    visit("topics/orders", "Records\n67")
-    tab.submit("Empty", "Empty it", "Records\n0", "No records here", confirmation="orders")
+    visit("topics/orders", "Offsets\n67")
+    tab.submit("Empty", "Empty it", "Offsets\n0", "No records here", confirmation="orders")
 
 
 def case_each_change_is_in_the_audit_log_with_its_user():
@@ -501,8 +501,8 @@ def case_a_problem_links_to_its_partition_and_its_steps():
     skiff("topic", "create", "single", "--replica-assignment", ",".join("2" if n == 57 else "0" for n in range(60)))
     skiff("topic", "delete", "clicks", "--if-exists", "--yes")
     cluster.nodes[2].process.kill()
-    visit("overview", "such as single-57, have no leader", "active controller\n", "Node 2 does not answer, so its part is missing")
-    tab.misses("no active controller")
+    visit("overview", "have no leader, such as single-57", "active controller\n", "Node 2 does not answer, so its part is missing")
+    tab.misses("No controller is active")
     tab.check_screens("overview-trouble")
     tab.activate("Partition single-57")
     tab.until(lambda: (tab.js("document.querySelector('tr.marked')?.innerText") or "").startswith("57\toffline"), "the marked row")

@@ -1,4 +1,5 @@
-#include "broker/cli/groups/group_lag.h"
+/* See group_trend.h. */
+#include "broker/cli/groups/group_trend.h"
 
 #include "broker/cli/command/progress.h"
 #include "common/checked.h"
@@ -9,59 +10,6 @@
 #define WINDOW_MIN_US   2000000
 #define STEADY_SHARE    0.05 /* of the write rate: a smaller difference is noise */
 #define GONE_MS_MAX     1e15
-
-/* ---- one sample ---- */
-
-static void add_rows_of_members(struct client *client, const struct describe_groups_response_groups *group, struct group_rows *rows)
-{
-    bool has_partitions = group_has_readers(group->protocol_type) || group_is_share(group);
-    for (int32_t m = 0; has_partitions && m < group->members_count; m++) {
-        const struct consumer_protocol_assignment *assignment = group_parse_assignment(client, group->members[m].member_assignment);
-        for (int32_t t = 0; assignment && t < assignment->assigned_partitions_count; t++) {
-            const struct consumer_protocol_assignment_assigned_partitions *of = &assignment->assigned_partitions[t];
-            for (int32_t p = 0; p < of->partitions_count; p++)
-                group_rows_add(rows, of->topic, of->partitions[p])->owner = &group->members[m];
-        }
-    }
-}
-
-/* Records before the log's start are gone, and a group without an offset may have to read all the others. */
-static int64_t position_of_row(const struct group_row *row)
-{
-    if (row->share_lag != ROW_UNKNOWN && row->end != ROW_UNKNOWN) return max_i64(row->end - row->share_lag, row->committed);
-    return max_i64(row->committed, row->start);
-}
-
-int64_t group_lag_of_row(const struct group_row *row)
-{
-    return row->end == ROW_UNKNOWN || position_of_row(row) == ROW_UNKNOWN ? ROW_UNKNOWN : max_i64(row->end - position_of_row(row), 0);
-}
-
-int16_t group_lag_load(struct client *client, const struct group_description *described, struct group_lag *lag)
-{
-    const struct describe_groups_response_groups *group = described->group;
-    struct group_rows *rows = &lag->rows;
-    *lag = (struct group_lag){.rows = {.arena = client_arena(client)}};
-    int16_t error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(client, group->group_id, rows);
-    if (error) return error;
-    add_rows_of_members(client, group, rows);
-    group_rows_sort(rows);
-    if (!group_find_leaders(client, rows)) {
-        (void)group_ask_offsets(client, rows, OFFSETS_EARLIEST);
-        for (size_t i = 0; i < rows->count; i++) rows->at[i].start = rows->at[i].found;
-        (void)group_ask_offsets(client, rows, OFFSETS_LATEST);
-    }
-    for (size_t i = 0; i < rows->count; i++) {
-        rows->at[i].end = rows->at[i].found;
-        int64_t records = group_lag_of_row(&rows->at[i]);
-        lag->records += max_i64(records, 0);
-        lag->unknown += records == ROW_UNKNOWN;
-        lag->uncommitted += rows->at[i].committed == ROW_UNKNOWN && records > 0;
-    }
-    return 0;
-}
-
-/* ---- the trend ---- */
 
 void partition_pace_add(struct partition_pace *pace, int64_t now_us, int64_t position, int64_t end)
 {
@@ -132,7 +80,8 @@ static bool add_lag_sample(const struct group_rows *first, const struct group_ro
     for (size_t i = 0; i < first->count; i++) {
         const struct group_row *row = group_rows_find(now, first->at[i].topic, first->at[i].partition);
         if (!row || group_lag_of_row(row) == ROW_UNKNOWN) continue;
-        partition_pace_add(&paces[i], now_us, position_of_row(row), row->end);
+        if (first->at[i].lag_ms == 0 && first->at[i].next_record == ROW_UNKNOWN && row->end == first->at[i].end) continue; /* no record */
+        partition_pace_add(&paces[i], now_us, group_position_of_row(row), row->end);
         is_enough &= paces[i].commits >= 2 || group_lag_of_row(row) == 0;
     }
     return is_enough;
@@ -141,13 +90,13 @@ static bool add_lag_sample(const struct group_rows *first, const struct group_ro
 struct lag_trend group_lag_watch(struct client *client, const struct group_description *described, const struct group_lag *lag,
                                  int64_t window_ms)
 {
-    if (lag->records == 0 && lag->unknown == 0) return (struct lag_trend){.direction = LAG_NONE};
-    if (lag->records == 0 || window_ms == 0) return (struct lag_trend){.gone_in_ms = -1};
+    if (lag->verdict == VERDICT_CAUGHT_UP) return (struct lag_trend){.direction = LAG_NONE};
+    if (lag->records <= 0 || lag->verdict == VERDICT_OPEN_TRANSACTION || window_ms == 0) return (struct lag_trend){.gone_in_ms = -1};
     struct partition_pace *paces = arena_calloc(client_arena(client), lag->rows.count, sizeof *paces);
     struct progress *progress = progress_begin("watching the lag for up to %lld s", (long long)(window_ms + 999) / 1000);
     struct arena_mark mark = arena_mark(client_arena(client));
     int64_t began_us = client_now_us(client);
-    for (struct group_lag now; !group_lag_load(client, described, &now);) {
+    for (struct group_lag now; !group_lag_load(client, described->group, NULL, &now);) {
         int64_t now_us = client_now_us(client);
         bool is_enough = add_lag_sample(&lag->rows, &now.rows, now_us, paces) || described->group->members_count == 0;
         arena_rewind(client_arena(client), mark);
@@ -155,5 +104,9 @@ struct lag_trend group_lag_watch(struct client *client, const struct group_descr
         (void)nanosleep(&(struct timespec){.tv_nsec = SAMPLE_PAUSE_NS}, NULL);
     }
     progress_end(progress);
-    return lag_trend_of(paces, lag->rows.count);
+    struct lag_trend trend = lag_trend_of(paces, lag->rows.count);
+    /* The lag of a group that keeps up rises and falls with its load and its commits, and a few seconds of that are no trend. */
+    if (lag->verdict == VERDICT_KEEPING_UP && (trend.direction == LAG_GROWS || trend.direction == LAG_STALLED))
+        trend.direction = LAG_STEADY;
+    return trend;
 }

@@ -1,19 +1,8 @@
-/* How far a group of any kind is behind, and whether it catches up. For `skiff group`. */
-#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_LAG_H
-#define SKIFF_BROKER_CLI_GROUPS_GROUP_LAG_H
+/* How fast the lag of a group changes while `skiff group describe` watches it. */
+#ifndef SKIFF_BROKER_CLI_GROUPS_GROUP_TREND_H
+#define SKIFF_BROKER_CLI_GROUPS_GROUP_TREND_H
 
-#include "broker/client/group_questions.h"
-
-struct group_lag {
-    struct group_rows rows; /* sorted: the partitions with an offset or an owner */
-    int64_t records;        /* the sum of the rows whose lag is known */
-    size_t unknown;         /* rows whose lag is not */
-    size_t uncommitted;     /* rows without an offset, which count from the start of their log */
-};
-/* Returns a Kafka error. */
-int16_t group_lag_load(struct client *client, const struct group_description *described, struct group_lag *lag);
-/* ROW_UNKNOWN if the leader has not responded. */
-int64_t group_lag_of_row(const struct group_row *row);
+#include "broker/client/views/group_lag.h"
 
 /* What the samples of a partition have shown. Zero at the start. */
 struct partition_pace {
@@ -34,7 +23,7 @@ struct lag_trend {
     size_t stalled; /* partitions with a lag whose offset has not moved */
 };
 struct lag_trend lag_trend_of(const struct partition_pace *paces, size_t count);
-/* Samples the group for at most that long. It stops earlier once each partition with a lag has shown its speed. */
+/* Samples a judged group for at most that long. It stops earlier once each partition with a lag has shown its speed. */
 struct lag_trend group_lag_watch(struct client *client, const struct group_description *described, const struct group_lag *lag,
                                  int64_t window_ms);
 

@@ -1,5 +1,5 @@
-/* Whether a lag grows, and when it will be gone (broker/cli/groups/group_lag.h). */
-#include "broker/cli/groups/group_lag.h"
+/* Whether a lag grows, and when it will be gone (broker/cli/groups/group_trend.h). */
+#include "broker/cli/groups/group_trend.h"
 #include "tests/support/suite.h"
 
 #define SAMPLE_MS 250
@@ -64,5 +64,5 @@ int main(void)
         TEST(the_slowest_partition_decides),
         TEST(one_sample_is_no_trend),
     };
-    return check_main("group_lag", tests, COUNT_OF(tests), NULL, NULL);
+    return check_main("group_trend", tests, COUNT_OF(tests), NULL, NULL);
 }
