@@ -283,20 +283,20 @@ static bool continues(const struct plog *log, const struct group *group, const s
     return record_batch_last_offset(head) - group->next_offset <= SEGMENT_POSITION_MAX;
 }
 
-/* Replaces the only segment of an empty log by one that begins at `base_offset`. */
+/* Replaces the only segment of an empty log by one that begins at `base_offset`. A log that has failed leaves its files as they are. */
 static enum err rebase(struct plog *log, int64_t base_offset)
 {
     struct segment *empty = plog_active(log);
+    struct env_file *file = NULL;
+    bool has_file = log->has_directory && !log->is_failed;
     ASSERT(log->segment_count == 1 && empty->size == 0);
-    char *path = segment_path(log->directory, empty->base_offset, ".log");
-    enum err err = log->has_directory ? removal_unlink(removal_without_loss(log->shared->env), path) : ERR_OK;
-    mem_free(path);
-    if (err && err != ERR_NOT_FOUND) return plog_check(log, err);
+    enum err err = has_file ? plog_unlink_records(log, removal_without_loss(log->shared->env), empty->base_offset, ".log") : ERR_OK;
+    if (err) return plog_check(log, err);
     segment_destroy(empty);
     log->segment_count = 0;
     (void)plog_push_segment(log, base_offset);
     plog_count_segments(log);
-    return ERR_OK;
+    return has_file ? plog_open_active(log, &file) : ERR_OK;
 }
 
 /* After DeleteRecords the leader's log start can lie inside a batch. A new follower gets that batch whole, so its segment must begin before
@@ -307,7 +307,8 @@ static enum err rebase_for_first(struct plog *log, struct group *group, const st
     bool contains_end = head->base_offset >= 0 && head->base_offset < plog_end(log) && head->last_offset_delta >= 0 &&
                         head->last_offset_delta >= plog_end(log) - head->base_offset;
     if (!is_empty || !contains_end) return ERR_OK;
-    enum err err = rebase(log, head->base_offset);
+    enum err err = log->has_directory ? plog_check(log, plog_limit_recovery(log, head->base_offset)) : ERR_OK;
+    if (!err) err = rebase(log, head->base_offset);
     group_begin(log, group);
     return err;
 }

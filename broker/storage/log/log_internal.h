@@ -281,6 +281,9 @@ void plog_abandon_copy(struct plog *log);
 
 /* To be called when a step of the truncation has ended: begins the next one. */
 void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us);
+/* To be called before an empty log's file is replaced. Until the next flush, recovery then expects neither a file nor records from `limit`
+ * on. Nothing is committed: if a power cut loses the limit, the empty replica only counts as damaged, and is refilled. */
+NODISCARD enum err plog_limit_recovery(struct plog *log, int64_t limit);
 struct removal *plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind);
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */

@@ -403,14 +403,15 @@ static enum err apply_derived(struct recovery *recovery)
     return err;
 }
 
-/* Makes the cut durable before anything is appended. Otherwise another power cut could mix the bytes that were cut off with new ones. */
-static enum err commit_cut(struct plog *log)
+/* Makes the cut durable before anything is appended. Otherwise another power cut could mix the bytes that were cut off with new ones.
+ * `needs_file`: no segment is left, and the next start would take a log with a start and no file for damaged. */
+static enum err commit_cut(struct plog *log, bool needs_file)
 {
     struct file_set set;
     struct env_file *file = NULL;
     bool is_created = false;
-    enum err err = segment_open(plog_active(log), false, &is_created, &file);
-    if (err && err != ERR_NOT_FOUND) return err;
+    enum err err = segment_open(plog_active(log), needs_file, &is_created, &file);
+    if (err && err != ERR_NOT_FOUND && err != ERR_NO_SPACE) return err;
     file_set_init(&set);
     if (file) file_set_add_file(&set, file);
     file_set_add_directory(&set, log->directory);
@@ -425,12 +426,13 @@ static enum err apply_damage(struct recovery *recovery, const struct damage *dam
     if (!MUTANT("recovery_ignores_abort_list")) recovery_check_abort_list(recovery);
     enum err err = recovery_write_doubts(recovery);
     if (!err) err = apply_cut(recovery, damage);
+    bool needs_file = recovery->log->segment_count == 0 && recovery->claims->log_start > 0 && recovery->report->found != PLOG_DAMAGED;
     if (!err) err = apply_segments(recovery);
     /* A snapshot above the log end must not come back either, when the log has grown again. */
     uint32_t snapshot_count = recovery->log->snapshot_count;
     if (!err) err = apply_derived(recovery);
-    bool is_cut = damage->is_found || recovery->log->snapshot_count < snapshot_count;
-    if (!err && is_cut && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log);
+    bool is_cut = damage->is_found || recovery->log->snapshot_count < snapshot_count || needs_file;
+    if (!err && is_cut && !MUTANT("recovery_without_commit_of_cut")) err = commit_cut(recovery->log, needs_file);
     if (!err) err = plog_recover_marks(recovery->log, recovery->gaps_end);
     if (!err) err = plog_replace_lost_snapshot(recovery->log);
     return err ? err : commit_written_files(recovery->log);

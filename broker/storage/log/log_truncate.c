@@ -268,6 +268,15 @@ static enum err write_limit(struct plog *log, int64_t limit, struct env_file **f
     return err;
 }
 
+enum err plog_limit_recovery(struct plog *log, int64_t limit)
+{
+    struct env_file *file = NULL;
+    enum err err = log->has_limit ? ERR_OK : write_limit(log, limit, &file);
+    if (err && !file) log->has_limit = false;
+    env_file_unref(file);
+    return err;
+}
+
 /* ---- a full disk ---- */
 
 struct truncation_wait {

@@ -221,6 +221,38 @@ START_TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged)
 }
 END_TEST
 
+/* The first batch begins below the log start, so the segment's file changes its name. Bit 0: the write fails. Bit 1: the disk is full.
+ * Bit 2: the checkpoints of the log's end are as new as that of its start. */
+START_TEST(l_torn_a_log_whose_first_batch_begins_below_its_start_is_not_called_damaged)
+{
+    struct buf *batch = batch_make(&(struct batch_wish){.base_offset = 16, .records = 10, .value_bytes = 500});
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct bench bench;
+        struct bench_op wait = bench_op_make();
+        struct plog_follower_append out;
+        struct plog_recovery report;
+        bench_begin(&bench, seed);
+        bench_start_with_log(&bench);
+        plog_truncate_fully(bench.log, 19, &wait.op);
+        ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
+        struct plog_claims claims = _i & 4 ? bench_claims(&bench) : (struct plog_claims){.log_start = 19};
+        claims.aside_seed = 1;
+        if (_i & 1) sim_disk_fail_writes(bench.host.node, 1);
+        if (_i & 2) sim_disk_set_capacity(bench.host.node, sim_disk_used(bench.host.node));
+        ck_assert((plog_append_follower(bench.log, batch, 0, batch->size, 0, &out) == ERR_OK) == !(_i & 3));
+        sim_disk_set_capacity(bench.host.node, INT32_MAX);
+        for (int crash = 0; crash < 2; crash++) {
+            sim_node_crash(bench.host.node, seed % 4 ? SIM_CRASH_POWER : SIM_CRASH_PROCESS);
+            bench_start(&bench);
+            CHECK_THAT(bench_open(&bench, &claims, &report) == ERR_OK, "seed %d, crash %d: %s", (int)seed, crash, report.reason);
+            ck_assert(plog_start(bench.log) == 19 && (plog_end(bench.log) == 19 || plog_end(bench.log) == 26));
+        }
+        bench_end(&bench);
+    }
+    buf_unref(batch);
+}
+END_TEST
+
 /* ---- three nodes --------------------------------------------------------------------------------------------------- */
 
 /* Nodes 0 and 1 have two records. Then node 1 dies, and node 0 leads alone. */
@@ -436,6 +468,7 @@ int main(void)
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(l_torn_a_log_that_could_not_start_over_is_not_called_damaged, 0, 2),
         TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged),
+        TEST_LOOP(l_torn_a_log_whose_first_batch_begins_below_its_start_is_not_called_damaged, 0, 8),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
