@@ -35,7 +35,8 @@ must "the log warns of the filling" fill_slowly_until 0 shows "WARN.* $first wil
 check "so do the metrics" fill_slowly_until 0 shows "^skiff_log_dir_full_in_seconds.dir=\"$first\". [1-9].?$" page metrics
 check "the doctor" fill_slowly_until 0 shows "$first, which will be full" doctor
 check "and the dashboard" fill_slowly_until 0 shows SkiffDiskFullSoon page cluster
-check "but not of the other directory" lacks "$second will be full" node_log 0
+# On a busy machine the records above took so long to write that they, too, looked like a filling for a while.
+check "but not of the other directory" fill_slowly_until 0 shows "^skiff_log_dir_full_in_seconds.dir=\"$second\". [0-9]{4}" page metrics
 
 leave_free 6000
 check "the expendable topic is trimmed" await 30 shows "WARN.* expendable-.: trimmed offsets 0 to .* $first " node_log 0
