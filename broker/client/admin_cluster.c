@@ -118,9 +118,8 @@ int16_t admin_move_log(struct client *client, int32_t node, struct slice topic, 
 {
     struct alter_replica_log_dirs_request_topics moved = {.name = topic, .partitions = &partition, .partitions_count = 1};
     struct alter_replica_log_dirs_request_dirs dir = {.path = slice_str(path), .topics = &moved, .topics_count = 1};
-    client_announce_change(client);
-    const struct alter_replica_log_dirs_response *response =
-        client_ask(client, node, REQUEST_ALTER_LOG_DIRS, &(struct alter_replica_log_dirs_request){.dirs = &dir, .dirs_count = 1});
+    const struct alter_replica_log_dirs_response *response = client_ask(
+        client, node, as_change(REQUEST_ALTER_LOG_DIRS), &(struct alter_replica_log_dirs_request){.dirs = &dir, .dirs_count = 1});
     REQUIRE_FIT(client, REQUEST_ALTER_LOG_DIRS, response, response->results_count == 1 && response->results->partitions_count == 1);
     return client_judge(client, response->results->partitions->error_code, SLICE_NULL);
 }

@@ -62,8 +62,7 @@ int16_t admin_produce(struct client *client, int32_t node, struct admin_partitio
     for (int32_t i = 0; i < count; i++)
         *CODEC_ADD(client_arena(client), &topic, partition_data, produce_request_partition_data) =
             (struct produce_request_partition_data){.index = partition.index, .records = batches[i]};
-    client_announce_change(client);
-    const struct produce_response *response = client_ask(client, node, kind, &request);
+    const struct produce_response *response = client_ask(client, node, as_change(kind), &request);
     *out = NULL;
     REQUIRE_FIT(client, kind, response, response->responses_count == 1 && response->responses->partition_responses_count == count);
     *out = response->responses->partition_responses;
@@ -74,8 +73,7 @@ int16_t admin_delete_records(struct client *client, int32_t node, struct delete_
                              struct delete_records_response_partitions **out)
 {
     struct delete_records_request request = {.topics = topic, .topics_count = 1, .timeout_ms = client_request_timeout_ms(client)};
-    client_announce_change(client);
-    const struct delete_records_response *response = client_ask(client, node, REQUEST_DELETE_RECORDS, &request);
+    const struct delete_records_response *response = client_ask(client, node, as_change(REQUEST_DELETE_RECORDS), &request);
     *out = NULL;
     REQUIRE_FIT(client, REQUEST_DELETE_RECORDS, response,
                 response->topics_count == 1 && response->topics->partitions_count == topic->partitions_count);

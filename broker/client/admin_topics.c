@@ -9,12 +9,8 @@ int16_t admin_metadata(struct client *client, int32_t node, const struct slice *
     struct metadata_response *response = client_ask(client, node, count == 0 ? REQUEST_BROKERS : REQUEST_METADATA, &request);
     *out = NULL;
     if (!response) return client_error(client);
-    bool is_by_id = node >= 0 || node == CLIENT_ANY_NODE;
-    if (is_by_id && client->cluster_id.n && response->cluster_id.n && !slice_equal(response->cluster_id, client->cluster_id)) {
-        client_complain(client, "a broker of cluster %.*s answers instead of one of %.*s", SLICE_ARG(response->cluster_id),
-                        SLICE_ARG(client->cluster_id));
-        return client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
-    }
+    const struct client_node *asked = node >= 0 || node == CLIENT_ANY_NODE ? client_find_node(client, client->last_node) : NULL;
+    if (asked && !client_check_cluster(client, asked, response)) return client_error(client);
     *out = response;
     return KAFKA_NONE;
 }

@@ -7,8 +7,7 @@ int16_t admin_init_producer(struct client *client, int32_t node, struct slice tr
                                                .transaction_timeout_ms = client_request_timeout_ms(client),
                                                .producer_id = -1,
                                                .producer_epoch = -1};
-    client_announce_change(client);
-    const struct init_producer_id_response *response = client_ask(client, node, REQUEST_INIT_PRODUCER, &request);
+    const struct init_producer_id_response *response = client_ask(client, node, as_change(REQUEST_INIT_PRODUCER), &request);
     if (response) *id = response->producer_id, *epoch = response->producer_epoch;
     return ERROR_OF(client, response);
 }
@@ -58,9 +57,8 @@ int16_t admin_abort_transaction(struct client *client, int32_t node, struct admi
                                                        .coordinator_epoch = coordinator_epoch,
                                                        .topics = &topic,
                                                        .topics_count = 1};
-    client_announce_change(client);
-    const struct write_txn_markers_response *response =
-        client_ask(client, node, REQUEST_WRITE_MARKERS, &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
+    const struct write_txn_markers_response *response = client_ask(
+        client, node, as_change(REQUEST_WRITE_MARKERS), &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
     REQUIRE_FIT(client, REQUEST_WRITE_MARKERS, response,
                 response->markers_count == 1 && response->markers->topics_count == 1 && response->markers->topics->partitions_count == 1);
     return client_judge(client, response->markers->topics->partitions->error_code, SLICE_NULL);

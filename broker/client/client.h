@@ -27,6 +27,7 @@ struct client_node {
     bool is_silent;          /* the last request got no response */
     bool has_versions;       /* they were asked for on this connection */
     bool has_tool_apis;      /* likewise */
+    bool is_of_cluster;      /* on this connection it has named the client's cluster */
     uint32_t tool_apis;      /* a bit for each key of proto/tool_apis.def that the node serves */
     struct {
         int8_t min, max;

@@ -36,6 +36,7 @@ struct client {
     int32_t last_node; /* the one that has got the last request */
     struct slice cluster_id, rollback;
     bool tries_once, has_changed;
+    bool has_sent_change; /* the last request to a node was a change, and may have reached it */
     struct client *via; /* NULL: it is not relayed */
     int32_t via_node;
     const char *via_config_path;
@@ -62,6 +63,8 @@ void *client_ask_private(struct client *client, int32_t node, int16_t api_key, c
                          const ProtobufCMessageDescriptor *response_type);
 /* Learns the node's versions, unless this connection has done that. */
 NODISCARD bool client_negotiate(struct client *client, struct client_node *node);
+/* False: the response is from another cluster, and the failure is set. */
+NODISCARD bool client_check_cluster(struct client *client, const struct client_node *node, const struct metadata_response *response);
 /* Fails because a response is not about what was asked. */
 int16_t client_misfit(struct client *client, struct request_versions kind);
 

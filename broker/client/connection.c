@@ -133,6 +133,7 @@ static void *ask_in_version(struct client *client, struct client_node *node, str
         client_fail(client, err, KAFKA_INVALID_REQUEST);
         return NULL;
     }
+    client->has_sent_change = kind.is_change;
     if (!exchange(client, node, call, writer_take(&w), &body)) return NULL;
     void *response = codec_decode_response(client_arena(client), api_key, version, body);
     node->is_silent = !response;
@@ -150,7 +151,7 @@ bool client_negotiate(struct client *client, struct client_node *node)
     struct arena_mark mark = arena_mark(client_arena(client));
     const struct api_versions_response *response = ask_in_version(client, node, REQUEST_API_VERSIONS, REQUEST_API_VERSIONS.min, &request);
     node->has_versions = response != NULL;
-    node->has_tool_apis = false;
+    node->has_tool_apis = node->is_of_cluster = false;
     for (size_t key = 0; key < CLIENT_API_KEYS; key++) node->versions[key].max = -1;
     for (int32_t i = 0; response && i < response->api_keys_count; i++) {
         const struct api_versions_response_api_keys *api = &response->api_keys[i];
@@ -160,6 +161,27 @@ bool client_negotiate(struct client *client, struct client_node *node)
     }
     arena_rewind(client_arena(client), mark);
     return node->has_versions;
+}
+
+bool client_check_cluster(struct client *client, const struct client_node *node, const struct metadata_response *response)
+{
+    if (!client->cluster_id.n || !response->cluster_id.n || slice_equal(response->cluster_id, client->cluster_id)) return true;
+    client_complain(client, "a broker of cluster %.*s answers at %s:%u instead of one of %.*s", SLICE_ARG(response->cluster_id), node->host,
+                    node->port, SLICE_ARG(client->cluster_id));
+    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
+    return false;
+}
+
+/* A broker may advertise another cluster's address, and a forwarded port may lead elsewhere after a prompt. A controller serves no
+ * Metadata. False: the failure is set. */
+static bool confirm_cluster(struct client *client, struct client_node *node)
+{
+    if (!client_negotiate(client, node)) return false;
+    if (node->is_of_cluster || node->versions[API_METADATA].max < REQUEST_BROKERS.max) return true;
+    const struct metadata_response *response =
+        ask_in_version(client, node, REQUEST_BROKERS, REQUEST_BROKERS.max, &(struct metadata_request){0});
+    node->is_of_cluster = response && client_check_cluster(client, node, response);
+    return node->is_of_cluster;
 }
 
 /* NOLINTBEGIN(misc-no-recursion): a request passes through two clusters at most, and ApiVersions is no private API */
@@ -194,6 +216,9 @@ void *client_ask_node(struct client *client, struct client_node *node, struct re
 {
     bool is_private = private_api_is_of_tools(kind.api_key);
     client->last_node = node->id;
+    client->has_sent_change = false;
+    if (kind.is_change && !confirm_cluster(client, node)) return NULL;
+    if (kind.is_change) client_announce_change(client);
     if (is_private && !check_tool_api(client, node, kind.api_key, &is_private)) return NULL;
     if (is_private) return ask_in_version(client, node, kind, kind.max, request);
     kind.api_key = api_kafka_key(kind.api_key);

@@ -8,6 +8,19 @@ void client_pass_over(struct client *client, int32_t id) { client->route += clie
 void client_try_only_once(struct client *client) { client->tries_once = true; }
 int32_t client_request_timeout_ms(const struct client *client) { return (int32_t)(client->core->timeout_us / 1000 * 5 / 6); }
 
+/* After a lost response, a second try of these would report a failure of what has succeeded, or hit what somebody has made since. */
+static bool must_not_repeat(const struct client *client, int16_t api_key)
+{
+    return client->has_sent_change &&
+           (api_key == API_CREATE_TOPICS || api_key == API_CREATE_PARTITIONS || api_key == API_DELETE_TOPICS ||
+            api_key == API_DELETE_ACLS || api_key == API_ALTER_USER_SCRAM_CREDENTIALS || api_key == API_DELETE_GROUPS);
+}
+
+static void note_possible_change(struct client *client)
+{
+    if (client->has_sent_change) client_complain(client, "%s (the change may have been made)", client_reason(client));
+}
+
 static void *ask_any_node(struct client *client, struct request_versions kind, const void *request)
 {
     void *response = NULL;
@@ -17,6 +30,7 @@ static void *ask_any_node(struct client *client, struct request_versions kind, c
         if (node) response = client_ask_node(client, node, kind, request);
         if (node && client->tries_once) break;
         client->route += !response && left > 1;
+        if (node && must_not_repeat(client, kind.api_key)) break;
     }
     return response;
 }
@@ -41,11 +55,10 @@ void client_announce_change(struct client *client)
 
 void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request)
 {
-    client_announce_change(client);
     client->has_changed = true;
-    void *response = client_ask(client, node, kind, request);
-    if (client_failure(client) == ERR_TIMEOUT || client_failure(client) == ERR_RESET)
-        client_complain(client, "%s (the change may have been made)", client_reason(client));
+    client->has_sent_change = false;
+    void *response = client_ask(client, node, as_change(kind), request);
+    if (!response) note_possible_change(client);
     return response;
 }
 
@@ -115,7 +128,9 @@ static int16_t try_coordinator(struct client *client, int32_t node, struct slice
     void *latest = error ? NULL : client_ask(client, node, kind, request);
     if (latest) *response = latest;
     if (latest) return client_judge(client, group_error_in_response(kind.api_key, latest), SLICE_NULL);
-    bool is_final = client_failure(client) == ERR_INVALID || client_failure(client) == ERR_LIMIT;
+    bool is_in_doubt = !error && must_not_repeat(client, kind.api_key);
+    bool is_final = client_failure(client) == ERR_INVALID || client_failure(client) == ERR_LIMIT || is_in_doubt;
+    if (is_in_doubt) note_possible_change(client);
     return is_final ? client_error(client) : client_fail(client, client_failure(client), KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
@@ -124,7 +139,7 @@ void *client_ask_group(struct client *client, int32_t node, struct slice group, 
     int64_t began_us = client_now_us(client);
     bool retries = node == CLIENT_COORDINATOR && !client->tries_once;
     void *response = NULL;
-    if (is_group_change(kind.api_key)) client_announce_change(client);
+    kind.is_change = is_group_change(kind.api_key);
     /* The broker that has named the coordinator may have old metadata. */
     while (client_is_coordinator_moving(try_coordinator(client, node, group, kind, request, &response)) && retries &&
            client_may_try_again(client, began_us))

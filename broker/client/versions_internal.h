@@ -8,8 +8,16 @@
 struct request_versions {
     int16_t api_key, min, max;
     bool is_unnegotiated;
+    bool is_change; /* see as_change() */
 };
-#define VERSIONS(api, min, max) ((struct request_versions){API_##api, min, max, false})
+#define VERSIONS(api, min, max) ((struct request_versions){API_##api, min, max, false, false})
+
+/* Such a request is announced, and goes only over a connection whose broker has named the client's cluster. */
+static inline struct request_versions as_change(struct request_versions kind)
+{
+    kind.is_change = true;
+    return kind;
+}
 
 /* Returns the response, or NULL. Not for CLIENT_COORDINATOR. The simulator calls this, and has a `struct client` of its own, so it
  * cannot include client_internal.h. */
@@ -17,7 +25,7 @@ struct client;
 void *client_ask(struct client *client, int32_t node, struct request_versions kind, const void *request);
 
 /* The first request of a client, for the list of brokers. A node that has halted for a rollback answers only this, with the reason. */
-#define REQUEST_BROKERS ((struct request_versions){API_METADATA, 9, 9, true})
+#define REQUEST_BROKERS ((struct request_versions){API_METADATA, 9, 9, true, false})
 
 #define REQUEST_ADD_VOTER              VERSIONS(ADD_RAFT_VOTER, 0, 0)
 #define REQUEST_ALTER_CONFIGS          VERSIONS(INCREMENTAL_ALTER_CONFIGS, 1, 1)
@@ -77,6 +85,6 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
 #define REQUEST_WRITE_MARKERS          VERSIONS(WRITE_TXN_MARKERS, 1, 1)
 
 /* A key of proto/tool_apis.def. A node that does not serve it gets the released form, in one of the versions up to that of the key. */
-#define REQUEST_OF_TOOLS(key) ((struct request_versions){key, 0, api_version_max(key), false})
+#define REQUEST_OF_TOOLS(key) ((struct request_versions){key, 0, api_version_max(key), false, false})
 
 #endif

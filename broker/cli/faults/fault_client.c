@@ -24,8 +24,7 @@ static struct fault_result ask_each_broker(struct client *client, Skiff__FaultRe
     struct fault_result result = {.error = KAFKA_BROKER_NOT_AVAILABLE};
     size_t count = 0;
     const struct client_node *nodes = client_nodes(client, &count);
-    if (request.body_case == SKIFF__FAULT_REQUEST__BODY_ADD || request.body_case == SKIFF__FAULT_REQUEST__BODY_ACTION)
-        client_announce_change(client);
+    if (request.body_case != SKIFF__FAULT_REQUEST__BODY__NOT_SET) client_announce_change(client);
     for (size_t i = 0; i < count; i++) {
         const Skiff__FaultResponse *response = NULL;
         if (!nodes[i].is_silent) (void)admin_send_fault(client, nodes[i].id, &request, &response);

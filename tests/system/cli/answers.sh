@@ -2,4 +2,5 @@
 # Commands that must not give a sure answer that is wrong: after a long prompt, with times, with client files, and about schemas.
 # shellcheck source=tests/support/rig.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+export PYTHONPATH=$PYTHONPATH:$root/tests/system/faults
 run_python_test "$@"

@@ -1,4 +1,4 @@
-"""A TCP proxy that breaks a connection at the next Produce, as a network would."""
+"""A TCP proxy that breaks a connection at the next request of one API, as a network would."""
 
 import contextlib
 import socket
@@ -18,6 +18,7 @@ class LossyProxy:
     def __init__(self, target_port):
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.bootstrap = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.api_key = PRODUCE
         self.next_loss = None  # "close" or "lose_answer"
         threading.Thread(target=self.accept, args=(target_port,), daemon=True).start()
 
@@ -31,7 +32,7 @@ class LossyProxy:
         lost_ids = set()
 
         def passes_request(frame):
-            if frame[4:6] != PRODUCE:
+            if frame[4:6] != self.api_key:
                 return True
             loss, self.next_loss = self.next_loss, None
             if loss == "lose_answer":
