@@ -42,6 +42,7 @@ struct loss_survey {
     int32_t broker;
     struct describe_log_dirs_response *dirs; /* NULL: not asked for, or refused */
     bool has_asked_dirs;
+    struct slice file_retention; /* in milliseconds; null: not asked for, or refused */
 };
 
 static int64_t add_known(int64_t a, int64_t b) { return a == LOSS_UNKNOWN || b == LOSS_UNKNOWN ? LOSS_UNKNOWN : saturating_add_i64(a, b); }
@@ -77,24 +78,47 @@ static const struct incremental_alter_configs_request_configs *find_changed(cons
     return NULL;
 }
 
+/* Kafka may give the retention of a broker's file in hours or minutes. */
+static struct slice retention_in_ms(const struct loss_survey *survey, struct slice name, struct slice value)
+{
+    int64_t factor = slice_equal_str(name, "log.retention.hours") ? 3600000 : slice_equal_str(name, "log.retention.minutes") ? 60000 : 1;
+    int64_t number = 0;
+    if (factor == 1 || !str_parse_i64(str_trim(value), &number)) return value;
+    return arena_printf(client_arena(survey->client), "%lld", (long long)(number < 0 ? -1 : number * factor));
+}
+
+/* Kafka does not list these two among the synonyms of a topic's retention.ms. Null: the broker does not tell. */
+static struct slice ask_retention_of_file(struct loss_survey *survey)
+{
+    static const char *const NAMES[] = {"log.retention.minutes", "log.retention.hours"};
+    struct slice id = arena_printf(client_arena(survey->client), "%d", survey->broker), value;
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES) && !survey->file_retention.p; i++)
+        if (!admin_read_setting(survey->client, survey->broker, CONFIG_RESOURCE_BROKER, id, NAMES[i], &value) && value.n)
+            survey->file_retention = retention_in_ms(survey, slice_str(NAMES[i]), value);
+    return survey->file_retention;
+}
+
 /* The synonyms are the values of all levels, the one that counts first. So a change has no effect below a level that has a value, and a
- * deletion uncovers the next level. */
-static struct slice value_after(const struct loss_survey *survey, const struct setting *setting,
+ * deletion uncovers the next level. Null: it is not known. */
+static struct slice value_after(struct loss_survey *survey, const struct setting *setting,
                                 const struct describe_configs_response_configs *now)
 {
     const struct incremental_alter_configs_request_configs *changed = find_changed(survey, setting);
     if (!changed || now->config_source < (int8_t)survey->level) return now->value;
     if (changed->config_operation == CONFIG_SET) return changed->value;
+    if (now->config_source > (int8_t)survey->level) return now->value;
     CODEC_EACH (synonym, now, synonyms)
-        if (synonym->source > (int8_t)survey->level) return synonym->value;
-    return slice_str(setting->default_text);
+        if (synonym->source > (int8_t)survey->level) return retention_in_ms(survey, synonym->name, synonym->value);
+    return setting == &topic_config_table[TOPIC_CONFIG_RETENTION_MS] ? ask_retention_of_file(survey) : slice_str(setting->default_text);
 }
 
-/* A value that is no number sets no limit here, because the broker will refuse it. */
-static int64_t keeping_limit(struct slice value, bool applies)
+/* A value that the broker's parser refuses sets no limit here, because the change will fail. */
+static int64_t keeping_limit(const struct slice *values, enum topic_config key, bool applies)
 {
+    char reason[SETTING_REASON_MAX];
     int64_t number = 0;
-    return applies && str_parse_i64(str_trim(value), &number) && number >= 0 ? number : NO_LIMIT;
+    return applies && values[key].n && setting_parse(&topic_config_table[key], values[key], &number, reason) && number >= 0 ? number
+                                                                                                                            : NO_LIMIT;
 }
 
 static struct keeping keeping_of(const struct slice *values)
@@ -102,15 +126,15 @@ static struct keeping keeping_of(const struct slice *values)
     bool deletes = str_list_has(values[TOPIC_CONFIG_CLEANUP_POLICY], SLICE_LITERAL("delete"));
     bool compacts = str_list_has(values[TOPIC_CONFIG_CLEANUP_POLICY], SLICE_LITERAL("compact"));
     struct slice tiering = str_trim(values[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]);
-    return (struct keeping){.ms = keeping_limit(values[TOPIC_CONFIG_RETENTION_MS], deletes),
-                            .bytes = keeping_limit(values[TOPIC_CONFIG_RETENTION_BYTES], deletes),
-                            .uncompacted_ms = keeping_limit(values[TOPIC_CONFIG_MIN_COMPACTION_LAG_MS], compacts),
-                            .tombstone_ms = keeping_limit(values[TOPIC_CONFIG_DELETE_RETENTION_MS], compacts),
+    return (struct keeping){.ms = keeping_limit(values, TOPIC_CONFIG_RETENTION_MS, deletes),
+                            .bytes = keeping_limit(values, TOPIC_CONFIG_RETENTION_BYTES, deletes),
+                            .uncompacted_ms = keeping_limit(values, TOPIC_CONFIG_MIN_COMPACTION_LAG_MS, compacts),
+                            .tombstone_ms = keeping_limit(values, TOPIC_CONFIG_DELETE_RETENTION_MS, compacts),
                             .is_tiered = tiering.n == strlen("true") && strncasecmp((const char *)tiering.p, "true", tiering.n) == 0};
 }
 
 /* A setting that is not described has its default. */
-static struct stricter_topic compare_keeping(const struct loss_survey *survey, const struct describe_configs_response_results *described)
+static struct stricter_topic compare_keeping(struct loss_survey *survey, const struct describe_configs_response_results *described)
 {
     struct slice before[TOPIC_CONFIG_COUNT] = {0}, after[TOPIC_CONFIG_COUNT] = {0};
     for (size_t i = 0; i < ARRAY_COUNT(DELETING_KEYS); i++) {
@@ -120,6 +144,7 @@ static struct stricter_topic compare_keeping(const struct loss_survey *survey, c
             if (slice_equal_str(config->name, setting->name)) now = *config;
         before[DELETING_KEYS[i]] = now.value;
         after[DELETING_KEYS[i]] = value_after(survey, setting, &now);
+        if (now.value.p && !after[DELETING_KEYS[i]].p) add_record_loss(survey, described->resource_name, LOSS_UNKNOWN, LOSS_UNCHECKED);
     }
     return (struct stricter_topic){described->resource_name, keeping_of(before), keeping_of(after)};
 }

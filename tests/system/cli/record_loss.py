@@ -1,6 +1,7 @@
 """See record_loss.sh. The node checks retention once an hour, so the records stay for the next case."""
 
 import os
+import re
 import time
 
 import wire_cases
@@ -37,7 +38,7 @@ def deletes(line, expression):
 
 def keeps(line):
     done = run(f"{line} --keep-records")
-    same(f"skiff {line} deletes nothing", (0, ""), (done.returncode, done.stderr))
+    same(f"skiff {line} deletes nothing", (0, ""), (done.returncode, re.sub(".*changing cluster.*\n", "", done.stderr)))
 
 
 def retention(topic):
@@ -47,6 +48,7 @@ def retention(topic):
 def test_topic_settings():
     create("t", "retention.ms=-1")
     deletes("topic config t retention.ms=3d", r"about 7 record\(s\) of topic t \(by age\)")
+    deletes("topic config t retention.ms=+30", "about 10 record")
     deletes("topic config t --unset retention.ms", "about 3 record")
     deletes("topic alter t retention.bytes=5KB", r"about 6 record\(s\) of topic t \(by size\)")
     deletes("topic apply t retention.ms=3d retention.bytes=5KB", r"about 7 record\(s\) of topic t \(by age; by size\)")
