@@ -45,9 +45,11 @@ static const char *summarize_exam(struct exam *exam)
     if (findings_level(findings) > FINDING_WARNING)
         return count > 1 ? EXAM_TEXT(findings, "%s; %s", findings->worst->text, counted_noun(exam, count - 1, "more finding"))
                          : findings->worst->text;
-    return EXAM_TEXT(findings, "%s, %s%s%s", counted_noun(exam, exam->reached_count, "broker"),
-                     counted_noun(exam, exam->partition_count, "partition"), count ? "; " : "",
-                     count ? counted_noun(exam, count, "warning") : "");
+    return EXAM_TEXT(
+        findings, "%s, %s%s%s%s", counted_noun(exam, exam->reached_count, "broker"), counted_noun(exam, exam->partition_count, "partition"),
+        count ? "; " : "", count ? counted_noun(exam, count, "warning") : "",
+        findings->skipped_groups ? EXAM_TEXT(findings, "; no time to check %s", counted_noun(exam, findings->skipped_groups, "group"))
+                                 : "");
 }
 
 static void print_exam_json(struct exam *exam, bool is_short)

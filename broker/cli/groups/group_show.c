@@ -13,7 +13,7 @@
 #include <math.h>
 #include <strings.h>
 
-#define AGES_US       5000000 /* for each group */
+#define AGES_US       5000000 /* for all groups of a command */
 #define REASONS_SHOWN 5
 #define GROUP_TYPES   "classic,consumer,share,streams"
 
@@ -52,14 +52,17 @@ static bool is_listed_by(struct tool *tool, const char *option, struct slice val
     return wanted.count == 0;
 }
 
-static int16_t measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic, struct group_lag *lag)
+static int16_t measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic, int64_t *ages_left_us,
+                                   struct group_lag *lag)
 {
     int16_t error = group_lag_load(tool->client, described->group, topic, lag);
-    if (!error) group_lag_judge(tool->client, lag, &(struct lag_budget){.until_us = client_now_us(tool->client) + AGES_US});
+    int64_t began_us = client_now_us(tool->client);
+    if (!error) group_lag_judge(tool->client, lag, &(struct lag_budget){.until_us = began_us + *ages_left_us});
+    *ages_left_us -= client_now_us(tool->client) - began_us;
     return error;
 }
 
-static bool list_one_group(struct listing *listing, const struct group_listing *group, bool has_lag)
+static bool list_one_group(struct listing *listing, const struct group_listing *group, bool has_lag, int64_t *ages_left_us)
 {
     struct tool *tool = listing->tool;
     const char *topic = tool_value(tool, "--topic");
@@ -69,7 +72,7 @@ static bool list_one_group(struct listing *listing, const struct group_listing *
     struct arena_mark mark = arena_mark(client_arena(tool->client));
     int16_t error = KAFKA_NONE;
     if (has_lag) error = group_describe_any(tool->client, group->group, &described);
-    if (has_lag && !error) error = measure_shown_group(tool, &described, topic, &lag);
+    if (has_lag && !error) error = measure_shown_group(tool, &described, topic, ages_left_us, &lag);
     int64_t members = has_lag && !error ? described.group->members_count : ROW_UNKNOWN;
     arena_rewind(client_arena(tool->client), mark);
     if ((topic && !error && lag.rows.count == 0) || error == KAFKA_GROUP_ID_NOT_FOUND) return true;
@@ -91,6 +94,7 @@ bool group_show_list(struct tool *tool)
     struct group_listing *groups = NULL;
     struct listing listing;
     size_t count = 0;
+    int64_t ages_left_us = AGES_US;
     bool has_lag = cli_count(&tool->command, "--lag --topic") > 0;
     for (size_t i = 0; i < types.count; i++)
         if (!str_list_has(SLICE_LITERAL(GROUP_TYPES), slice_str(types.at[i])))
@@ -104,10 +108,12 @@ bool group_show_list(struct tool *tool)
                   has_lag ? "group,type,state,protocol_type:,members,lag,lag_ms:AGE,verdict" : "group,type,state,protocol_type:");
     for (size_t i = 0; i < count; i++) {
         progress_update(progress, (int64_t)i, (int64_t)count);
-        is_whole &= list_one_group(&listing, &groups[i], has_lag);
+        is_whole &= list_one_group(&listing, &groups[i], has_lag, &ages_left_us);
     }
     progress_end(progress);
     listing_end(&listing, is_whole ? "No group matches." : NULL);
+    if (ages_left_us < 0)
+        cli_note(&tool->command, "there was no time for the ages of all groups: `skiff group describe` gives that of one");
     return is_whole;
 }
 
@@ -259,7 +265,7 @@ static void print_lag_verdict(struct tool *tool, const struct group_lag *lag)
     if (lag->verdict == VERDICT_CAUGHT_UP && lag->records > 0)
         tool_print(tool, "The group has read everything: the rest are transaction markers, aborted records or gaps.\n");
     if (lag->verdict == VERDICT_OPEN_TRANSACTION)
-        tool_print(tool, "The group has read everything up to a transaction that is still open.\n");
+        tool_print(tool, "The group stands at an open transaction, where consumers with isolation.level=read_committed wait.\n");
     if (lag->verdict == VERDICT_KEEPING_UP) tool_print(tool, "The group keeps up: no record has waited longer than %s.\n", waited);
     if (lag->verdict == VERDICT_BEHIND && lag->waited_ms >= LAG_BEHIND_MS)
         tool_print(tool, "The group is behind: a record has waited for %s.\n", waited);
@@ -280,6 +286,10 @@ static void print_total_lag(struct tool *tool, const struct group_lag *lag)
     print_lag_verdict(tool, lag);
     if (lag->unknown)
         tool_print(tool, "That of %zu partition(s) is unknown: no leader responds, or you may not see the topic.\n", lag->unknown);
+    if (lag->beyond_end)
+        tool_print(tool, "In %zu partition(s) its offset lies behind the end of the log: auto.offset.reset decides where it goes on.\n",
+                   lag->beyond_end);
+    if (lag->deleted) tool_print(tool, "%lld more offset(s) were deleted before the group had read them.\n", (long long)lag->deleted);
     if (lag->uncommitted) tool_print(tool, "%zu partition(s) have no offset yet, and count from their start.\n", lag->uncommitted);
     (void)fflush(stdout);
     if (!tool->is_json) return;
@@ -313,7 +323,7 @@ bool group_show_one(struct tool *tool, const char *name, int64_t window_ms)
     struct group_lag lag;
     if (!group_look_up(tool, name, &described)) return false;
     struct progress *progress = progress_begin("measuring the lag");
-    int16_t error = measure_shown_group(tool, &described, NULL, &lag);
+    int16_t error = measure_shown_group(tool, &described, NULL, &(int64_t){AGES_US}, &lag);
     progress_end(progress);
     if (error) return group_fail(tool, slice_str(name), error);
     begin_shown_group(tool, &described);

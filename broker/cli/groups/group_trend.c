@@ -105,8 +105,8 @@ struct lag_trend group_lag_watch(struct client *client, const struct group_descr
     }
     progress_end(progress);
     struct lag_trend trend = lag_trend_of(paces, lag->rows.count);
-    /* The lag of a group that keeps up rises and falls with its load and its commits, and a few seconds of that are no trend. */
-    if (lag->verdict == VERDICT_KEEPING_UP && (trend.direction == LAG_GROWS || trend.direction == LAG_STALLED))
-        trend.direction = LAG_STEADY;
+    /* The lag of a group that keeps up rises and falls with its load and its commits, so only a large difference is a trend. */
+    bool is_noise = trend.direction == LAG_STALLED || (trend.direction == LAG_GROWS && trend.read_rate * 2 >= trend.write_rate);
+    if (lag->verdict == VERDICT_KEEPING_UP && is_noise) trend.direction = LAG_STEADY;
     return trend;
 }

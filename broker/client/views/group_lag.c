@@ -4,8 +4,6 @@
 #include "common/checked.h"
 #include "proto/codec_build.h"
 
-#define FETCHED_BYTES_MAX ((size_t)64 << 20)
-
 /* ---- offsets ---- */
 
 /* Records before the log's start are gone, and a group without an offset may have to read all the others. */
@@ -45,6 +43,9 @@ int16_t group_lag_load(struct client *client, const struct describe_groups_respo
         if (records != ROW_UNKNOWN) lag->records = saturating_add_i64(max_i64(lag->records, 0), records);
         lag->unknown += records == ROW_UNKNOWN;
         lag->uncommitted += rows->at[i].committed == ROW_UNKNOWN;
+        if (records == ROW_UNKNOWN || rows->at[i].committed == ROW_UNKNOWN) continue;
+        lag->beyond_end += rows->at[i].committed > rows->at[i].end;
+        lag->deleted = saturating_add_i64(lag->deleted, max_i64(rows->at[i].start - rows->at[i].committed, 0));
     }
     return KAFKA_NONE;
 }
@@ -99,16 +100,15 @@ struct written_ago history_written_ago(const struct api_versions_response_skiff_
 
 /* Sets `lag_ms`, and returns how long the row's next record has waited, or ROW_UNKNOWN. Producers choose the timestamps, so the history
  * corrects the age in both directions. Without a fetch it alone can show a long wait, for more than the one offset of a marker. */
-static int64_t measure_row_wait(struct client *client, struct group_row *row, struct leader_history **known, struct lag_budget *budget,
-                                bool skips_recent)
+static int64_t measure_row_wait(struct client *client, struct group_row *row, struct leader_history **known,
+                                const struct lag_budget *budget, bool skips_recent)
 {
     if (client_now_us(client) > budget->until_us) return ROW_UNKNOWN;
     const struct api_versions_response_skiff_history *ends = find_end_history(client, row, known);
     int64_t now_ms = env_wall_ms(client_env(client)), position = max_i64(row->committed, row->start);
     if (skips_recent && history_written_ago(ends, position, now_ms).most_ms < LAG_BEHIND_MS) return 0;
     struct arena_mark mark = arena_mark(client_arena(client));
-    if (budget->fetched_bytes < FETCHED_BYTES_MAX) group_find_next_record(client, row);
-    budget->fetched_bytes += client_arena(client)->used - mark.used;
+    group_find_next_record(client, row);
     arena_rewind(client_arena(client), mark);
     if (row->lag_ms == ROW_UNKNOWN) {
         int64_t least_ms = history_written_ago(ends, position + 1, now_ms).least_ms;
@@ -126,13 +126,15 @@ struct lag_evidence {
 static enum lag_verdict verdict_of(const struct group_lag *lag, struct lag_evidence seen)
 {
     if (lag->waited_ms >= LAG_BEHIND_MS) return VERDICT_BEHIND;
-    if (!seen.is_partial && !seen.has_records) return seen.has_open_transaction ? VERDICT_OPEN_TRANSACTION : VERDICT_CAUGHT_UP;
-    if (!seen.is_partial && lag->has_members && lag->waited_ms < LAG_KEEP_UP_MS) return VERDICT_KEEPING_UP;
-    if (lag->records > LAG_RECORDS_MAX) return VERDICT_BEHIND;
-    return seen.is_partial ? VERDICT_UNKNOWN : VERDICT_LAGGING;
+    bool is_far = lag->records > LAG_RECORDS_MAX, may_keep_up = lag->has_members && lag->waited_ms < LAG_KEEP_UP_MS;
+    if (seen.is_partial) return is_far && !may_keep_up ? VERDICT_BEHIND : VERDICT_UNKNOWN;
+    /* No broker knows whether the group reads only committed records. Either way so many are a problem. */
+    if (!seen.has_records && seen.has_open_transaction) return is_far ? VERDICT_BEHIND : VERDICT_OPEN_TRANSACTION;
+    if (!seen.has_records) return lag->beyond_end ? VERDICT_UNKNOWN : VERDICT_CAUGHT_UP;
+    return may_keep_up ? VERDICT_KEEPING_UP : is_far ? VERDICT_BEHIND : VERDICT_LAGGING;
 }
 
-void group_lag_judge(struct client *client, struct group_lag *lag, struct lag_budget *budget)
+void group_lag_judge(struct client *client, struct group_lag *lag, const struct lag_budget *budget)
 {
     struct lag_evidence seen = {.is_partial = lag->rows.count == 0};
     struct leader_history *known = NULL;

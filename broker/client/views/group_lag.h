@@ -25,6 +25,8 @@ struct group_lag {
     int64_t records;        /* the sum of the rows whose lag is known; ROW_UNKNOWN if there is no such row */
     size_t unknown;         /* rows whose lag is not known */
     size_t uncommitted;     /* rows without an offset, which count from the start of their log */
+    size_t beyond_end;      /* rows whose offset lies behind the end of their log */
+    int64_t deleted;        /* offsets that were deleted before the group has read them */
     bool has_members;
     /* After group_lag_judge(): */
     enum lag_verdict verdict;
@@ -41,14 +43,13 @@ int64_t group_lag_of_row(const struct group_row *row);
 /* One partition that cannot be measured makes the sum unknown: a smaller number would look like good news. */
 static inline int64_t group_lag_total(const struct group_lag *lag) { return lag->unknown ? ROW_UNKNOWN : lag->records; }
 
-/* Each age costs a fetch. Those after `until_us`, or after 64 MiB, stay unknown. */
+/* Each age costs a fetch. Those after `until_us` stay unknown. */
 struct lag_budget {
     int64_t until_us;
-    size_t fetched_bytes;
     bool seeks_only_behind; /* no fetch where the brokers' history rules out VERDICT_BEHIND; other verdicts may then be unknown */
 };
 /* Sets `lag_ms` in the rows, and the verdict. */
-void group_lag_judge(struct client *client, struct group_lag *lag, struct lag_budget *budget);
+void group_lag_judge(struct client *client, struct group_lag *lag, const struct lag_budget *budget);
 
 /* The value of one of a broker's series at the start of that minute, or HISTORY_UNKNOWN. */
 int64_t history_value_at(const struct api_versions_response_skiff_history *series, int64_t minute);

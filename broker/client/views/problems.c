@@ -7,6 +7,7 @@
 #include "common/array.h"
 #include "common/checked.h"
 
+#define ORDERED_GROUPS_MAX  50 /* with more, the time may not suffice, so each check begins elsewhere */
 #define VOTERS_WANTED       3
 #define NAME_BYTES_MAX      200
 #define LINK_LAG_MS         60000 /* these two as in the alert SkiffLinkBehind */
@@ -186,7 +187,10 @@ static void check_groups(struct findings *findings, int64_t time_ms)
     bool is_whole = group_list(client, &listings, &count);
     struct group_survey survey = {.budget = {.until_us = client_now_us(client) + time_ms * 1000, .seeks_only_behind = true},
                                   .is_cluster_failing = findings_level(findings) == FINDING_ERROR};
-    for (size_t i = 0; i < count && client_now_us(client) < survey.budget.until_us; i++) check_group(findings, listings[i].group, &survey);
+    size_t seen = 0, first = count > ORDERED_GROUPS_MAX ? env_random64(client_env(client)) % count : 0;
+    while (seen < count && client_now_us(client) < survey.budget.until_us)
+        check_group(findings, listings[(first + seen++) % count].group, &survey);
+    findings->skipped_groups = count - seen;
     if (survey.behind) add_lagging_group(findings, &survey);
     if (!is_whole || survey.checked < count)
         findings_note(findings, "not-checked", FINDING_NO_NODE,

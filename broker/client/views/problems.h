@@ -39,6 +39,7 @@ struct findings {
     struct client *client;
     struct finding *first, *last;
     const struct finding *worst; /* the first of the highest level */
+    size_t skipped_groups;       /* for lack of time */
 };
 
 /* The caller may then set the advice and the subject. */

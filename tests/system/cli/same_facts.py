@@ -149,6 +149,20 @@ def member_that_keeps_up():
     leave()
 
 
+def far_behind():
+    cluster.create("long")
+    pending = Transaction(cluster, "slow", "long")
+    cluster.commit("stopped", "long", 0)
+    cluster.write("long", batch(*["x"] * 60_000))
+    cluster.write("long", batch(*["x"] * 60_000))
+    has_lag("stopped", (120_001, 0, "behind"), 120_001)
+    pending.end(commits=True)
+    cluster.commit("stopped", "long", 500_000)
+    comes_to("an offset behind the log's end has no verdict", {(0, 0, None)}, lambda: admin.lags("stopped"))
+    matches("and is pointed out", "lies behind the end of the log", admin.skiff("group describe stopped")[1])
+    cluster.commit("stopped", "long", 120_002)
+
+
 def share_group():
     """It has accepted 99 of 100 records, and still works on the first."""
     cluster.create("jobs")
@@ -174,6 +188,7 @@ def lagging():
     has_lag("billing", (90, 10, "behind"), 90)
     cluster.ask("DeleteRecords", 1, wire_cases.cut("old", (0, 90)))
     has_lag("billing", (10, 10, "behind"), 90)
+    matches("deleted records are told", "80 more offset.s. were deleted", admin.skiff("group describe billing --window 0")[1])
     admin.finds("the group that is behind", {"group-lag"}, 0)
     matches("with its lag and its age", r"billing has no members, and is 10 records behind.*waited 1\d min", admin.skiff("health")[1])
 
@@ -226,6 +241,7 @@ admin = User("--bootstrap-server", cluster.nodes[0].address("PLAINTEXT"))
 write_old_records()
 transactions()
 member_that_keeps_up()
+far_behind()
 share_group()
 lagging()
 few_rights()
