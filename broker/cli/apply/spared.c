@@ -18,9 +18,11 @@ static bool is_name_kept(const struct names *patterns, const char *name)
 bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, const struct state_entry *entry)
 {
     const struct names *patterns = &wanted->sections[entry->kind].kept;
-    if (entry->kind == STATE_ACL)
-        return is_name_kept(patterns, arena_text(arena, entry->acl.principal)) ||
+    if (entry->kind == STATE_ACL) {
+        const char *principal = arena_text(arena, entry->acl.principal), *colon = strchr(principal, ':');
+        return is_name_kept(patterns, principal) || (colon && is_name_kept(patterns, colon + 1)) ||
                is_name_kept(patterns, arena_text(arena, entry->acl.name));
+    }
     if (entry->kind != STATE_QUOTA) return is_name_kept(patterns, entry->title);
     for (int32_t i = 0; i < entry->quota.count; i++)
         if (is_name_kept(patterns, entry->quota.names[i])) return true;

@@ -1,6 +1,7 @@
 #include "broker/cli/command/text_file.h"
 
 #include "common/charset.h"
+#include "common/str.h"
 
 #include <errno.h>
 
@@ -37,6 +38,15 @@ bool text_file_read(const struct cli_command *command, const char *path, struct 
     return status == CLI_OK;
 }
 
+/* Only librdkafka has this key, and its files have no escapes. */
+static void take_password_as_written(struct slice text, struct property *property)
+{
+    struct slice line = SLICE_NULL, key;
+    if (!slice_equal_str(property->key, "sasl.password")) return;
+    for (int number = 0; number < property->line && str_split(&text, '\n', &line); number++) continue;
+    if (str_split(&line, '=', &key) && line.p && slice_equal(str_trim(key), property->key)) property->value = str_trim(line);
+}
+
 bool text_file_read_properties(const struct cli_command *command, const char *path, struct arena *arena, struct property_list *list)
 {
     struct slice text;
@@ -44,7 +54,8 @@ bool text_file_read_properties(const struct cli_command *command, const char *pa
     *list = (struct property_list){.at = arena_calloc(arena, PROPERTIES_MAX + 1, sizeof *list->at)};
     if (!text_file_read(command, path, arena, &text)) return false;
     properties_begin(&reader, text);
-    while (list->count <= PROPERTIES_MAX && properties_next(&reader, arena, &list->at[list->count])) list->count++;
+    while (list->count <= PROPERTIES_MAX && properties_next(&reader, arena, &list->at[list->count]))
+        take_password_as_written(text, &list->at[list->count++]);
     if (list->count > PROPERTIES_MAX) cli_note(command, "%s has more than %d settings: is it the right file?", path, PROPERTIES_MAX);
     return list->count <= PROPERTIES_MAX;
 }

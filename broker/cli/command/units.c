@@ -131,7 +131,7 @@ bool units_parse_time(struct slice text, int64_t now_ms, int64_t *ms)
     if (text.n == 0 || text.n >= sizeof copy) return false;
     (void)snprintf(copy, sizeof copy, "%.*s", SLICE_ARG(text));
     if (*copy == '@') return str_parse_i64(slice_str(copy + 1), ms) && *ms >= 0;
-    if (str_parse_i64(text, ms) && *ms >= UNITS_BARE_TIME_MIN) return true;
+    if (str_parse_i64(text, ms) && *ms >= UNITS_BARE_TIME_MIN) return *ms < UNITS_BARE_TIME_MAX;
     if (strcmp(copy, "now") != 0 && (strcmp(copy, "0") == 0 || !units_parse_duration(slice_str(copy + (*copy == '-')), &ago_ms)))
         return parse_calendar_time(copy, ms);
     *ms = max_i64(now_ms - ago_ms, 0);

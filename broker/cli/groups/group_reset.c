@@ -241,9 +241,14 @@ static bool aim(struct reset *reset)
         int64_t then_ms = 0;
         return aim_at_time(reset, __builtin_sub_overflow(now_ms, options->number, &then_ms) ? INT64_MAX : then_ms);
     }
-    if (how == GROUP_OPTION_TO_OFFSET && options->is_offset_or_time && options->number >= UNITS_BARE_TIME_MIN) {
+    if (how == GROUP_OPTION_TO_OFFSET && options->is_offset_or_time && options->number >= UNITS_BARE_TIME_MIN &&
+        options->number < UNITS_BARE_TIME_MAX) {
         if (!ask_offsets(reset, OFFSETS_LATEST)) return false;
-        if (!has_long_log(reset)) return aim_at_time(reset, options->number);
+        if (!has_long_log(reset)) {
+            cli_note(&options->command, "no log is that long, so %lld is taken as the time %s", (long long)options->number,
+                     units_time_text(reset->rows.arena, options->number));
+            return aim_at_time(reset, options->number);
+        }
     }
     if (how == GROUP_OPTION_TO_OFFSET)
         for (size_t i = 0; i < reset->rows.count; i++) reset->rows.at[i].target = options->number;

@@ -5,7 +5,8 @@ import time
 from datetime import datetime, timedelta, timezone
 
 import secured_node
-from rig import SERVER, certificate, check, eventually, finish, matches, properties, same, write
+from lossy_proxy import LossyProxy
+from rig import SERVER, Node, certificate, check, eventually, finish, matches, properties, same, write
 from secured_node import ADMIN_PASSWORD, User
 from typed import on_terminal
 
@@ -39,6 +40,52 @@ def test_prompts():
         same("the prompt has named the cluster, and nothing else does", 1, screen.count(PLAIN))
 
 
+def test_other_cluster():
+    stray = Node("stray", {"OWN": "PLAINTEXT", "MAPPED": "PLAINTEXT"}, {})
+    stray.settings["advertised.listeners"] = f"OWN://{stray.address('OWN')},MAPPED://{PLAIN}"
+    stray.start()
+    admin.lines("topic", "create", "mine")
+    admin.lines("group", "reset", "mine", "--topic", "mine", "--to", "earliest", "--yes")
+    config = properties("stray.properties", {"bootstrap.servers": stray.address("MAPPED"), "default.api.timeout.ms": 1000})
+    for words in ("topic", "create", "astray"), ("cluster", "config", "max.connections=999"), ("group", "delete", "mine", "--yes"):
+        matches(f"{words[0]} does not change the cluster at an advertised address", "^1 .*instead of one of", skiff(*words, "-c", config))
+    stray.stop()
+
+    def replace_cluster():
+        node.stop()
+        stray.ports["MAPPED"] = node.ports["PLAINTEXT"]
+        stray.settings["listeners"] = ",".join(f"{name}://{stray.address(name)}" for name in stray.ports)
+        stray.start()
+        assert skiff("topic", "create", "mine", "-b", PLAIN).startswith("0 ")
+
+    screen = on_terminal(f"topic delete mine -b {PLAIN}", ("Continue", replace_cluster), ("Continue", "y"))
+    matches("nor one that has taken the address during a prompt", "^status 1\n.*instead of one of", screen)
+    matches("which keeps its topic", "^0 .*mine", skiff("topic", "list", "-b", PLAIN))
+    stray.stop()
+    node.start()
+
+
+def test_lost_responses():
+    pair = [Node(f"pair{i}", {"OWN": "PLAINTEXT", "LOSSY": "PLAINTEXT"}, {}, node_id=i) for i in range(2)]
+    proxies = [LossyProxy(each.ports["LOSSY"]) for each in pair]
+    for each, proxy in zip(pair, proxies, strict=True):
+        each.settings["controller.quorum.voters"] = ",".join(f"{i}@{voter.address('CONTROLLER')}" for i, voter in enumerate(pair))
+        each.settings["advertised.listeners"] = f"OWN://{each.address('OWN')},LOSSY://{proxy.bootstrap}"
+        each.launch()
+
+    def is_listed(topic):
+        return all(topic in skiff("topic", "list", "-b", each.await_start().address("OWN")) for each in pair)
+
+    assert eventually(lambda: skiff("topic", "apply", "old", "-r", "2", "-b", pair[0].address("OWN")).startswith("0 ") and is_listed("old"))
+    for key, words in (19, ("topic", "create", "new")), (37, ("topic", "alter", "old", "--partitions", "3")):
+        for proxy in proxies:
+            proxy.api_key, proxy.next_loss = key.to_bytes(2), "lose_answer"
+        matches(f"{words[1]} without a response is in doubt", "^1 .*may have been made", skiff(*words, "-b", proxies[0].bootstrap))
+        same("and is sent once", 1, [proxy.next_loss for proxy in proxies].count(None))
+    for each in pair:
+        each.abandon()
+
+
 def test_times():
     admin.lines("topic", "create", "timed")
     for value in "abc":
@@ -49,6 +96,7 @@ def test_times():
         same(f"consume takes {shown}", ["b", "c"], admin.lines("consume", "timed", "--exit-at-end", "--from", shown))
         plan = admin.objects("group", "reset", "g", "--topic", "timed", "--to", shown, "--dry-run")
         same("and so does a reset", [1], [row["new_offset"] for row in plan])
+    matches("microseconds are no time", "^2 ", admin.run("topic", "empty", "timed", "--before", second * 1000, "--yes").said)
     without_zone = oslo.removesuffix("+01:00")
     for words in (
         ("group", "reset", "g", "--topic", "timed", "--dry-run", "--to"),
@@ -107,6 +155,9 @@ def test_librdkafka_names():
     matches("and a consumer", "^0 a\nb\nc\n$", as_kcat({}, "consume", "timed", "--exit-at-end"))
     matches("and at the registry", "^0 .*named-value", as_kcat({}, "schema", "list"))
     matches("its password counts", "^1 .*Authentication failed", as_kcat({"sasl.password": "wrong"}, "topic", "list"))
+    admin.lines("user", "create", "slash", "--password-file", write("slash", "a\\tb"))
+    slash = {"sasl.mechanisms": "SCRAM-SHA-512", "sasl.username": "slash", "sasl.password": "a\\tb"}
+    matches("a backslash in it is no escape", "^0 ", as_kcat(slash, "topic", "list"))
     matches("its authority counts", "^1 .*certificate", as_kcat({"ssl.ca.location": "other.crt"}, "topic", "list"))
     matches("its key counts", "^1 .*key", as_kcat({"ssl.key.location": "other.key"}, "topic", "list"))
     matches("half a login is refused", "^1 .*must both have a value", as_kcat({"sasl.password": ""}, "topic", "list"))
@@ -145,7 +196,14 @@ def test_schema_checks():
     matches("a real comparison passes", "^0 .*is compatible", said)
 
 
-for test in test_prompts, test_times, test_addresses, test_naming, test_librdkafka_names, test_error_codes, test_schema_checks:
-    test()
+test_prompts()
+test_other_cluster()
+test_lost_responses()
+test_times()
+test_addresses()
+test_naming()
+test_librdkafka_names()
+test_error_codes()
+test_schema_checks()
 node.stop()
 finish()
