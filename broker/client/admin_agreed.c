@@ -93,7 +93,8 @@ int16_t admin_agreed_leaders(struct client *client, struct slice topic, struct u
         is_known |= learn_leaders_from(client, client->nodes[i].id, topic, id, leaders, count);
         arena_rewind(client_arena(client), mark);
     }
-    return is_known ? client_judge(client, KAFKA_NONE, SLICE_NULL) : disagree(client);
+    if (!is_known) return disagree(client);
+    return client_judge(client, KAFKA_NONE, SLICE_NULL);
 }
 
 /* ---- groups ---- */

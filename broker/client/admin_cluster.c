@@ -2,12 +2,13 @@
 #include "broker/client/client_internal.h"
 #include "proto/private_api.h"
 
-#define SETTLE_US (2 * 1000 * 1000)
+#define SETTLE_US INT64_C(2000000)
 
 int16_t admin_probe(struct client *client, int32_t node)
 {
     struct client_node *known = client_resolve(client, node);
-    return known && client_negotiate(client, known) ? client_judge(client, KAFKA_NONE, SLICE_NULL) : client_error(client);
+    if (!known || !client_negotiate(client, known)) return client_error(client);
+    return client_judge(client, KAFKA_NONE, SLICE_NULL);
 }
 
 int16_t admin_api_versions(struct client *client, int32_t node, struct api_versions_response **out)

@@ -9,7 +9,7 @@ int16_t admin_list_offsets(struct client *client, int32_t node, struct list_offs
                            enum admin_reader reader, struct list_offsets_response **out)
 {
     struct list_offsets_request request = {.replica_id = reader == ADMIN_READ_AS_REPLICA ? REPLICA_DEBUGGING : REPLICA_CONSUMER,
-                                           .isolation_level = reader == ADMIN_READ_COMMITTED,
+                                           .isolation_level = (int8_t)(reader == ADMIN_READ_COMMITTED),
                                            .topics = topics,
                                            .topics_count = count};
     bool is_special = false;

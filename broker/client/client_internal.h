@@ -37,7 +37,7 @@ struct client {
     struct slice cluster_id, rollback;
     bool tries_once, has_changed;
     bool has_sent_change; /* the last request to a node was a change, and may have reached it */
-    struct client *via; /* NULL: it is not relayed */
+    struct client *via;   /* NULL: it is not relayed */
     int32_t via_node;
     const char *via_config_path;
     /* Replaces the request in *body by its response. False: the failure is set. */

@@ -3,7 +3,7 @@
 #include "broker/client/client_internal.h"
 #include "proto/errors.h"
 
-#define DELETED_TIMEOUT_MS     15000
+#define DELETED_TIMEOUT_MS 15000
 
 const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id)
 {
@@ -16,7 +16,8 @@ const struct delete_topics_response *deleted_topics_ask(struct client *client, e
 {
     const struct delete_topics_response *response = deleted_topics_send(client, action, id);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
-    client_judge(client, response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION, response->skiff_error_message);
+    client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
+                 response->skiff_error_message);
     if (!response->skiff_action)
         client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
     else if (response->skiff_error_message.n == 0)

@@ -91,7 +91,8 @@ static int16_t first_commit_error(const struct offset_commit_response *response)
 /* Old versions have no list of groups. */
 static int16_t fetched_offsets_error(const struct offset_fetch_response *response)
 {
-    return response->groups_count ? ERROR_OF_ONLY(response, groups) : response->error_code;
+    if (response->groups_count == 0) return response->error_code;
+    return ERROR_OF_ONLY(response, groups);
 }
 
 static int16_t group_error_in_response(int16_t api_key, const void *response)
@@ -122,7 +123,8 @@ static bool is_group_change(int16_t api_key)
 static int16_t try_coordinator(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request,
                                void **response)
 {
-    int16_t error = node == CLIENT_COORDINATOR ? admin_find_coordinator(client, ADMIN_KEY_GROUP, group, &node) : KAFKA_NONE;
+    int16_t error = KAFKA_NONE;
+    if (node == CLIENT_COORDINATOR) error = admin_find_coordinator(client, ADMIN_KEY_GROUP, group, &node);
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) return client_judge(client, error, SLICE_NULL);
     if (error && !client_failure(client)) client_complain(client, "the group has no coordinator: %s", kafka_error_message(error));
     void *latest = error ? NULL : client_ask(client, node, kind, request);
@@ -131,7 +133,8 @@ static int16_t try_coordinator(struct client *client, int32_t node, struct slice
     bool is_in_doubt = !error && must_not_repeat(client, kind.api_key);
     bool is_final = client_failure(client) == ERR_INVALID || client_failure(client) == ERR_LIMIT || is_in_doubt;
     if (is_in_doubt) note_possible_change(client);
-    return is_final ? client_error(client) : client_fail(client, client_failure(client), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    if (is_final) return client_error(client);
+    return client_fail(client, client_failure(client), KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
 void *client_ask_group(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request)

@@ -14,7 +14,7 @@ NODISCARD bool units_parse_duration(struct slice text, int64_t *ms);
 NODISCARD bool units_parse_bytes(struct slice text, int64_t *bytes);
 /* A date with an optional time and zone (UTC without one), "now", milliseconds since 1970, or a duration before now. Milliseconds below
  * UNITS_BARE_TIME_MIN need "@" before them, since such a number is more likely seconds, or a duration without its unit. */
-#define UNITS_BARE_TIME_MIN INT64_C(1000000000000) /* September 2001 */
+#define UNITS_BARE_TIME_MIN INT64_C(1000000000000)  /* September 2001 */
 #define UNITS_BARE_TIME_MAX INT64_C(10000000000000) /* 2286: a larger number is more likely microseconds */
 NODISCARD bool units_parse_time(struct slice text, int64_t now_ms, int64_t *ms);
 /* What to tell a user who has given that time. NULL: it is not in the future. */

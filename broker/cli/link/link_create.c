@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#define CREATE_POLL_MS        50
+#define CREATE_POLL_MS 50
 
 /* ---- options ---- */
 
