@@ -59,6 +59,10 @@ static void keep_own_retention(struct link_job *job, const struct link_topic *to
     int64_t own[2];
     replica_manager_retention(job->link->links->options.replicas, topic->id, &own[0], &own[1]);
     for (int i = 0; i < 2; i++) {
+        /* An operator's value must not be noted as the link's own, or the source's next change would replace it. */
+        const char *here = image_configs_get(&image_topic_by_id(job->link->links->options.image, topic->id)->configs, names[i]);
+        const char *copied = link_setting_find(topic->linked->settings, topic->linked->n_settings, names[i]);
+        if (here && !slice_equal_str(slice_str(here), copied)) continue;
         const char *theirs = link_keep_retention(&job->arena, job->link->options, change, names[i], own[i]);
         if (theirs)
             link_job_note(job, arena_explain(&job->arena, "topic %s keeps more than the source, until you set %s=%s here", topic->name,

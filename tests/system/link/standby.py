@@ -75,6 +75,8 @@ matches("the registry is read-only", r"^[45]\d\d: .*link dr", registry(west, "/s
 leave = west.join("local")
 east.commit("local", "orders", 2)
 west.run("configs", "--alter", "--topic", "orders", "--add-config", "retention.ms=5555555555")
+east.run("configs", "--alter", "--topic", "orders", "--add-config", "max.message.bytes=5500")
+assert eventually(lambda: "bytes=5500" in settings_of("orders"))
 east.run("configs", "--alter", "--topic", "orders", "--add-config", "retention.ms=7777777777,retention.bytes=999999,max.message.bytes=6000")
 east.ask("CreatePartitions", 1, wire_cases.grow("orders", 3))
 east.create("later")
