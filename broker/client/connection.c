@@ -163,6 +163,15 @@ bool client_negotiate(struct client *client, struct client_node *node)
     return node->has_versions;
 }
 
+static void (*change_watcher)(struct client *client);
+
+void client_watch_changes(void (*watch)(struct client *client)) { change_watcher = watch; }
+
+void client_announce_change(struct client *client)
+{
+    if (change_watcher && !client->via) change_watcher(client);
+}
+
 bool client_check_cluster(struct client *client, const struct client_node *node, const struct metadata_response *response)
 {
     if (!client->cluster_id.n || !response->cluster_id.n || slice_equal(response->cluster_id, client->cluster_id)) return true;

@@ -44,15 +44,6 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
 
 /* ---- changes ---- */
 
-static void (*change_watcher)(struct client *client);
-
-void client_watch_changes(void (*watch)(struct client *client)) { change_watcher = watch; }
-
-void client_announce_change(struct client *client)
-{
-    if (change_watcher && !client->via) change_watcher(client);
-}
-
 void *client_change(struct client *client, int32_t node, struct request_versions kind, const void *request)
 {
     client->has_changed = true;
