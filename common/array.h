@@ -45,4 +45,18 @@ static inline int compare_i32(const void *a, const void *b)
 static inline int compare_strings(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
 static inline int compare_slices(const void *a, const void *b) { return slice_compare(*(const struct slice *)a, *(const struct slice *)b); }
 
+static inline int compare_i64_values(int64_t a, int64_t b) { return (a > b) - (a < b); }
+
+#define COMPARE_VALUES(a, b) _Generic(a, struct slice: slice_compare, const char *: strcmp, default: compare_i64_values)(a, b)
+
+/* These define the comparison `name` for structs of that tag. A field is a signed number, a slice or a string. */
+#define ORDER_BY(name, tag, field) ORDER_BY_TWO(name, tag, field, field)
+#define ORDER_BY_TWO(name, tag, first, second)                                                                                             \
+    static int name(const void *left, const void *right)                                                                                   \
+    {                                                                                                                                      \
+        const struct tag *a = left, *b = right;                                                                                            \
+        int order = COMPARE_VALUES(a->first, b->first);                                                                                    \
+        return order ? order : COMPARE_VALUES(a->second, b->second);                                                                       \
+    }
+
 #endif

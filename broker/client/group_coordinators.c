@@ -1,6 +1,7 @@
 /* Questions to coordinators (group_questions.h). */
 #include "broker/client/client_internal.h"
 #include "broker/client/group_questions.h"
+#include "common/array.h"
 #include "common/assert.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
@@ -9,10 +10,7 @@
 
 /* ---- which groups there are ---------------------------------------------------------------------------------------- */
 
-static int compare_listings(const void *a, const void *b)
-{
-    return slice_compare(((const struct group_listing *)a)->group, ((const struct group_listing *)b)->group);
-}
+ORDER_BY(compare_listings, group_listing, group)
 
 int16_t admin_list_groups(struct client *client, int32_t node, struct list_groups_response **out)
 {
@@ -53,11 +51,7 @@ bool group_list(struct client *client, struct group_listing **listings, size_t *
 
 /* ---- one group ----------------------------------------------------------------------------------------------------- */
 
-static int compare_assigned_topics(const void *left, const void *right)
-{
-    const struct consumer_protocol_assignment_assigned_partitions *a = left, *b = right;
-    return slice_compare(a->topic, b->topic);
-}
+ORDER_BY(compare_assigned_topics, consumer_protocol_assignment_assigned_partitions, topic)
 
 const struct consumer_protocol_assignment *group_convert_assignment(struct arena *arena,
                                                                     const struct consumer_group_describe_response_assignment *from)

@@ -27,12 +27,7 @@ struct group_row *group_rows_add(struct group_rows *rows, struct slice topic, in
     return row;
 }
 
-static int compare_row(const void *a, const void *b)
-{
-    const struct group_row *x = a, *y = b;
-    int topics = slice_compare(x->topic, y->topic);
-    return topics ? topics : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(compare_row, group_row, topic, partition)
 
 /* Keeps the order of rows for the same partition, because the later line of a plan counts. qsort() alone may swap them. */
 static int compare_in_order(const void *a, const void *b)

@@ -10,11 +10,7 @@
 
 #define RACK_WIDTH_DEFAULT       10
 
-static int compare_cluster_endpoints(const void *a, const void *b)
-{
-    const struct describe_cluster_response_brokers *x = a, *y = b;
-    return (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
-}
+ORDER_BY(compare_cluster_endpoints, describe_cluster_response_brokers, broker_id)
 
 static const struct describe_cluster_response *ask_cluster_endpoints(struct tool *tool)
 {

@@ -92,11 +92,7 @@ bool config_edit_apply(struct tool *tool, enum config_resource owner, const char
     return send_config_edit(tool, owner, name, edit, false);
 }
 
-static int compare_described_configs(const void *a, const void *b)
-{
-    const struct describe_configs_response_configs *x = a, *y = b;
-    return slice_compare(x->name, y->name);
-}
+ORDER_BY(compare_described_configs, describe_configs_response_configs, name)
 
 const struct describe_configs_response_results *config_edit_try_read(struct tool *tool, enum config_resource owner, const char *name)
 {

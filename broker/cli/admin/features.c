@@ -175,11 +175,7 @@ static bool describe_node_features(struct tool *tool)
     return true;
 }
 
-static int compare_feature_updates(const void *a, const void *b)
-{
-    const struct update_features_request_feature_updates *x = a, *y = b;
-    return slice_compare(x->feature, y->feature);
-}
+ORDER_BY(compare_feature_updates, update_features_request_feature_updates, feature)
 
 static void print_feature_update(struct tool *tool, const struct update_features_request_feature_updates *of, const char *error)
 {

@@ -22,12 +22,7 @@ struct partition_entry partition_entry_make(struct arena *arena, struct slice to
                                     .log_dirs = {.arena = arena}};
 }
 
-static int compare_partition_entries(const void *a, const void *b)
-{
-    const struct partition_entry *x = a, *y = b;
-    int order = slice_compare(x->topic, y->topic);
-    return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ORDER_BY_TWO(compare_partition_entries, partition_entry, topic, partition)
 
 void partition_entries_sort(struct partition_entries *entries)
 {

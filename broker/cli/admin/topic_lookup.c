@@ -6,23 +6,9 @@
 
 #define WORD_CHARACTERS  "A-Za-z0-9_"
 
-static int compare_metadata_topics(const void *a, const void *b)
-{
-    const struct metadata_response_topics *x = a, *y = b;
-    return slice_compare(x->name, y->name);
-}
-
-static int compare_metadata_partitions(const void *a, const void *b)
-{
-    const struct metadata_response_partitions *x = a, *y = b;
-    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
-}
-
-static int compare_metadata_brokers(const void *a, const void *b)
-{
-    const struct metadata_response_brokers *x = a, *y = b;
-    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
-}
+ORDER_BY(compare_metadata_topics, metadata_response_topics, name)
+ORDER_BY(compare_metadata_partitions, metadata_response_partitions, partition_index)
+ORDER_BY(compare_metadata_brokers, metadata_response_brokers, node_id)
 
 struct metadata_response *topic_lookup_all(struct tool *tool)
 {

@@ -83,10 +83,7 @@ void state_add(struct cluster_state *state, struct state_entry entry)
     section->at[section->count++] = entry;
 }
 
-static int compare_state_entries(const void *a, const void *b)
-{
-    return slice_compare(((const struct state_entry *)a)->key, ((const struct state_entry *)b)->key);
-}
+ORDER_BY(compare_state_entries, state_entry, key)
 
 void state_sort(struct cluster_state *state)
 {

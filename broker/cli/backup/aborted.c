@@ -1,12 +1,10 @@
 #include "broker/cli/backup/aborted.h"
 
+#include "common/array.h"
+
 #include <stdlib.h>
 
-static int compare_first_offsets(const void *left, const void *right)
-{
-    const struct fetch_response_aborted_transactions *a = left, *b = right;
-    return a->first_offset < b->first_offset ? -1 : a->first_offset > b->first_offset;
-}
+ORDER_BY(compare_first_offsets, fetch_response_aborted_transactions, first_offset)
 
 void aborted_filter_init(struct aborted_filter *filter, const struct fetch_response_partitions *answer)
 {

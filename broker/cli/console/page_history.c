@@ -2,6 +2,7 @@
  * shows a user only what that user may describe. */
 #include "broker/cli/console/page_internal.h"
 #include "broker/client/views/group_lag.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "proto/codec.h"
 #include "proto/history.h"
@@ -80,12 +81,7 @@ static bool collect_history(struct page_history *history, enum history_scope sco
     return true;
 }
 
-static int compare_history_series(const void *left, const void *right)
-{
-    const struct api_versions_response_skiff_history *a = left, *b = right;
-    int order = slice_compare(a->topic, b->topic);
-    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
-}
+ORDER_BY_TWO(compare_history_series, api_versions_response_skiff_history, topic, partition)
 
 static void sort_history_series(struct page_history *history)
 {

@@ -1,6 +1,7 @@
 /* A client uses the bootstrap address once, and from then on the addresses that the brokers advertise. This follows it on that way. */
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/admin.h"
+#include "common/array.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
@@ -133,11 +134,7 @@ static bool follow_advertised(struct findings *exam, const struct client_node *n
     return true;
 }
 
-static int compare_examined_nodes(const void *first, const void *second)
-{
-    const struct client_node *a = first, *b = second;
-    return (a->id > b->id) - (a->id < b->id);
-}
+ORDER_BY(compare_examined_nodes, client_node, id)
 
 size_t exam_addresses(struct findings *exam, const char *bootstrap)
 {

@@ -1,6 +1,7 @@
 /* Lowers group offsets to where logs are about to be cut. Other records will get the offsets above, and those groups would skip them. */
 #include "broker/cli/link/link_run_internal.h"
 #include "broker/client/group_questions.h"
+#include "common/array.h"
 
 #include <stdlib.h>
 
@@ -17,8 +18,7 @@ struct lowered_offsets {
 
 static int compare_cut_index(const void *index, const void *cut)
 {
-    int32_t a = *(const int32_t *)index, b = (*(Skiff__LinkPartitionChange *const *)cut)->index;
-    return (a > b) - (a < b);
+    return compare_i32(index, &(*(Skiff__LinkPartitionChange *const *)cut)->index);
 }
 
 static void add_lowered_offsets(const struct group_rewind *r, const struct offset_fetch_response_groups_topics *topic,

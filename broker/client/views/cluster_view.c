@@ -101,12 +101,7 @@ void view_load_quorum(struct cluster_view *view)
 
 /* ---- partitions ------------------------------------------------------------------------------------------------------ */
 
-static int compare_view_partitions(const void *first, const void *second)
-{
-    const struct view_partition *a = first, *b = second;
-    int order = slice_compare(a->topic, b->topic);
-    return order ? order : (a->index > b->index) - (a->index < b->index);
-}
+ORDER_BY_TWO(compare_view_partitions, view_partition, topic, index)
 
 static struct view_partition *find_view_partition(const struct cluster_view *view, struct slice topic, int32_t index)
 {

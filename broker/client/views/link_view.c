@@ -1,13 +1,11 @@
 #include "broker/client/views/link_view.h"
 
+#include "common/array.h"
 #include "common/checked.h"
 
 #include <stdlib.h>
 
-static int compare_linked_views(const void *a, const void *b)
-{
-    return strcmp(((const struct linked_view *)a)->name, ((const struct linked_view *)b)->name);
-}
+ORDER_BY(compare_linked_views, linked_view, name)
 
 const struct linked_view *link_view_find(const struct link_view *view, const char *topic)
 {
