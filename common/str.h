@@ -4,6 +4,18 @@
 
 #include "common/slice.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
+/* In a function like printf(): writes its format and arguments into the array `text`, as far as they fit. */
+#define STR_FORMAT_ARGUMENTS(text, format)                                                                                                 \
+    do {                                                                                                                                   \
+        va_list arguments_;                                                                                                                \
+        va_start(arguments_, format);                                                                                                      \
+        (void)vsnprintf(text, sizeof(text), format, arguments_);                                                                           \
+        va_end(arguments_);                                                                                                                \
+    } while (0)
+
 /* Whole decimal number with optional '-'; false on anything else, overflow included. */
 bool str_parse_i64(struct slice text, int64_t *out);
 /* Removes blanks, tabs, CR, LF and no-break spaces (UTF-8) at both ends. */

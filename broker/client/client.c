@@ -3,9 +3,9 @@
 #include "common/assert.h"
 #include "common/io/io.h"
 #include "common/mem.h"
+#include "common/str.h"
 #include "proto/net/channel.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define TRY_PAUSE_US    100000
@@ -41,10 +41,7 @@ struct client_node *client_find_node(struct client *client, int32_t id)
 void client_complain(struct client *client, const char *format, ...)
 {
     char reason[CLIENT_REASON_BYTES]; /* the old one may be among the arguments */
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(reason, sizeof reason, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(reason, format);
     memcpy(client->core->reason, reason, strlen(reason) + 1);
 }
 

@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/progress.h"
 #include "common/os/terminal.h"
+#include "common/str.h"
 #include "proto/codec.h"
 
 #include <errno.h>
@@ -45,10 +46,7 @@ void tool_put_ids(struct tool *tool, const char *key, struct ids ids)
 void tool_report_failure(const struct tool *tool, const char *format, ...)
 {
     char text[4096];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(text, format);
     if (tool->client) cli_set_error(client_error(tool->client));
     if (tool->error_prefix && !tool->is_json)
         terminal_printf(stdout, "%s%s\n", tool->error_prefix, text);

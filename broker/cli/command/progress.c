@@ -2,6 +2,7 @@
 
 #include "common/charset.h"
 #include "common/mem.h"
+#include "common/str.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -62,10 +63,7 @@ struct progress *progress_begin(const char *format, ...)
 {
     struct progress *progress = mem_alloc(sizeof *progress);
     sigset_t all, before;
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(progress->text, sizeof progress->text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(progress->text, format);
     (void)pthread_mutex_init(&progress->mutex, NULL);
     (void)uv_cond_init(&progress->ended);
     /* The thread inherits the mask: signals must interrupt the command, not the drawing. */

@@ -2,16 +2,11 @@
 #include "broker/cli/console/page_internal.h"
 #include "common/str.h"
 
-#include <stdarg.h>
-
 #define LIST_BYTES_MAX (4L << 20)
 
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(job->error, sizeof job->error, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(job->error, format);
     job->status = status;
     return false;
 }

@@ -3,8 +3,8 @@
 #include "broker/cli/command/table.h"
 #include "common/checked.h"
 #include "common/os/terminal.h"
+#include "common/str.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -21,10 +21,7 @@ bool link_run_fail(const struct link_run *run, const char *what)
 void link_print(const struct link_run *run, const char *format, ...)
 {
     char line[LINE_BYTES_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(line, format);
     if (cli_has(run->command, "--json")) {
         struct json json = {.print = terminal_print_json};
         json_begin_object(&json, NULL);

@@ -12,8 +12,6 @@
 #include "controller/metadata/config_resource.h"
 #include "proto/errors.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <time.h>
 
 #define PAUSE_MIN_US          250000
@@ -47,10 +45,7 @@ struct run {
 static enum round_end end_round(struct run *run, enum round_end end, const char *format, ...) PRINTF_LIKE(3, 4);
 static enum round_end end_round(struct run *run, enum round_end end, const char *format, ...)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(run->reason, sizeof run->reason, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(run->reason, format);
     return end;
 }
 

@@ -4,8 +4,7 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/os/terminal.h"
-
-#include <stdarg.h>
+#include "common/str.h"
 
 #define SECOND_US       INT64_C(1000000)
 #define WARM_UP_US      (3 * SECOND_US)  /* a shorter time says too little about the speed */
@@ -66,10 +65,7 @@ void node_progress_print(struct node_progress *progress, struct arena *arena)
 void node_progress_say(const struct node_progress *progress, const char *event, const char *format, ...)
 {
     char line[LOG_LINE_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(line, format);
     if (!progress->job->is_json) {
         (void)puts(line);
         (void)fflush(stdout);

@@ -3,11 +3,11 @@
 #include "common/array.h"
 #include "common/os/os.h"
 #include "common/os/terminal.h"
+#include "common/str.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,10 +40,7 @@ static void put_audit_finding(enum audit_finding finding, struct audit_place pla
 void audit_report(struct audit *audit, enum audit_finding finding, struct audit_place place, const char *format, ...)
 {
     char text[512];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(text, format);
     audit->findings[finding]++;
     if (isatty(STDOUT_FILENO)) {
         progress_end(audit->progress);

@@ -1,7 +1,7 @@
 #include "broker/cli/offline/dump_internal.h"
+#include "common/str.h"
 
 #include <limits.h>
-#include <stdarg.h>
 
 void dump_begin_row(struct dump *dump, const char *type, const char *mark)
 {
@@ -64,10 +64,7 @@ void dump_text(struct dump *dump, const char *name, const char *text)
 void dump_remark(struct dump *dump, const char *format, ...)
 {
     char text[2 * PATH_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(text, format);
     dump_begin_row(dump, "remark", "");
     if (dump->is_json)
         dump_text(dump, "text", text);

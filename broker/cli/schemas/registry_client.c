@@ -12,7 +12,6 @@
 #include "gen/kmsg.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -45,10 +44,7 @@ struct registry_client {
 
 PRINTF_LIKE(2, 3) static bool fail_registry_request(struct registry_client *registry, const char *format, ...)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(registry->reason, sizeof registry->reason, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(registry->reason, format);
     registry->is_absent = false;
     return false;
 }

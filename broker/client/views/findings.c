@@ -1,9 +1,8 @@
 /* The table of problems, and the list of findings. See problems.h. */
 #include "broker/client/views/problems.h"
+#include "common/str.h"
 
 #include <ctype.h>
-#include <stdarg.h>
-#include <stdio.h>
 
 #define TEXT_BYTES_MAX 2048
 
@@ -18,10 +17,7 @@ struct finding *findings_add(struct findings *findings, enum problem_id id, int3
     struct arena *arena = client_arena(findings->client);
     struct finding *finding = arena_alloc(arena, sizeof *finding);
     char text[TEXT_BYTES_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(text, format);
     *finding = (struct finding){.id = id, .kind = PROBLEM_KINDS[id], .node = node, .text = arena_text(arena, slice_str(text))};
     if (finding->kind.name && !finding->kind.manual) {
         char *heading = arena_text(arena, slice_str(finding->kind.name));
