@@ -130,3 +130,25 @@ void json_put_base64(struct json *json, const char *key, struct slice bytes)
     }
     emit_json(json, SLICE_LITERAL("\""));
 }
+
+void json_put_texts(struct json *json, const char *key, const char *const *texts, size_t count)
+{
+    json_begin_array(json, key);
+    for (size_t i = 0; i < count; i++) json_put_text(json, NULL, slice_str(texts[i]));
+    json_end(json);
+}
+
+void json_put_ids(struct json *json, const char *key, const int32_t *ids, size_t count)
+{
+    json_begin_array(json, key);
+    for (size_t i = 0; i < count; i++) json_put_number(json, NULL, ids[i]);
+    json_end(json);
+}
+
+void json_put_pair(struct json *json, const char *key, struct slice text, const char *other_key, const char *other_text)
+{
+    json_begin_object(json, NULL);
+    json_put_text(json, key, text);
+    json_put_text(json, other_key, slice_str(other_text));
+    json_end(json);
+}

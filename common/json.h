@@ -34,5 +34,10 @@ void json_put_flag(struct json *json, const char *key, bool flag);
 void json_put_real(struct json *json, const char *key, double number);
 /* A null slice becomes null. */
 void json_put_base64(struct json *json, const char *key, struct slice bytes);
+/* These two write a whole array. */
+void json_put_texts(struct json *json, const char *key, const char *const *texts, size_t count);
+void json_put_ids(struct json *json, const char *key, const int32_t *ids, size_t count);
+/* An object that has these two texts as its members. */
+void json_put_pair(struct json *json, const char *key, struct slice text, const char *other_key, const char *other_text);
 
 #endif

@@ -89,11 +89,7 @@ void listing_ids(struct listing *listing, struct ids ids)
 void listing_names(struct listing *listing, const struct names *names)
 {
     const char *key = begin_listed_cell(listing, slice_str(names_join(names, ",")));
-    if (key) {
-        json_begin_array(&listing->tool->json, key);
-        for (size_t i = 0; i < names->count; i++) json_put_text(&listing->tool->json, NULL, slice_str(names->at[i]));
-        json_end(&listing->tool->json);
-    }
+    if (key) json_put_texts(&listing->tool->json, key, names->at, names->count);
     end_listed_cell(listing);
 }
 

@@ -120,9 +120,7 @@ static void put_quorum_members(const struct quorum_report *report, const char *k
         json_put_known(json, "lag", report->leader->log_end_offset - members[i].log_end_offset);
         json_put_known(json, "last_fetch_ms", members[i].last_fetch_timestamp);
         json_put_known(json, "last_caught_up_ms", members[i].last_caught_up_timestamp);
-        json_begin_array(json, "endpoints");
-        for (size_t e = 0; e < endpoints.count; e++) json_put_text(json, NULL, slice_str(endpoints.at[e]));
-        json_end(json);
+        json_put_texts(json, "endpoints", endpoints.at, endpoints.count);
         json_end(json);
     }
     json_end(json);

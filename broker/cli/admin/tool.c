@@ -1,6 +1,7 @@
 #include "broker/cli/admin/tool.h"
 
 #include "broker/cli/command/progress.h"
+#include "common/checked.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
 #include "proto/codec.h"
@@ -22,11 +23,7 @@ void tool_print(const struct tool *tool, const char *format, ...)
 
 void tool_put_result(struct tool *tool, const char *key, const char *name, const char *result)
 {
-    if (!tool->is_json) return;
-    json_begin_object(&tool->json, NULL);
-    json_put_text(&tool->json, key, slice_str(name));
-    json_put_text(&tool->json, "result", slice_str(result));
-    json_end(&tool->json);
+    if (tool->is_json) json_put_pair(&tool->json, key, slice_str(name), "result", result);
 }
 
 void tool_begin_partition(struct tool *tool, struct slice topic, int32_t partition)
@@ -38,9 +35,7 @@ void tool_begin_partition(struct tool *tool, struct slice topic, int32_t partiti
 
 void tool_put_ids(struct tool *tool, const char *key, struct ids ids)
 {
-    json_begin_array(&tool->json, key);
-    for (int32_t i = 0; i < ids.count; i++) json_put_number(&tool->json, NULL, ids.at[i]);
-    json_end(&tool->json);
+    json_put_ids(&tool->json, key, ids.at, (size_t)max_i32(ids.count, 0));
 }
 
 void tool_report_failure(const struct tool *tool, const char *format, ...)

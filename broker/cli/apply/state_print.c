@@ -92,9 +92,7 @@ static void put_state_words(struct state_printer *printer, const char *key, cons
         (void)printf(" [%s]\n", names_join(words, ", "));
         return;
     }
-    json_begin_array(json, key);
-    for (size_t i = 0; i < words->count; i++) json_put_text(json, NULL, slice_str(words->at[i]));
-    json_end(json);
+    json_put_texts(json, key, words->at, words->count);
 }
 
 static void put_state_settings(struct state_printer *printer, const struct state_entry *entry)

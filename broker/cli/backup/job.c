@@ -24,15 +24,10 @@ void job_deinit(struct job *job)
 
 void job_print_done(const struct job *job, const char *message)
 {
-    struct json json = {.print = terminal_print_json};
-    if (!job->options->is_json) {
+    if (job->options->is_json)
+        json_put_pair(&(struct json){.print = terminal_print_json}, "event", SLICE_LITERAL("done"), "message", message);
+    else
         terminal_printf(stdout, "%s\n", message);
-        return;
-    }
-    json_begin_object(&json, NULL);
-    json_put_text(&json, "event", SLICE_LITERAL("done"));
-    json_put_text(&json, "message", slice_str(message));
-    json_end(&json);
 }
 
 bool job_fail(struct job *job, const char *format, ...)

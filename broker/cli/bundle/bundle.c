@@ -212,9 +212,7 @@ static void report_bundle(struct bundle *bundle, const char *path, size_t size)
     json_begin_object(&tool->json, NULL);
     json_put_text(&tool->json, "file", slice_str(path));
     json_put_number(&tool->json, "bytes", (int64_t)size);
-    json_begin_array(&tool->json, "incomplete");
-    for (size_t i = 0; i < bundle->missing.count; i++) json_put_text(&tool->json, NULL, slice_str(bundle->missing.at[i]));
-    json_end(&tool->json);
+    json_put_texts(&tool->json, "incomplete", bundle->missing.at, bundle->missing.count);
     json_end(&tool->json);
 }
 

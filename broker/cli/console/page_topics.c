@@ -52,21 +52,14 @@ void page_topics(struct page_job *job)
     json_end(json);
 }
 
-static void put_page_node_ids(struct json *json, const char *key, struct node_ids nodes)
-{
-    json_begin_array(json, key);
-    for (uint32_t i = 0; i < nodes.count; i++) json_put_number(json, NULL, nodes.ids[i]);
-    json_end(json);
-}
-
 static void put_page_partition(struct json *json, const struct cluster_view *view, const struct view_partition *partition,
                                const struct group_row *row)
 {
     json_begin_object(json, NULL);
     json_put_number(json, "partition", partition->index);
     json_put_known(json, "leader", partition->leader);
-    put_page_node_ids(json, "replicas", partition->replicas);
-    put_page_node_ids(json, "in_sync", partition->isr);
+    json_put_ids(json, "replicas", partition->replicas.ids, partition->replicas.count);
+    json_put_ids(json, "in_sync", partition->isr.ids, partition->isr.count);
     json_put_known(json, "start_offset", row->start);
     json_put_known(json, "end_offset", row->end);
     json_put_known(json, "bytes", view_partition_bytes(view, partition));

@@ -145,11 +145,7 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
 
 static void put_group_result(const char *key, struct slice name, const char *result)
 {
-    struct json json = {.print = terminal_print_json};
-    json_begin_object(&json, NULL);
-    json_put_text(&json, key, name);
-    json_put_text(&json, "result", slice_str(result));
-    json_end(&json);
+    json_put_pair(&(struct json){.print = terminal_print_json}, key, name, "result", result);
 }
 
 int group_command_delete(struct client *client, const struct group_options *options)

@@ -23,11 +23,8 @@ void link_print(const struct link_run *run, const char *format, ...)
     char line[LINE_BYTES_MAX];
     STR_FORMAT_ARGUMENTS(line, format);
     if (cli_has(run->command, "--json")) {
-        struct json json = {.print = terminal_print_json};
-        json_begin_object(&json, NULL);
-        json_put_text(&json, "link", slice_str(run->selection.name));
-        json_put_text(&json, "message", slice_str(line + strspn(line, " ")));
-        json_end(&json);
+        json_put_pair(&(struct json){.print = terminal_print_json}, "link", slice_str(run->selection.name), "message",
+                      line + strspn(line, " "));
         return;
     }
     (void)puts(arena_text(run->arena, table_printable(run->arena, slice_str(line))));

@@ -54,9 +54,7 @@ static void put_cluster_info(struct tool *tool, const struct cluster_view *view,
     json_put_number(json, "under_replicated_partitions", view->under_replicated);
     json_put_number(json, "offline_partitions", view->offline);
     json_put_known(json, "bytes", totals->bytes);
-    json_begin_array(json, "versions");
-    for (size_t i = 0; i < totals->versions.count; i++) json_put_text(json, NULL, slice_str(totals->versions.at[i]));
-    json_end(json);
+    json_put_texts(json, "versions", totals->versions.at, totals->versions.count);
     json_end(json);
 }
 

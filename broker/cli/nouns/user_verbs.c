@@ -201,9 +201,7 @@ static bool run_user_describe(struct tool *tool)
     if (tool->is_json) {
         json_begin_object(&tool->json, NULL);
         json_put_text(&tool->json, "user", slice_str(name));
-        json_begin_array(&tool->json, "mechanisms");
-        for (size_t i = 0; i < mechanisms.count; i++) json_put_text(&tool->json, NULL, slice_str(mechanisms.at[i]));
-        json_end(&tool->json);
+        json_put_texts(&tool->json, "mechanisms", mechanisms.at, mechanisms.count);
     }
     print_user_acls(tool, &acls, !acls.lacks_authorizer);
     tool_print(tool, "\n");

@@ -178,13 +178,6 @@ static void put_link_lag(struct json *json, struct link_lag lag)
     json_put_known(json, "lag_ms", lag.ms);
 }
 
-static void put_link_lines(struct json *json, const char *key, const char *const *lines, size_t count)
-{
-    json_begin_array(json, key);
-    for (size_t i = 0; i < count; i++) json_put_text(json, NULL, slice_str(lines[i]));
-    json_end(json);
-}
-
 void link_view_put_json(const struct link_view *view, struct json *json, struct arena *arena)
 {
     const Skiff__LinkSyncStatus *sync = view->sync ? view->sync : PB_NEW(arena, link_sync_status);
@@ -195,9 +188,9 @@ void link_view_put_json(const struct link_view *view, struct json *json, struct 
     put_link_lag(json, link_lag_of(view->topics, view->topic_count));
     json_put_known(json, "offsets_age_ms", view->sync ? sync->offsets_age_ms : -1);
     json_put_known(json, "source_growth", view->sync ? sync->source_growth : -1);
-    put_link_lines(json, "blockers", blockers.first, min_size(blockers.count, LINK_LINES_MAX));
-    put_link_lines(json, "problems", (const char *const *)sync->problems, sync->n_problems);
-    put_link_lines(json, "notes", (const char *const *)sync->notes, sync->n_notes);
+    json_put_texts(json, "blockers", blockers.first, min_size(blockers.count, LINK_LINES_MAX));
+    json_put_texts(json, "problems", (const char *const *)sync->problems, sync->n_problems);
+    json_put_texts(json, "notes", (const char *const *)sync->notes, sync->n_notes);
     json_begin_array(json, "topics");
     LINKED_EACH (topic, view) {
         json_begin_object(json, NULL);
