@@ -93,13 +93,12 @@ static const char *profile_setting(const struct config_edit *settings, const cha
 
 static bool run_profile_list(struct tool *tool)
 {
-    static const char *const TITLES[] = {"PROFILE", "CURRENT", "BOOTSTRAP-SERVERS"};
     char current[PROFILE_NAME_MAX + 2];
     struct names saved = saved_profiles(tool);
     struct table table;
     bool is_whole = true;
     profile_current(current);
-    table_begin(&table, tool->arena, TITLES, ARRAY_COUNT(TITLES));
+    table_begin(&table, tool->arena, "PROFILE,CURRENT,BOOTSTRAP-SERVERS");
     for (size_t i = 0; i < saved.count; i++) {
         struct config_edit settings = config_edit_begin(tool);
         bool is_current = strcmp(saved.at[i], current) == 0;

@@ -25,7 +25,6 @@ static bool is_connection_wanted(const struct tool *tool, const struct api_versi
 }
 
 static struct slice null_if_empty(struct slice text) { return text.n ? text : SLICE_NULL; }
-static struct slice dash_if_empty(struct slice text) { return text.n ? text : SLICE_LITERAL("-"); }
 
 static void put_connection(struct json *json, int32_t node, const struct api_versions_response_skiff_connections *connection)
 {
@@ -53,8 +52,8 @@ static void add_connection_row(struct table *table, int32_t node, const struct a
     table_put(table, slice_str(connection->is_encrypted ? "yes" : "no"));
     table_put(table, connection->authentication.n ? connection->authentication : SLICE_LITERAL("none"));
     table_put(table, slice_str(units_duration_text(table->arena, connection->age_ms / 1000 * 1000)));
-    table_put(table, dash_if_empty(connection->software));
-    table_put(table, dash_if_empty(connection->client_id));
+    table_put(table, table_or_dash(connection->software));
+    table_put(table, table_or_dash(connection->client_id));
 }
 
 /* Returns false if the list of this node is missing or incomplete. */
@@ -82,7 +81,6 @@ static bool report_connections_of(struct tool *tool, int32_t node, struct connec
 
 static bool list_connections(struct tool *tool)
 {
-    static const char *const TITLES[] = {"NODE", "LISTENER", "ADDRESS", "PRINCIPAL", "TLS", "LOGIN", "AGE", "SOFTWARE", "CLIENT-ID"};
     const int64_t *only = tool->user;
     struct connection_report report = {0};
     bool is_complete = true;
@@ -91,7 +89,7 @@ static bool list_connections(struct tool *tool)
     if (*only >= 0 && !ids_contain(nodes, (int32_t)*only))
         return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "node %lld is no broker that serves; these are %s", (long long)*only,
                             ids_text(tool->arena, nodes));
-    table_begin(&report.table, tool->arena, TITLES, ARRAY_COUNT(TITLES));
+    table_begin(&report.table, tool->arena, "NODE,LISTENER,ADDRESS,PRINCIPAL,TLS,LOGIN,AGE,SOFTWARE,CLIENT-ID");
     for (int32_t i = 0; i < nodes.count; i++)
         if (*only < 0 || *only == nodes.at[i]) is_complete &= report_connections_of(tool, nodes.at[i], &report);
     if (report.count && !tool->is_json) table_print(&report.table);

@@ -138,10 +138,9 @@ static void print_features_json(const struct feature_survey *survey, bool is_rai
 
 static void print_features(const struct feature_survey *survey)
 {
-    static const char *const titles[] = {"FEATURE", "LEVEL", "NEWEST", "NODES-TOO-OLD"};
     struct slice silent = list_nodes_in_the_way(survey, NULL);
     struct table table;
-    table_begin(&table, client_arena(survey->view.client), titles, ARRAY_COUNT(titles));
+    table_begin(&table, client_arena(survey->view.client), "FEATURE,LEVEL,NEWEST,NODES-TOO-OLD");
     for (size_t i = 0; i < survey->row_count; i++) {
         struct slice too_old = list_nodes_in_the_way(survey, &survey->rows[i]);
         table_put(&table, survey->rows[i].name);

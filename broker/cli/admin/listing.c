@@ -23,7 +23,7 @@ void listing_begin(struct listing *listing, struct tool *tool, const char *colum
         listing->is_in_table[i] = !colon || colon[1];
         if (listing->is_in_table[i]) names_add(&titles, colon ? colon + 1 : title_of_key(tool->arena, column));
     }
-    table_begin(&listing->table, tool->arena, titles.at, titles.count);
+    table_begin(&listing->table, tool->arena, names_join(&titles, ","));
 }
 
 /* Returns the cell's key in JSON, or NULL after it has put the text into the table. */
@@ -32,7 +32,7 @@ static const char *begin_listed_cell(struct listing *listing, struct slice shown
     size_t column = listing->cell_count++ % listing->keys.count;
     if (listing->tool->is_json && column == 0) json_begin_object(&listing->tool->json, NULL);
     if (listing->tool->is_json) return listing->keys.at[column];
-    if (listing->is_in_table[column]) table_put(&listing->table, shown.n ? shown : SLICE_LITERAL("-"));
+    if (listing->is_in_table[column]) table_put(&listing->table, table_or_dash(shown));
     return NULL;
 }
 

@@ -130,10 +130,9 @@ static void print_quorum_json(const struct quorum *quorum)
 
 static void print_quorum_table(const struct quorum *quorum)
 {
-    static const char *const titles[] = {"ID", "ROLE", "ADDRESS", "DIRECTORY", "LAG", "SILENT-MS"};
     struct table table;
     int32_t voters = quorum->log->current_voters_count;
-    table_begin(&table, client_arena(quorum->client), titles, ARRAY_COUNT(titles));
+    table_begin(&table, client_arena(quorum->client), "ID,ROLE,ADDRESS,DIRECTORY,LAG,SILENT-MS");
     for (int32_t i = 0; i < voters + quorum->log->observers_count; i++) {
         struct quorum_row row = make_quorum_row(quorum, i);
         table_put_number(&table, row.id);

@@ -108,14 +108,13 @@ static void put_deleted_topic(struct tool *tool, const struct delete_topics_resp
 
 static void print_deleted_topics(struct client *client, const struct delete_topics_response *list)
 {
-    static const char *const titles[] = {"TOPIC", "ID", "PARTITIONS", "RECORDS", "DELETED", "KEPT-UNTIL"};
     struct arena *arena = client_arena(client);
     struct table table;
     if (list->skiff_topics_count == 0) {
         (void)printf("No deleted topic is kept.\n");
         return;
     }
-    table_begin(&table, arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, arena, "TOPIC,ID,PARTITIONS,RECORDS,DELETED,KEPT-UNTIL");
     for (int32_t i = 0; i < list->skiff_topics_count; i++) {
         const struct delete_topics_response_skiff_topics *topic = &list->skiff_topics[i];
         table_put(&table, topic->name);

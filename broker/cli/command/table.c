@@ -4,16 +4,17 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
+#include "common/str.h"
 
 #include <stdio.h>
 
 #define FIRST_CAPACITY 64
 
-void table_begin(struct table *table, struct arena *arena, const char *const *titles, size_t columns)
+void table_begin(struct table *table, struct arena *arena, const char *titles)
 {
-    ASSERT(columns > 0 && columns <= TABLE_COLUMNS_MAX);
-    *table = (struct table){.arena = arena, .columns = columns};
-    for (size_t i = 0; i < columns; i++) table_put(table, slice_str(titles[i]));
+    *table = (struct table){.arena = arena};
+    for (struct slice rest = slice_str(titles), title; str_split(&rest, ',', &title); table->columns++) table_put(table, title);
+    ASSERT(table->columns <= TABLE_COLUMNS_MAX);
 }
 
 struct slice table_printable(struct arena *arena, struct slice text)

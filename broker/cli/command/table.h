@@ -12,10 +12,12 @@ struct table {
     struct slice *cells; /* the first row has the titles */
 };
 
-void table_begin(struct table *table, struct arena *arena, const char *const *titles, size_t columns);
+/* `titles` is "ID,STATE". */
+void table_begin(struct table *table, struct arena *arena, const char *titles);
 /* Replaces characters that could control the terminal, because clients choose the names. */
 struct slice table_printable(struct arena *arena, struct slice text);
 void table_put(struct table *table, struct slice text);
+static inline struct slice table_or_dash(struct slice text) { return text.n ? text : SLICE_LITERAL("-"); }
 /* -1 means unknown and becomes "-". */
 void table_put_number(struct table *table, int64_t number);
 /* A size for people, such as "1.5 GiB"; "-" if it is negative. */

@@ -90,9 +90,8 @@ static int read_fault_verb(const struct cli_command *command, Skiff__FaultReques
 
 static void print_fault_rules(struct arena *arena, const struct fault_result *result)
 {
-    static const char *const titles[] = {"ID", "HITS", "RULE"};
     struct table table;
-    table_begin(&table, arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, arena, "ID,HITS,RULE");
     for (size_t i = 0; i < result->rule_count; i++) {
         struct writer text = {0};
         struct json json = json_members(&text);

@@ -86,17 +86,14 @@ static struct slice capitalized(struct arena *arena, struct slice text)
 
 int group_command_list(struct client *client, const struct group_options *options)
 {
-    const char *titles[3] = {"GROUP"};
     struct arena *arena = client_arena(client);
     struct group_listing *listings = NULL;
     struct table table;
-    size_t count = 0, columns = 1;
+    size_t count = 0;
     bool has_type = options->has[GROUP_OPTION_TYPE], has_state = options->has[GROUP_OPTION_STATE];
     int status = !list_consumers(client, options, &listings, &count);
-    if (has_type) titles[columns++] = "TYPE";
-    if (has_state) titles[columns++] = "STATE";
-    bool is_bare = columns == 1 && options->style != GROUP_STYLE_JSON;
-    table_begin(&table, arena, titles, columns);
+    bool is_bare = !has_type && !has_state && options->style != GROUP_STYLE_JSON;
+    table_begin(&table, arena, TEXT_OF(arena, "GROUP%s%s", has_type ? ",TYPE" : "", has_state ? ",STATE" : ""));
     for (size_t i = 0; i < count; i++) {
         if (!is_groups_among(listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
         if (!is_groups_among(listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
@@ -193,11 +190,10 @@ static int put_rows(struct table *table, const struct group_rows *rows)
 
 int group_command_delete_offsets(struct client *client, const struct group_options *options)
 {
-    static const char *const titles[] = {"TOPIC", "PARTITION", "STATUS"};
     struct group_rows rows = {.arena = client_arena(client)};
     struct table table;
     int status = 0;
-    table_begin(&table, client_arena(client), titles, 3);
+    table_begin(&table, client_arena(client), "TOPIC,PARTITION,STATUS");
     for (size_t i = 0; i < options->topic_count; i++) {
         const struct group_scope *scope = &options->topics[i];
         int16_t error = group_add_scope(client, scope, &rows);

@@ -10,8 +10,6 @@
 
 #define UNKNOWN SLICE_LITERAL("-")
 
-static struct slice or_dash(struct slice text) { return text.n > 0 ? text : UNKNOWN; }
-
 /* ---- offsets ------------------------------------------------------------------------------------------------------- */
 
 static int64_t lag_of(const struct group_row *row)
@@ -23,8 +21,8 @@ static int64_t lag_of(const struct group_row *row)
 static void put_owner(struct table *table, const struct describe_groups_response_members *owner)
 {
     table_put(table, owner ? owner->member_id : UNKNOWN);
-    table_put(table, owner ? or_dash(owner->client_host) : UNKNOWN);
-    table_put(table, owner ? or_dash(owner->client_id) : UNKNOWN);
+    table_put(table, owner ? table_or_dash(owner->client_host) : UNKNOWN);
+    table_put(table, owner ? table_or_dash(owner->client_id) : UNKNOWN);
 }
 
 static struct slice seconds_of(struct arena *arena, int64_t ms)
@@ -34,28 +32,15 @@ static struct slice seconds_of(struct arena *arena, int64_t ms)
 
 static void print_offsets(const struct group_report *report, bool is_verbose)
 {
-    static const char *const plain[] = {"GROUP", "TOPIC",       "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET",
-                                        "LAG",   "CONSUMER-ID", "HOST",      "CLIENT-ID"};
-    static const char *const verbose[] = {"GROUP", "TOPIC",       "PARTITION",   "CURRENT-OFFSET", "LOG-END-OFFSET",
-                                          "LAG",   "LAG-SECONDS", "CONSUMER-ID", "HOST",           "CLIENT-ID"};
     /* The lag in time comes last, so that scripts find Kafka's columns in their places. */
     bool is_json = report->style == GROUP_STYLE_JSON, is_wide = is_verbose && report->style != GROUP_STYLE_SKIFF;
-    const char *const wide[] = {"GROUP",
-                                "TOPIC",
-                                "PARTITION",
-                                "LEADER-EPOCH",
-                                "CURRENT-OFFSET",
-                                "LOG-END-OFFSET",
-                                "LAG",
-                                "CONSUMER-ID",
-                                "HOST",
-                                "CLIENT-ID",
-                                is_json ? "LAG-MS" : "LAG-SECONDS"};
     struct table table;
-    if (is_wide)
-        table_begin(&table, report->arena, wide, ARRAY_COUNT(wide));
-    else
-        table_begin(&table, report->arena, is_verbose ? verbose : plain, is_verbose ? 10 : 9);
+    table_begin(&table, report->arena,
+                ARENA_TEXT(report->arena, "GROUP,TOPIC,PARTITION,%sCURRENT-OFFSET,LOG-END-OFFSET,LAG,%sCONSUMER-ID,HOST,CLIENT-ID%s",
+                           is_wide ? "LEADER-EPOCH," : "", is_verbose && !is_wide ? "LAG-SECONDS," : "",
+                           !is_wide  ? ""
+                           : is_json ? ",LAG-MS"
+                                     : ",LAG-SECONDS"));
     for (size_t i = 0; i < report->rows.count; i++) {
         const struct group_row *row = &report->rows.at[i];
         table_put(&table, report->group->group_id);
@@ -87,7 +72,7 @@ struct slice group_report_assignment(struct arena *arena, const struct consumer_
                                 p ? "" : ":", of->partitions[p]);
         }
     }
-    return or_dash(text);
+    return table_or_dash(text);
 }
 
 static int64_t partition_count(const struct consumer_protocol_assignment *assignment)
@@ -118,23 +103,20 @@ static struct slice epoch_text(const struct group_report *report, int32_t epoch)
 /* A classic group has no epochs and no target. Kafka shows them as unknown, too. */
 static void print_members(const struct group_report *report, bool is_verbose)
 {
-    static const char *const with_instance[] = {"GROUP",        "CONSUMER-ID",       "GROUP-INSTANCE-ID", "HOST",
-                                                "CLIENT-ID",    "#PARTITIONS",       "CURRENT-EPOCH",     "CURRENT-ASSIGNMENT",
-                                                "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED"};
-    static const char *const without[] = {"GROUP",         "CONSUMER-ID",        "HOST",         "CLIENT-ID",         "#PARTITIONS",
-                                          "CURRENT-EPOCH", "CURRENT-ASSIGNMENT", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "UPGRADED"};
     const struct consumer_group_describe_response_groups *consumer = report->consumer;
     bool has_instance = has_instances(report), is_migrating = is_group_migrating(consumer);
     struct table table;
-    table_begin(&table, report->arena, has_instance ? with_instance : without,
-                (has_instance ? 6 : 5) + (is_verbose ? 4u + is_migrating : 0u));
+    table_begin(&table, report->arena,
+                ARENA_TEXT(report->arena, "GROUP,CONSUMER-ID,%sHOST,CLIENT-ID,#PARTITIONS%s%s", has_instance ? "GROUP-INSTANCE-ID," : "",
+                           is_verbose ? ",CURRENT-EPOCH,CURRENT-ASSIGNMENT,TARGET-EPOCH,TARGET-ASSIGNMENT" : "",
+                           is_verbose && is_migrating ? ",UPGRADED" : ""));
     for (size_t i = 0; i < report->member_count; i++) {
         const struct describe_groups_response_members *member = report->members[i].member;
         table_put(&table, report->group->group_id);
         table_put(&table, member->member_id);
-        if (has_instance) table_put(&table, or_dash(member->group_instance_id));
-        table_put(&table, or_dash(member->client_host));
-        table_put(&table, or_dash(member->client_id));
+        if (has_instance) table_put(&table, table_or_dash(member->group_instance_id));
+        table_put(&table, table_or_dash(member->client_host));
+        table_put(&table, table_or_dash(member->client_id));
         table_put(&table, arena_printf(report->arena, "%lld", (long long)partition_count(report->members[i].assignment)));
         if (!is_verbose) continue;
         table_put(&table, consumer ? epoch_text(report, consumer->members[i].member_epoch) : UNKNOWN);
@@ -183,8 +165,8 @@ static void print_summary(const struct group_report *report)
 {
     const struct describe_groups_response_groups *group = report->group;
     terminal_printf(stdout, "%.*s: %.*s, %zu members, protocol %.*s (%.*s), coordinator %d\n\n", SLICE_ARG(group->group_id),
-                    SLICE_ARG(group->group_state), report->member_count, SLICE_ARG(or_dash(group->protocol_data)),
-                    SLICE_ARG(or_dash(group->protocol_type)), report->coordinator->id);
+                    SLICE_ARG(group->group_state), report->member_count, SLICE_ARG(table_or_dash(group->protocol_data)),
+                    SLICE_ARG(table_or_dash(group->protocol_type)), report->coordinator->id);
 }
 
 void group_report_print_offsets(const struct group_report *report, bool is_verbose)
@@ -209,18 +191,17 @@ void group_report_print_members(const struct group_report *report, bool is_verbo
 
 void group_report_print_state(const struct group_report *report, bool is_verbose)
 {
-    static const char *const titles[] = {"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "#MEMBERS"};
-    static const char *const with_epochs[] = {
-        "GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"};
     bool is_kafkas = report->style == GROUP_STYLE_KAFKA, has_epochs = (is_kafkas || report->consumer) && is_verbose;
     const struct describe_groups_response_groups *group = report->group;
     const struct client_node *node = report->coordinator;
     struct table table;
     remark(group);
-    table_begin(&table, report->arena, has_epochs ? with_epochs : titles, has_epochs ? 7 : 5);
+    table_begin(&table, report->arena,
+                ARENA_TEXT(report->arena, "GROUP,COORDINATOR (ID),ASSIGNMENT-STRATEGY,STATE,%s#MEMBERS",
+                           has_epochs ? "GROUP-EPOCH,TARGET-ASSIGNMENT-EPOCH," : ""));
     table_put(&table, group->group_id);
     table_put(&table, arena_printf(report->arena, is_kafkas ? "%s:%u  (%d)" : "%s:%u (%d)", node->host, node->port, node->id));
-    table_put(&table, or_dash(group->protocol_data));
+    table_put(&table, table_or_dash(group->protocol_data));
     table_put(&table, group->group_state);
     if (has_epochs) {
         table_put(&table, report->consumer ? epoch_text(report, report->consumer->group_epoch) : UNKNOWN);

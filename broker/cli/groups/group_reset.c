@@ -340,7 +340,6 @@ static void show(struct reset *reset, struct table *table)
 
 int group_command_reset(struct client *client, const struct group_options *options)
 {
-    static const char *const titles[] = {"GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"};
     struct arena *arena = client_arena(client);
     struct reset reset = {.client = client, .options = options};
     struct slice *groups = NULL;
@@ -348,7 +347,7 @@ int group_command_reset(struct client *client, const struct group_options *optio
     size_t count = 0;
     if (options->reset == GROUP_OPTION_FROM_FILE && !read_plan(&reset)) return 1;
     int status = !group_command_groups(client, options, &groups, &count);
-    table_begin(&table, arena, titles, 4);
+    table_begin(&table, arena, "GROUP,TOPIC,PARTITION,NEW-OFFSET");
     for (size_t i = 0; i < count; i++) {
         reset.group = groups[i];
         reset.is_excused = false;

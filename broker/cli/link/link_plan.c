@@ -87,10 +87,9 @@ static void put_planned_topic(const struct metadata_response_topics *source, int
 
 static void print_planned_topics(struct link_plan *plan)
 {
-    static const char *const titles[] = {"TOPIC", "PARTITIONS", "OFFSETS", "REMARK"};
     bool is_json = cli_has(plan->run->command, "--json");
     struct table table;
-    table_begin(&table, plan->run->arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, plan->run->arena, "TOPIC,PARTITIONS,OFFSETS,REMARK");
     for (size_t t = 0; t < plan->count; t++) {
         const struct metadata_response_topics *source = source_topic(&plan->run->source.view, slice_str(plan->starts[t].name));
         int64_t offsets = 0;

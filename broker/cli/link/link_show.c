@@ -26,11 +26,10 @@ static void print_link_json(const struct link_run *run, int64_t left_s)
 
 bool link_list(struct link_run *run)
 {
-    static const char *const titles[] = {"LINK", "SOURCE", "TOPICS", "STATE", "LAG", "SECONDS"};
     const Skiff__LinkAnswer *all = link_cluster_query(&run->own, ANY_BROKER, 0, PB_NEW(run->arena, link_query));
     struct table table;
     if (!all) return link_run_fail(run, "the links are unknown");
-    table_begin(&table, run->arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, run->arena, "LINK,SOURCE,TOPICS,STATE,LAG,SECONDS");
     for (size_t i = 0; i < all->n_links; i++) {
         run->selection.name = all->links[i]->name;
         if (!link_run_load(run)) return false;
@@ -46,9 +45,8 @@ bool link_list(struct link_run *run)
 
 static void print_link_topics(const struct link_run *run)
 {
-    static const char *const titles[] = {"TOPIC", "PARTITIONS", "STATE", "LAG", "SECONDS"};
     struct table table;
-    table_begin(&table, run->arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, run->arena, "TOPIC,PARTITIONS,STATE,LAG,SECONDS");
     LINKED_EACH (topic, &run->view) {
         table_put(&table, slice_str(topic->name));
         table_put_number(&table, topic->count);

@@ -12,8 +12,6 @@ static const char *listed_roles(const struct view_node *node)
     return node->is_broker ? "broker" : "-";
 }
 
-static struct slice text_or_dash(struct slice text) { return text.n ? text : SLICE_LITERAL("-"); }
-
 static void put_node_row(struct table *table, const struct cluster_view *view, const struct view_node *node)
 {
     table_put_number(table, node->id);
@@ -21,8 +19,8 @@ static void put_node_row(struct table *table, const struct cluster_view *view, c
     table_put(table, slice_str(view_node_state(node)));
     table_put(table, slice_str(node->id == view->active_controller ? "leader" : node->is_voter ? "voter" : "-"));
     table_put(table, node->host.n ? arena_printf(table->arena, "%.*s:%d", SLICE_ARG(node->host), node->port) : SLICE_LITERAL("-"));
-    table_put(table, text_or_dash(node->rack));
-    table_put(table, text_or_dash(node->version));
+    table_put(table, table_or_dash(node->rack));
+    table_put(table, table_or_dash(node->version));
     table_put_number(table, node->replicas);
     table_put_number(table, node->leaders);
     table_put(table, table_bytes(table->arena, node->bytes));
@@ -30,9 +28,8 @@ static void put_node_row(struct table *table, const struct cluster_view *view, c
 
 void node_list_print(const struct cluster_view *view)
 {
-    static const char *const TITLES[] = {"ID", "ROLES", "STATE", "QUORUM", "ADDRESS", "RACK", "VERSION", "REPLICAS", "LEADERS", "SIZE"};
     struct table table;
-    table_begin(&table, client_arena(view->client), TITLES, ARRAY_COUNT(TITLES));
+    table_begin(&table, client_arena(view->client), "ID,ROLES,STATE,QUORUM,ADDRESS,RACK,VERSION,REPLICAS,LEADERS,SIZE");
     for (size_t i = 0; i < view->node_count; i++) put_node_row(&table, view, &view->nodes[i]);
     table_print(&table);
     (void)printf("\nPartitions: %zu, under-replicated: %lld, offline: %lld.\n", view->partition_count, (long long)view->under_replicated,

@@ -112,12 +112,11 @@ static void put_damaged_partition(struct table *table, const struct config *conf
 
 void recover_report_partitions(const struct image *image, const struct config *config, struct node_ids lost)
 {
-    static const char *const titles[] = {"PARTITION", "REPLICAS", "OFFSETS HERE", "OFFSETS LOST"};
     struct arena arena;
     struct table table;
     int64_t whole = 0, too_few = 0;
     arena_init(&arena, SIZE_MAX);
-    table_begin(&table, &arena, titles, ARRAY_COUNT(titles));
+    table_begin(&table, &arena, "PARTITION,REPLICAS,OFFSETS HERE,OFFSETS LOST");
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
         if (topic_allows_unclean(image, topic, config))
             (void)printf("%s gets unclean.leader.election.enable=false: undo that when all survivors run.\n", topic->name);

@@ -125,8 +125,7 @@ static void put_schema_version(struct tool *tool, const json_t *version, bool ha
 
 static void begin_schema_table(struct tool *tool, struct table *table)
 {
-    static const char *const TITLES[] = {"SUBJECT", "VERSION", "ID", "TYPE", "REFERENCES"};
-    table_begin(table, tool->arena, TITLES, ARRAY_COUNT(TITLES));
+    table_begin(table, tool->arena, "SUBJECT,VERSION,ID,TYPE,REFERENCES");
 }
 
 static void add_schema_row(struct tool *tool, struct table *table, const json_t *version)
