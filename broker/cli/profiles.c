@@ -1,5 +1,6 @@
 /* `skiff profile`: the verbs that keep the files of command/profile.h. */
 #include "broker/cli/admin/config_edit.h"
+#include "broker/cli/admin/listing.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
@@ -95,26 +96,20 @@ static bool run_profile_list(struct tool *tool)
 {
     char current[PROFILE_NAME_MAX + 2];
     struct names saved = saved_profiles(tool);
-    struct table table;
+    struct listing listing;
     bool is_whole = true;
     profile_current(current);
-    table_begin(&table, tool->arena, "PROFILE,CURRENT,BOOTSTRAP-SERVERS");
+    listing_begin(&listing, tool, "profile,current:,:CURRENT,bootstrap_servers");
     for (size_t i = 0; i < saved.count; i++) {
         struct config_edit settings = config_edit_begin(tool);
         bool is_current = strcmp(saved.at[i], current) == 0;
         is_whole &= add_settings_of_file(tool, profile_file(tool, saved.at[i], PROFILE_SUFFIX), &settings);
-        const char *servers = profile_setting(&settings, ADDRESS_KEY);
-        table_put(&table, slice_str(saved.at[i]));
-        table_put(&table, slice_str(is_current ? "*" : "-"));
-        table_put(&table, slice_str(servers ? servers : "-"));
-        if (!tool->is_json) continue;
-        json_begin_object(&tool->json, NULL);
-        json_put_text(&tool->json, "profile", slice_str(saved.at[i]));
-        json_put_flag(&tool->json, "current", is_current);
-        json_put_text(&tool->json, "bootstrap_servers", slice_str(servers));
-        json_end(&tool->json);
+        listing_text(&listing, slice_str(saved.at[i]));
+        listing_flag(&listing, is_current);
+        listing_text(&listing, slice_str(is_current ? "*" : NULL));
+        listing_text(&listing, slice_str(profile_setting(&settings, ADDRESS_KEY)));
     }
-    if (!tool->is_json) table_print(&table);
+    if (!tool->is_json) table_print(&listing.table); /* also without a row */
     return is_whole;
 }
 

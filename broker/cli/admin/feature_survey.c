@@ -1,6 +1,7 @@
 /* The command asks every node what it supports, to find the newest levels and to name the nodes that lack them. Whether a level may be
  * raised is decided by the active controller alone. */
 #include "broker/cli/admin/feature_survey.h"
+#include "broker/cli/admin/listing.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
@@ -92,15 +93,12 @@ static bool is_node_in_the_way(const struct feature_survey *survey, size_t node,
     return true;
 }
 
-/* Their ids, as in "1,4"; empty if there are none. */
-static struct slice list_nodes_in_the_way(const struct feature_survey *survey, const struct feature_row *row)
+static struct ids list_nodes_in_the_way(const struct feature_survey *survey, const struct feature_row *row)
 {
-    struct slice list = SLICE_LITERAL("");
+    struct ids ids = {arena_calloc(client_arena(survey->view.client), survey->view.node_count, sizeof *ids.at), 0};
     for (size_t n = 0; n < survey->view.node_count; n++)
-        if (is_node_in_the_way(survey, n, row))
-            list =
-                arena_printf(client_arena(survey->view.client), "%.*s%s%d", SLICE_ARG(list), list.n ? "," : "", survey->view.nodes[n].id);
-    return list;
+        if (is_node_in_the_way(survey, n, row)) ids.at[ids.count++] = survey->view.nodes[n].id;
+    return ids;
 }
 
 /* A feature that an operator has switched off stays off. */
@@ -108,49 +106,29 @@ static bool is_to_raise(const struct feature_row *row) { return (row->level > 0 
 
 /* ---- describe ------------------------------------------------------------------------------------------------------ */
 
-static void put_nodes_in_the_way(struct json *json, const char *key, const struct feature_survey *survey, const struct feature_row *row)
+static void print_features(struct tool *tool, const struct feature_survey *survey, bool is_raised)
 {
-    json_begin_array(json, key);
-    for (size_t n = 0; n < survey->view.node_count; n++)
-        if (is_node_in_the_way(survey, n, row)) json_put_number(json, NULL, survey->view.nodes[n].id);
-    json_end(json);
-}
-
-static void print_features_json(const struct feature_survey *survey, bool is_raised)
-{
-    struct json json = {.print = terminal_print_json};
-    json_begin_object(&json, NULL);
-    json_begin_array(&json, "features");
-    for (size_t i = 0; i < survey->row_count; i++) {
-        const struct feature_row *row = &survey->rows[i];
-        json_begin_object(&json, NULL);
-        json_put_text(&json, "name", row->name);
-        json_put_number(&json, "level", is_raised && is_to_raise(row) ? row->newest : row->level);
-        json_put_number(&json, "newest", row->newest);
-        put_nodes_in_the_way(&json, "too_old", survey, row);
-        json_end(&json);
+    struct ids silent = list_nodes_in_the_way(survey, NULL);
+    struct listing listing;
+    if (tool->is_json) {
+        json_begin_object(&tool->json, NULL);
+        json_begin_array(&tool->json, "features");
     }
-    json_end(&json);
-    put_nodes_in_the_way(&json, "silent", survey, NULL);
-    json_put_flag(&json, "changed", is_raised);
-    json_end(&json);
-}
-
-static void print_features(const struct feature_survey *survey)
-{
-    struct slice silent = list_nodes_in_the_way(survey, NULL);
-    struct table table;
-    table_begin(&table, client_arena(survey->view.client), "FEATURE,LEVEL,NEWEST,NODES-TOO-OLD");
-    for (size_t i = 0; i < survey->row_count; i++) {
-        struct slice too_old = list_nodes_in_the_way(survey, &survey->rows[i]);
-        table_put(&table, survey->rows[i].name);
-        table_put_number(&table, survey->rows[i].level);
-        table_put_number(&table, survey->rows[i].newest);
-        table_put(&table, too_old.n ? too_old : SLICE_LITERAL("-"));
+    listing_begin(&listing, tool, "name:FEATURE,level,newest,too_old:NODES-TOO-OLD");
+    for (const struct feature_row *row = survey->rows; row < survey->rows + survey->row_count; row++) {
+        listing_text(&listing, row->name);
+        listing_number(&listing, is_raised && is_to_raise(row) ? row->newest : row->level);
+        listing_number(&listing, row->newest);
+        listing_ids(&listing, list_nodes_in_the_way(survey, row));
     }
-    table_print(&table);
-    if (silent.n) (void)printf("Nodes that have not answered: %.*s\n", SLICE_ARG(silent));
-    if (survey->view.active_controller == VIEW_UNKNOWN) (void)printf("No controller is active, so only brokers were asked.\n");
+    if (!tool->is_json) table_print(&listing.table); /* also without a row */
+    if (silent.count) tool_print(tool, "Nodes that have not answered: %s\n", ids_text(tool->arena, silent));
+    if (survey->view.active_controller == VIEW_UNKNOWN) tool_print(tool, "No controller is active, so only brokers were asked.\n");
+    if (!tool->is_json) return;
+    json_end(&tool->json);
+    tool_put_ids(tool, "silent", silent);
+    json_put_flag(&tool->json, "changed", is_raised);
+    json_end(&tool->json);
 }
 
 /* ---- upgrade ------------------------------------------------------------------------------------------------------- */
@@ -186,8 +164,9 @@ static void await_new_levels(const struct feature_survey *survey)
             answer = ask_features(client, &survey->view.nodes[n]);
 }
 
-static int upgrade_features(const struct cli_command *command, const struct feature_survey *survey, bool is_dry_run, bool is_json)
+static int upgrade_features(struct tool *tool, const struct feature_survey *survey, bool is_dry_run)
 {
+    const struct cli_command *command = &tool->command;
     struct client *client = survey->view.client;
     int32_t count = 0;
     struct slice too_old = SLICE_LITERAL("");
@@ -198,7 +177,7 @@ static int upgrade_features(const struct cli_command *command, const struct feat
         if (!is_to_raise(row)) continue;
         updates[count++] = (struct update_features_request_feature_updates){
             .feature = row->name, .max_version_level = row->newest, .upgrade_type = UPGRADE_TYPE};
-        if (too_old.n == 0) too_old = list_nodes_in_the_way(survey, row);
+        if (too_old.n == 0) too_old = slice_str(ids_text(tool->arena, list_nodes_in_the_way(survey, row)));
     }
     bool has_work = count > 0;
     if (has_work && !is_dry_run && command->arguments &&
@@ -207,8 +186,8 @@ static int upgrade_features(const struct cli_command *command, const struct feat
     if (has_work && !send_feature_update(survey, updates, count, is_dry_run, too_old))
         return cli_failed(command, too_old.n ? "%s\nUpgrade these nodes first: %.*s" : "%s%.*s", client_reason(client), SLICE_ARG(too_old));
     if (has_work && !is_dry_run) await_new_levels(survey);
-    if (is_json) {
-        print_features_json(survey, has_work && !is_dry_run);
+    if (tool->is_json) {
+        print_features(tool, survey, has_work && !is_dry_run);
         return CLI_OK;
     }
     if (has_work) cli_note(command, "there is no way back: releases that lack these levels can then no longer run this cluster");
@@ -230,10 +209,7 @@ bool feature_survey_run(struct tool *tool)
     bool is_surveyed = survey_features(&survey, tool->client);
     progress_end(progress);
     if (!is_surveyed) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
-    if (tool_has(tool, "upgrade")) return upgrade_features(&tool->command, &survey, tool_has(tool, "--dry-run"), tool->is_json) == CLI_OK;
-    if (tool->is_json)
-        print_features_json(&survey, false);
-    else
-        print_features(&survey);
+    if (tool_has(tool, "upgrade")) return upgrade_features(tool, &survey, tool_has(tool, "--dry-run")) == CLI_OK;
+    print_features(tool, &survey, false);
     return true;
 }

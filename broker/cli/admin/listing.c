@@ -26,12 +26,12 @@ void listing_begin(struct listing *listing, struct tool *tool, const char *colum
     table_begin(&listing->table, tool->arena, names_join(&titles, ","));
 }
 
-/* Returns the cell's key in JSON, or NULL after it has put the text into the table. */
+/* Returns the cell's key in JSON. NULL: it has none, or the text has gone into the table. */
 static const char *begin_listed_cell(struct listing *listing, struct slice shown)
 {
     size_t column = listing->cell_count++ % listing->keys.count;
     if (listing->tool->is_json && column == 0) json_begin_object(&listing->tool->json, NULL);
-    if (listing->tool->is_json) return listing->keys.at[column];
+    if (listing->tool->is_json) return *listing->keys.at[column] ? listing->keys.at[column] : NULL;
     if (listing->is_in_table[column]) table_put(&listing->table, table_or_dash(shown));
     return NULL;
 }

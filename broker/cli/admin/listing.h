@@ -14,7 +14,8 @@ struct listing {
 };
 
 /* `columns` is "topic,partition_count:PARTITIONS,internal:". Each has its key in JSON, and after a colon its title if that is not the key
- * in capitals. A column with an empty title is only in JSON. If a JSON array is open, the rows become its items. */
+ * in capitals. A column with an empty title is only in JSON, and one with an empty key only in the table. If a JSON array is open, the
+ * rows become its items. */
 void listing_begin(struct listing *listing, struct tool *tool, const char *columns);
 /* A null text and a negative number are unknown: "-" in the table, null in JSON. */
 void listing_text(struct listing *listing, struct slice text);

@@ -17,13 +17,6 @@ struct quorum_report {
     const struct describe_quorum_response_replica_state *leader, *slowest; /* of the voters */
 };
 
-static const char *directory_text(struct arena *arena, struct uuid id)
-{
-    char *text = arena_alloc(arena, UUID_TEXT_SIZE);
-    uuid_text(id, text);
-    return text;
-}
-
 static void add_endpoint_text(struct names *to, struct slice name, struct slice host, uint16_t port)
 {
     NAMES_ADD(to, host.n && memchr(host.p, ':', host.n) ? "%.*s://[%.*s]:%u" : "%.*s://%.*s:%u", SLICE_ARG(name), SLICE_ARG(host), port);
@@ -50,7 +43,7 @@ static void print_quorum_members(const struct quorum_report *report, const char 
         struct names endpoints = endpoints_of_member(report, members[i].replica_id);
         (void)printf("%s{\"id\": %d", i ? ", " : "", members[i].replica_id);
         if (!uuid_is_zero(members[i].replica_directory_id))
-            (void)printf(", \"directoryId\": \"%s\"", directory_text(endpoints.arena, members[i].replica_directory_id));
+            (void)printf(", \"directoryId\": \"%s\"", id_text_of(endpoints.arena, members[i].replica_directory_id));
         if (endpoints.count) (void)printf(", \"endpoints\": [\"%s\"]", names_join(&endpoints, "\", \""));
         (void)printf("}");
     }
@@ -83,7 +76,7 @@ static void add_replication_row(const struct quorum_report *report, const struct
                                 const char *role, struct names *cells)
 {
     NAMES_ADD(cells, "%d", member->replica_id);
-    names_add(cells, directory_text(cells->arena, member->replica_directory_id));
+    names_add(cells, id_text_of(cells->arena, member->replica_directory_id));
     NAMES_ADD(cells, "%lld", (long long)member->log_end_offset);
     NAMES_ADD(cells, "%lld", (long long)(report->leader->log_end_offset - member->log_end_offset));
     names_add(cells, member_time_text(report->tool, member->last_fetch_timestamp));
@@ -115,7 +108,7 @@ static void put_quorum_members(const struct quorum_report *report, const char *k
         struct names endpoints = endpoints_of_member(report, members[i].replica_id);
         json_begin_object(json, NULL);
         json_put_number(json, "id", members[i].replica_id);
-        json_put_text(json, "directory_id", slice_str(directory_text(endpoints.arena, members[i].replica_directory_id)));
+        json_put_text(json, "directory_id", slice_str(id_text_of(endpoints.arena, members[i].replica_directory_id)));
         json_put_known(json, "log_end_offset", members[i].log_end_offset);
         json_put_known(json, "lag", report->leader->log_end_offset - members[i].log_end_offset);
         json_put_known(json, "last_fetch_ms", members[i].last_fetch_timestamp);
@@ -219,7 +212,7 @@ static bool add_quorum_controller(struct tool *tool, bool is_dry_run)
     if (!is_dry_run && !tool_accept(tool, admin_add_voter(tool->client, CLIENT_ANY_NODE, id, directory, listeners, (int32_t)names.count)))
         return false;
     tool_print(tool, "%s controller %d with directory id %s and endpoints: %s\n", is_dry_run ? "DRY RUN of adding" : "Added", id,
-               directory_text(tool->arena, directory), names_join(&endpoints, ", "));
+               id_text_of(tool->arena, directory), names_join(&endpoints, ", "));
     tool_put_result(tool, "controller", TEXT_OF(tool->arena, "%d", id), is_dry_run ? "dry-run" : "added");
     return true;
 }

@@ -97,3 +97,10 @@ const char *ids_text(struct arena *arena, struct ids ids)
     for (int32_t i = 0; i < ids.count; i++) NAMES_ADD(&names, "%d", ids.at[i]);
     return names_join(&names, ",");
 }
+
+const char *id_text_of(struct arena *arena, struct uuid id)
+{
+    char *text = arena_alloc(arena, UUID_TEXT_SIZE);
+    uuid_text(id, text);
+    return text;
+}

@@ -4,6 +4,7 @@
 
 #include "common/arena.h"
 #include "common/attr.h"
+#include "common/uuid.h"
 
 #define TEXT_OF(arena, ...)         ((const char *)arena_printf((arena), __VA_ARGS__).p)
 #define TEXT_OF_SLICE(arena, slice) TEXT_OF((arena), "%.*s", SLICE_ARG(slice))
@@ -40,5 +41,7 @@ bool ids_repeat(struct ids ids);
 void ids_sort(struct ids ids);
 /* "2,0,1" */
 const char *ids_text(struct arena *arena, struct ids ids);
+/* The id of a topic or a directory. */
+const char *id_text_of(struct arena *arena, struct uuid id);
 
 #endif

@@ -1,18 +1,10 @@
 /* `skiff quorum`: shows the voters, adds and removes them, with Kafka's own requests (docs/operate/scaling.md). */
-#include "broker/cli/admin/names.h"
-#include "broker/cli/command/bootstrap.h"
+#include "broker/cli/admin/listing.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
-#include "broker/cli/command/options.h"
-#include "broker/cli/command/table.h"
-#include "broker/client/client.h"
-#include "broker/client/views/cluster_view.h"
-#include "common/array.h"
+#include "broker/client/admin.h"
 #include "common/checked.h"
 #include "common/mutant.h"
-#include "common/os/terminal.h"
-#include "gen/kmsg.h"
-#include "proto/errors.h"
 
 #define QUESTION_TIMEOUT_MS 15000
 
@@ -70,14 +62,8 @@ static const struct describe_quorum_response_listeners *find_quorum_listener(con
 
 /* ---- status ---------------------------------------------------------------------------------------------------------- */
 
-struct quorum_row {
-    int32_t id;
-    struct slice role, address, directory;
-    int64_t lag, silent_ms; /* -1: it has not answered this leader */
-};
-
 /* The voters come first. */
-static struct quorum_row make_quorum_row(const struct quorum *quorum, int32_t place)
+static void list_quorum_member(struct listing *listing, const struct quorum *quorum, int32_t place)
 {
     const struct describe_quorum_response_partitions *log = quorum->log;
     bool is_voter = place < log->current_voters_count;
@@ -86,65 +72,38 @@ static struct quorum_row make_quorum_row(const struct quorum *quorum, int32_t pl
     const struct describe_quorum_response_replica_state *leader = find_quorum_voter(quorum, log->leader_id);
     const struct describe_quorum_response_listeners *listener = find_quorum_listener(quorum, member->replica_id);
     struct arena *arena = client_arena(quorum->client);
-    char directory[UUID_TEXT_SIZE];
-    uuid_text(member->replica_directory_id, directory);
     bool was_heard = leader && member->last_fetch_timestamp >= 0;
-    return (struct quorum_row){
-        .id = member->replica_id,
-        .role = slice_str(member == leader ? "leader"
-                          : is_voter       ? "voter"
-                          : listener       ? "learner"
-                                           : "broker"),
-        .address = listener ? arena_printf(arena, "%.*s:%u", SLICE_ARG(listener->host), listener->port) : SLICE_NULL,
-        .directory = arena_printf(arena, "%s", directory),
-        .lag = was_heard ? leader->log_end_offset - member->log_end_offset : -1,
-        .silent_ms = was_heard ? max_i64(leader->last_fetch_timestamp - member->last_fetch_timestamp, 0) : -1,
-    };
+    listing_number(listing, member->replica_id);
+    listing_text(listing, slice_str(member == leader ? "leader" : is_voter ? "voter" : listener ? "learner" : "broker"));
+    listing_text(listing, listener ? arena_printf(arena, "%.*s:%u", SLICE_ARG(listener->host), listener->port) : SLICE_NULL);
+    listing_text(listing, slice_str(id_text_of(arena, member->replica_directory_id)));
+    listing_number(listing, was_heard ? leader->log_end_offset - member->log_end_offset : -1);
+    listing_number(listing, was_heard ? max_i64(leader->last_fetch_timestamp - member->last_fetch_timestamp, 0) : -1);
 }
 
-static void print_quorum_json(const struct quorum *quorum)
+static void begin_quorum_object(struct json *json, const struct describe_quorum_response_partitions *log)
 {
-    struct json json = {.print = terminal_print_json};
-    json_begin_object(&json, NULL);
-    json_put_number(&json, "leader", quorum->log->leader_id);
-    json_put_number(&json, "term", quorum->log->leader_epoch);
-    json_put_number(&json, "committed", quorum->log->high_watermark - 1);
-    json_begin_array(&json, "voters");
-    for (int32_t i = 0; i < quorum->log->current_voters_count; i++) json_put_number(&json, NULL, quorum->log->current_voters[i].replica_id);
-    json_end(&json);
-    json_begin_array(&json, "nodes");
-    for (int32_t i = 0; i < quorum->log->current_voters_count + quorum->log->observers_count; i++) {
-        struct quorum_row row = make_quorum_row(quorum, i);
-        json_begin_object(&json, NULL);
-        json_put_number(&json, "id", row.id);
-        json_put_text(&json, "role", row.role);
-        json_put_text(&json, "address", row.address);
-        json_put_text(&json, "directory_id", row.directory);
-        json_put_known(&json, "lag", row.lag);
-        json_put_known(&json, "silent_ms", row.silent_ms);
-        json_end(&json);
-    }
-    json_end(&json);
-    json_end(&json);
+    json_begin_object(json, NULL);
+    json_put_number(json, "leader", log->leader_id);
+    json_put_number(json, "term", log->leader_epoch);
+    json_put_number(json, "committed", log->high_watermark - 1);
+    json_begin_array(json, "voters");
+    for (int32_t i = 0; i < log->current_voters_count; i++) json_put_number(json, NULL, log->current_voters[i].replica_id);
+    json_end(json);
+    json_begin_array(json, "nodes");
 }
 
-static void print_quorum_table(const struct quorum *quorum)
+static void print_quorum(struct tool *tool, const struct quorum *quorum)
 {
-    struct table table;
+    struct listing listing;
     int32_t voters = quorum->log->current_voters_count;
-    table_begin(&table, client_arena(quorum->client), "ID,ROLE,ADDRESS,DIRECTORY,LAG,SILENT-MS");
-    for (int32_t i = 0; i < voters + quorum->log->observers_count; i++) {
-        struct quorum_row row = make_quorum_row(quorum, i);
-        table_put_number(&table, row.id);
-        table_put(&table, row.role);
-        table_put(&table, slice_is_null(row.address) ? SLICE_LITERAL("-") : row.address);
-        table_put(&table, row.directory);
-        table_put_number(&table, row.lag);
-        table_put_number(&table, row.silent_ms);
-    }
-    table_print(&table);
-    (void)printf("The quorum needs %d of %d voters.%s\n", voters / 2 + 1, voters,
-                 voters == 2 ? " Each of them can stop the cluster: add a third." : "");
+    if (tool->is_json) begin_quorum_object(&tool->json, quorum->log);
+    listing_begin(&listing, tool, "id,role,address,directory_id:DIRECTORY,lag,silent_ms");
+    for (int32_t i = 0; i < voters + quorum->log->observers_count; i++) list_quorum_member(&listing, quorum, i);
+    listing_end(&listing, NULL);
+    while (tool->json.depth) json_end(&tool->json);
+    tool_print(tool, "The quorum needs %d of %d voters.%s\n", voters / 2 + 1, voters,
+               voters == 2 ? " Each of them can stop the cluster: add a third." : "");
 }
 
 /* ---- add and remove -------------------------------------------------------------------------------------------------- */
@@ -203,36 +162,40 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
     return false;
 }
 
+static bool change_and_print_quorum(struct tool *tool, struct quorum *quorum, struct ids nodes)
+{
+    const struct cli_command *command = &tool->command;
+    bool is_add = cli_has(command, "add");
+    if (cli_has(command, "remove") &&
+        !confirm_on_terminal(command, quorum->client, "take the vote from node %s", ids_text(tool->arena, nodes)))
+        return false;
+    for (int32_t i = 0; i < nodes.count; i++)
+        if (!set_vote(quorum, nodes.at[i], is_add))
+            return TOOL_FAIL(tool, "cannot %s node %d: %s", is_add ? "add" : "remove", nodes.at[i], client_reason(quorum->client));
+    if (!load_quorum(quorum)) return !cli_refused(command, client_refusal(quorum->client));
+    print_quorum(tool, quorum);
+    return true;
+}
+
+static bool run_quorum_verb(struct tool *tool)
+{
+    int32_t ids[CLI_WORDS_MAX] = {0};
+    struct refusal why;
+    if (!bootstrap_resolve(&tool->command, tool->bootstrap.config_path, &tool->bootstrap.servers)) return false;
+    for (size_t i = 0; i < tool->command.word_count; i++)
+        if (!tool_parse_node_id(tool, i, &ids[i])) return false;
+    struct quorum quorum = {.client = client_create(tool->bootstrap.servers, QUESTION_TIMEOUT_MS, &why)};
+    if (!quorum.client) return !cli_refused(&tool->command, why);
+    bool is_done = change_and_print_quorum(tool, &quorum, (struct ids){ids, (int32_t)tool->command.word_count});
+    client_destroy(quorum.client);
+    return is_done;
+}
+
 int command_quorum(int argc, char **argv)
 {
-    const char *bootstrap = NULL;
-    struct refusal why;
-    bool is_json = false;
-    const char *client_config = NULL;
-    const struct cli_option options[] = {CLI_OPTION_BOOTSTRAP(&bootstrap), CLI_OPTION_CLIENT_CONFIG(&client_config),
-                                         CLI_OPTION_JSON(&is_json), CLI_OPTION_YES_FOR("remove")};
-    struct cli_command command = CLI_COMMAND_OF_VERB(QUORUM_VERBS, argv[0], options);
-    command.is_lenient = true;
-    int32_t ids[CLI_WORDS_MAX] = {0};
-    int status = CLI_OK;
-    if (!cli_parse(&command, argc, argv, &status)) return status;
-    if (!bootstrap_resolve(&command, client_config, &bootstrap)) return CLI_FAILED;
-    bool is_add = cli_has(&command, "add");
-    for (size_t i = 0; i < command.word_count; i++)
-        if (!cli_parse_node_id(&command, command.words[i], &ids[i])) return CLI_MISUSED;
-    struct quorum quorum = {.client = client_create(bootstrap, QUESTION_TIMEOUT_MS, &why)};
-    if (!quorum.client) return cli_refused(&command, why);
-    if (cli_has(&command, "remove") &&
-        !confirm_on_terminal(&command, quorum.client, "take the vote from node %s",
-                             ids_text(client_arena(quorum.client), (struct ids){ids, (int32_t)command.word_count})))
-        status = CLI_FAILED;
-    for (size_t i = 0; status == CLI_OK && i < command.word_count; i++)
-        if (!set_vote(&quorum, ids[i], is_add))
-            status = cli_failed(&command, "cannot %s node %d: %s", is_add ? "add" : "remove", ids[i], client_reason(quorum.client));
-    if (status == CLI_OK && load_quorum(&quorum))
-        (is_json ? print_quorum_json : print_quorum_table)(&quorum);
-    else if (status == CLI_OK)
-        status = cli_refused(&command, client_refusal(quorum.client));
-    client_destroy(quorum.client);
-    return status;
+    struct tool tool = {0};
+    const struct cli_option options[] = {VERB_OPTIONS(tool), CLI_OPTION_YES_FOR("remove")};
+    tool.command = CLI_COMMAND_OF_VERB(QUORUM_VERBS, argv[0], options);
+    tool.command.is_lenient = true;
+    return tool_run(&tool, argc, argv, run_quorum_verb);
 }

@@ -104,6 +104,13 @@ bool tool_needs_one_of(struct tool *tool, const char *options)
            TOOL_MISUSED(tool, "give %s%s", strchr(options, ' ') ? "exactly one of " : "", options);
 }
 
+bool tool_parse_node_id(struct tool *tool, size_t word, int32_t *id)
+{
+    if (cli_parse_node_id(&tool->command, tool->command.words[word], id)) return true;
+    tool->failure_status = CLI_MISUSED;
+    return false;
+}
+
 int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *tool))
 {
     struct arena arena;

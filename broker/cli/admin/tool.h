@@ -47,6 +47,8 @@ static inline const char *tool_value(const struct tool *tool, const char *option
 /* Whether exactly one of "--list --describe" is given. */
 NODISCARD bool tool_needs_one_of(struct tool *tool, const char *options);
 
+/* Reads the command's word of that index. */
+NODISCARD bool tool_parse_node_id(struct tool *tool, size_t word, int32_t *id);
 NODISCARD bool tool_connect(struct tool *tool);
 /* The sorted ids of the nodes that serve. The tool must be connected. */
 struct ids tool_node_ids(struct tool *tool);

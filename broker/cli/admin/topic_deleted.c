@@ -2,6 +2,7 @@
  * request that is repeated cannot hit another one. */
 #include "broker/cli/admin/topic_deleted.h"
 
+#include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/admin/undelete_groups.h"
 #include "broker/cli/command/cli.h"
@@ -12,6 +13,7 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
+#include "proto/codec_build.h"
 #include "proto/errors.h"
 
 #include <stdio.h>
@@ -75,56 +77,29 @@ void topic_warn_of_final_deletions(struct tool *tool, const struct names *names)
 
 /* ---- the list ---- */
 
-static struct slice deleted_id_text(struct arena *arena, struct uuid id)
-{
-    char text[UUID_TEXT_SIZE];
-    uuid_text(id, text);
-    return arena_copy(arena, slice_str(text));
-}
-
 static struct slice deleted_state_text(struct arena *arena, const struct delete_topics_response_skiff_topics *topic)
 {
     if (topic->incomplete_partitions > 0) return arena_printf(arena, "incomplete in %d", topic->incomplete_partitions);
     return topic->offline_partitions > 0 ? arena_printf(arena, "offline in %d", topic->offline_partitions) : SLICE_LITERAL("complete");
 }
 
-static int64_t kept_until_ms(struct client *client, const struct delete_topics_response_skiff_topics *topic)
+static bool list_deleted_topics(struct tool *tool, const struct delete_topics_response *list)
 {
-    return saturating_add_i64(env_wall_ms(client_env(client)), topic->left_ms);
-}
-
-static void put_deleted_topic(struct tool *tool, const struct delete_topics_response_skiff_topics *topic)
-{
-    json_begin_object(&tool->json, NULL);
-    json_put_text(&tool->json, "topic", topic->name);
-    json_put_text(&tool->json, "id", deleted_id_text(tool->arena, topic->topic_id));
-    json_put_number(&tool->json, "partitions", topic->partitions);
-    json_put_number(&tool->json, "incomplete_partitions", topic->incomplete_partitions);
-    json_put_number(&tool->json, "offline_partitions", topic->offline_partitions);
-    json_put_number(&tool->json, "deleted_ms", topic->deleted_ms);
-    json_put_number(&tool->json, "kept_until_ms", kept_until_ms(tool->client, topic));
-    json_end(&tool->json);
-}
-
-static void print_deleted_topics(struct client *client, const struct delete_topics_response *list)
-{
-    struct arena *arena = client_arena(client);
-    struct table table;
-    if (list->skiff_topics_count == 0) {
-        (void)printf("No deleted topic is kept.\n");
-        return;
+    struct listing listing;
+    listing_begin(&listing, tool,
+                  "topic,id,partitions,incomplete_partitions:,offline_partitions:,:RECORDS,deleted_ms:DELETED,kept_until_ms:KEPT-UNTIL");
+    CODEC_EACH (topic, list, skiff_topics) {
+        listing_text(&listing, topic->name);
+        listing_text(&listing, slice_str(id_text_of(tool->arena, topic->topic_id)));
+        listing_number(&listing, topic->partitions);
+        listing_number(&listing, topic->incomplete_partitions);
+        listing_number(&listing, topic->offline_partitions);
+        listing_text(&listing, deleted_state_text(tool->arena, topic));
+        listing_time(&listing, topic->deleted_ms);
+        listing_time(&listing, saturating_add_i64(env_wall_ms(client_env(tool->client)), topic->left_ms));
     }
-    table_begin(&table, arena, "TOPIC,ID,PARTITIONS,RECORDS,DELETED,KEPT-UNTIL");
-    for (int32_t i = 0; i < list->skiff_topics_count; i++) {
-        const struct delete_topics_response_skiff_topics *topic = &list->skiff_topics[i];
-        table_put(&table, topic->name);
-        table_put(&table, deleted_id_text(arena, topic->topic_id));
-        table_put_number(&table, topic->partitions);
-        table_put(&table, deleted_state_text(arena, topic));
-        table_put(&table, slice_str(units_time_text(arena, topic->deleted_ms)));
-        table_put(&table, slice_str(units_time_text(arena, kept_until_ms(client, topic))));
-    }
-    table_print(&table);
+    listing_end(&listing, "No deleted topic is kept.");
+    return true;
 }
 
 /* ---- changes ---- */
@@ -200,10 +175,7 @@ static bool run_deleted_verb(struct tool *tool)
     if (!tool_connect(tool)) return false;
     const struct delete_topics_response *list = deleted_topics_ask(tool->client, DELETED_LIST, UUID_ZERO);
     if (!list) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
-    if (!tool_has(tool, "deleted")) return change_deleted(tool, list, id);
-    if (!tool->is_json) print_deleted_topics(tool->client, list);
-    for (int32_t i = 0; tool->is_json && i < list->skiff_topics_count; i++) put_deleted_topic(tool, &list->skiff_topics[i]);
-    return true;
+    return tool_has(tool, "deleted") ? list_deleted_topics(tool, list) : change_deleted(tool, list, id);
 }
 
 int verb_topic_deleted(int argc, char **argv)

@@ -131,11 +131,10 @@ bool topic_describe(struct tool *tool, const struct metadata_response_topics *to
 {
     struct topic_description of = {.tool = tool, .topic = topic, .moves = moves, .overrides = config_edit_begin(tool)};
     bool wants_overrides = tool_has(tool, "--topics-with-overrides");
-    char id[UUID_TEXT_SIZE];
     if (!load_topic_overrides(&of) || (!wants_overrides && !load_shown_partitions(&of, page_size))) return false;
     if (wants_overrides ? of.overrides.keys.count == 0 : of.partition_count == 0) return true;
     int32_t factor = topic->partitions_count ? settled_replica_count(&of, 0, topic->partitions[0].replica_nodes_count) : 0;
-    uuid_text(topic->topic_id, id);
+    const char *id = id_text_of(tool->arena, topic->topic_id);
     if (tool->is_json)
         put_described_topic(&of, id, factor);
     else

@@ -13,13 +13,6 @@
 #define HTTP_OK          200
 #define HTTP_UNAVAILABLE 503
 
-static bool take_node_word(struct tool *tool, int32_t *id)
-{
-    if (cli_parse_node_id(&tool->command, tool->command.words[0], id)) return true;
-    tool->failure_status = CLI_MISUSED;
-    return false;
-}
-
 /* ---- disks ---- */
 
 static void list_log_dir(struct listing *listing, int32_t node, const struct describe_log_dirs_response_results *dir)
@@ -46,7 +39,7 @@ static bool run_node_disks(struct tool *tool)
     struct listing listing;
     int32_t only = -1;
     bool is_whole = true;
-    if ((tool->command.word_count && !take_node_word(tool, &only)) || !noun_view_load(tool, &view)) return false;
+    if ((tool->command.word_count && !tool_parse_node_id(tool, 0, &only)) || !noun_view_load(tool, &view)) return false;
     if (view.is_denied) return TOOL_FAIL_AS(tool, KAFKA_CLUSTER_AUTHORIZATION_FAILED, VIEW_DENIED_TEXT);
     if (only >= 0 && !view_node(&view, only)) return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "the cluster has no broker %d", only);
     listing_begin(&listing, tool, "node,dir,state,replicas,arriving,bytes:SIZE,free_bytes:FREE,total_bytes:TOTAL");
@@ -91,7 +84,7 @@ static const char *choose_node_url(struct tool *tool)
 {
     const char *given = tool_value(tool, "--http");
     int32_t id = 0;
-    if (!take_node_word(tool, &id)) return NULL;
+    if (!tool_parse_node_id(tool, 0, &id)) return NULL;
     if (!given) return find_node_url(tool, id);
     if (!client_config_use(&tool->command, tool->bootstrap.config_path)) return NULL;
     return strstr(given, "://") ? given : TEXT_OF(tool->arena, "http://%s", given);

@@ -191,11 +191,7 @@ static bool run_group_config(struct tool *tool)
 static bool run_node_config(struct tool *tool)
 {
     int32_t id = 0;
-    if (!cli_parse_node_id(&tool->command, tool->command.words[0], &id)) {
-        tool->failure_status = CLI_MISUSED;
-        return false;
-    }
-    if (!tool_connect(tool)) return false;
+    if (!tool_parse_node_id(tool, 0, &id) || !tool_connect(tool)) return false;
     if (!client_find_node(tool->client, id))
         return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "no broker %d is running; these are: %s", id,
                             ids_text(tool->arena, tool_node_ids(tool)));
