@@ -11,6 +11,14 @@
     ((parent)->field = pb_grow(arena, (parent)->field, (size_t)(parent)->field##_count, sizeof(struct name)),                              \
      CODEC_INIT(name, &(parent)->field[(parent)->field##_count]), &(parent)->field[(parent)->field##_count++])
 
+/* Adds a partition to the last topic of a request, or to a new topic if that one's member `key` has another name. `kind` is the name of the
+ * request's struct. */
+#define CODEC_ADD_PARTITION(arena, request, kind, key, topic)                                                                              \
+    ((request)->topics_count > 0 && slice_equal((request)->topics[(request)->topics_count - 1].key, topic)                                 \
+         ? (void)0                                                                                                                         \
+         : (void)(CODEC_ADD(arena, request, topics, kind##_topics)->key = (topic)),                                                        \
+     CODEC_ADD(arena, &(request)->topics[(request)->topics_count - 1], partitions, kind##_partitions))
+
 /* Iterates over a list, which may be null. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `item` is declared */
 #define CODEC_EACH(item, parent, field)                                                                                                    \

@@ -235,23 +235,16 @@ int16_t admin_commit_offsets(struct client *client, int32_t node, struct slice g
 
 int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows)
 {
-    struct arena *arena = client_arena(client);
+    struct offset_commit_request request = {0};
     struct offset_commit_response *committed;
-    int32_t count = 0;
-    struct offset_commit_request_topics *topics = CODEC_NEW(arena, offset_commit_request_topics, group_rows_topic_count(rows));
-    for (size_t i = 0, end = 0; i < rows->count; i = end) {
-        end = group_rows_topic_end(rows, i);
-        struct offset_commit_request_topics *topic = &topics[count++];
-        topic->name = rows->at[i].topic;
-        topic->partitions = CODEC_NEW(arena, offset_commit_request_partitions, end - i);
-        for (size_t k = i; k < end; k++) {
-            struct offset_commit_request_partitions *partition = &topic->partitions[topic->partitions_count++];
-            partition->partition_index = rows->at[k].partition;
-            partition->committed_offset = rows->at[k].target;
-            partition->committed_metadata = SLICE_LITERAL("");
-        }
+    for (size_t i = 0; i < rows->count; i++) {
+        struct offset_commit_request_partitions *partition =
+            CODEC_ADD_PARTITION(client_arena(client), &request, offset_commit_request, name, rows->at[i].topic);
+        partition->partition_index = rows->at[i].partition;
+        partition->committed_offset = rows->at[i].target;
+        partition->committed_metadata = SLICE_LITERAL("");
     }
-    int16_t error = admin_commit_offsets(client, CLIENT_COORDINATOR, group, topics, count, &committed);
+    int16_t error = admin_commit_offsets(client, CLIENT_COORDINATOR, group, request.topics, request.topics_count, &committed);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         for (int32_t p = 0; p < committed->topics[t].partitions_count; p++) {
             struct group_row *row = group_rows_find(rows, committed->topics[t].name, committed->topics[t].partitions[p].partition_index);
@@ -280,18 +273,10 @@ int16_t group_delete_described(struct client *client, struct slice group)
 
 int16_t group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
-    struct arena *arena = client_arena(client);
-    struct offset_delete_request request;
-    codec_set_defaults(KMSG_OFFSET_DELETE_REQUEST, &request);
-    request.group_id = group;
-    request.topics = CODEC_NEW(arena, offset_delete_request_topics, group_rows_topic_count(rows));
-    for (size_t i = 0, end = 0; i < rows->count; i = end) {
-        end = group_rows_topic_end(rows, i);
-        struct offset_delete_request_topics *topic = &request.topics[request.topics_count++];
-        topic->name = rows->at[i].topic;
-        topic->partitions = CODEC_NEW(arena, offset_delete_request_partitions, end - i);
-        for (size_t k = i; k < end; k++) topic->partitions[topic->partitions_count++].partition_index = rows->at[k].partition;
-    }
+    struct offset_delete_request request = {.group_id = group};
+    for (size_t i = 0; i < rows->count; i++)
+        CODEC_ADD_PARTITION(client_arena(client), &request, offset_delete_request, name, rows->at[i].topic)->partition_index =
+            rows->at[i].partition;
     const struct offset_delete_response *deleted = client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_OFFSETS, &request);
     for (int32_t t = 0; deleted && t < deleted->topics_count; t++)
         for (int32_t p = 0; p < deleted->topics[t].partitions_count; p++) {

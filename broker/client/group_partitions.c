@@ -18,7 +18,7 @@ int16_t group_add_scope(struct client *client, const struct group_scope *scope, 
 int16_t group_find_leaders(struct client *client, struct group_rows *rows)
 {
     int32_t count = 0;
-    struct slice *names = arena_calloc(client_arena(client), group_rows_topic_count(rows), sizeof *names);
+    struct slice *names = arena_calloc(client_arena(client), rows->count, sizeof *names);
     struct metadata_response *response;
     for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i)) names[count++] = rows->at[i].topic;
     for (size_t i = 0; i < rows->count; i++) rows->at[i].leader = LEADER_ABSENT;
@@ -40,20 +40,6 @@ bool group_reroute(struct client *client, struct group_rows *rows, int16_t error
 
 /* ---- offsets ------------------------------------------------------------------------------------------------------- */
 
-/* The partitions of one topic that this leader still has to answer. */
-static struct list_offsets_request_topics list_questions(struct arena *arena, const struct group_row *rows, size_t count, int32_t leader,
-                                                         int64_t timestamp)
-{
-    struct list_offsets_request_topics topic = {.name = rows->topic};
-    for (size_t i = 0; i < count; i++) {
-        if (rows[i].leader != leader || !rows[i].error) continue;
-        struct list_offsets_request_partitions *partition = CODEC_ADD(arena, &topic, partitions, list_offsets_request_partitions);
-        partition->partition_index = rows[i].partition;
-        partition->timestamp = timestamp;
-    }
-    return topic;
-}
-
 static void take_answers(struct group_rows *rows, const struct list_offsets_response *response)
 {
     for (int32_t t = 0; t < response->topics_count; t++)
@@ -66,18 +52,19 @@ static void take_answers(struct group_rows *rows, const struct list_offsets_resp
         }
 }
 
+/* Asks about the partitions that this leader still has to answer. */
 static void ask_leader(struct client *client, struct group_rows *rows, int32_t leader, int64_t timestamp)
 {
-    struct list_offsets_request_topics *topics = arena_calloc(client_arena(client), group_rows_topic_count(rows), sizeof *topics);
+    struct list_offsets_request request = {0};
     struct list_offsets_response *response;
-    int32_t count = 0;
-    for (size_t i = 0, end = 0; i < rows->count; i = end) {
-        end = group_rows_topic_end(rows, i);
-        topics[count] = list_questions(client_arena(client), &rows->at[i], end - i, leader, timestamp);
-        count += topics[count].partitions_count > 0;
-    }
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->at[i].leader == leader && rows->at[i].error)
+            *CODEC_ADD_PARTITION(client_arena(client), &request, list_offsets_request, name, rows->at[i].topic) =
+                (struct list_offsets_request_partitions){
+                    .partition_index = rows->at[i].partition, .current_leader_epoch = -1, .timestamp = timestamp};
     enum admin_reader reader = rows->is_read_committed ? ADMIN_READ_COMMITTED : ADMIN_READ_UNCOMMITTED;
-    if (count > 0 && admin_list_offsets(client, leader, topics, count, reader, &response) == KAFKA_NONE) take_answers(rows, response);
+    if (request.topics_count && !admin_list_offsets(client, leader, request.topics, request.topics_count, reader, &response))
+        take_answers(rows, response);
 }
 
 int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp)

@@ -74,10 +74,3 @@ size_t group_rows_topic_end(const struct group_rows *rows, size_t from)
     while (end < rows->count && slice_equal(rows->at[end].topic, rows->at[from].topic)) end++;
     return end;
 }
-
-size_t group_rows_topic_count(const struct group_rows *rows)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i)) count++;
-    return count;
-}

@@ -44,6 +44,5 @@ void group_rows_sort(struct group_rows *rows);
 struct group_row *group_rows_find(const struct group_rows *rows, struct slice topic, int32_t partition);
 /* For sorted rows: the index of the first row behind those of the topic of row `from`. */
 size_t group_rows_topic_end(const struct group_rows *rows, size_t from);
-size_t group_rows_topic_count(const struct group_rows *rows);
 
 #endif

@@ -2,6 +2,7 @@
 #include "broker/client/client_internal.h"
 #include "broker/client/group_questions.h"
 #include "proto/codec.h"
+#include "proto/codec_build.h"
 #include "proto/errors.h"
 
 const struct consumer_group_describe_response_groups *group_convert_shares(struct arena *arena,
@@ -56,18 +57,10 @@ int16_t group_fetch_share_offsets(struct client *client, struct slice group, str
 
 int16_t group_commit_shares(struct client *client, struct slice group, struct group_rows *rows)
 {
-    struct arena *arena = client_arena(client);
     struct alter_share_group_offsets_request request = {.group_id = group};
-    request.topics = CODEC_NEW(arena, alter_share_group_offsets_request_topics, group_rows_topic_count(rows));
-    for (size_t i = 0, end = 0; i < rows->count; i = end) {
-        struct alter_share_group_offsets_request_topics *topic = &request.topics[request.topics_count++];
-        end = group_rows_topic_end(rows, i);
-        topic->topic_name = rows->at[i].topic;
-        topic->partitions = CODEC_NEW(arena, alter_share_group_offsets_request_partitions, end - i);
-        for (size_t k = i; k < end; k++)
-            topic->partitions[topic->partitions_count++] =
-                (struct alter_share_group_offsets_request_partitions){rows->at[k].partition, rows->at[k].target};
-    }
+    for (size_t i = 0; i < rows->count; i++)
+        *CODEC_ADD_PARTITION(client_arena(client), &request, alter_share_group_offsets_request, topic_name, rows->at[i].topic) =
+            (struct alter_share_group_offsets_request_partitions){rows->at[i].partition, rows->at[i].target};
     const struct alter_share_group_offsets_response *altered =
         client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_ALTER_SHARE_OFFSETS, &request);
     for (int32_t t = 0; altered && t < altered->responses_count; t++)
@@ -83,9 +76,8 @@ int16_t group_commit_shares(struct client *client, struct slice group, struct gr
 int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct delete_share_group_offsets_request request = {.group_id = group};
-    request.topics = CODEC_NEW(client_arena(client), delete_share_group_offsets_request_topics, group_rows_topic_count(rows));
     for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i))
-        request.topics[request.topics_count++].topic_name = rows->at[i].topic;
+        CODEC_ADD(client_arena(client), &request, topics, delete_share_group_offsets_request_topics)->topic_name = rows->at[i].topic;
     const struct delete_share_group_offsets_response *deleted =
         client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_SHARE_OFFSETS, &request);
     for (int32_t t = 0; deleted && t < deleted->responses_count; t++)

@@ -1,7 +1,7 @@
 /* `skiff reassign-partitions`: Kafka's kafka-reassign-partitions. */
 #include "broker/cli/admin/reassign_internal.h"
 #include "broker/cli/command/cli.h"
-#include "proto/codec.h"
+#include "proto/codec_build.h"
 
 #define PLAN_OPTION                 "--reassignment-json-file"
 
@@ -37,24 +37,19 @@ bool reassign_send_moves(struct tool *tool, const struct partition_entries *entr
 {
     bool may_change_factor = !tool_has(tool, "--disallow-replication-factor-change");
     struct alter_partition_reassignments_response *answer;
-    int32_t count = 0;
-    struct alter_partition_reassignments_request_partitions *partitions =
-        CODEC_NEW(tool->arena, alter_partition_reassignments_request_partitions, entries->count);
+    struct alter_partition_reassignments_request request = {0};
     struct names labels = {.arena = tool->arena};
     const char *result = is_cancel ? "cancelled" : "started";
-    struct alter_partition_reassignments_request_topics *topics =
-        CODEC_NEW(tool->arena, alter_partition_reassignments_request_topics, entries->count);
     for (size_t i = 0; i < entries->count; i++) {
         const struct partition_entry *entry = &entries->at[i];
-        partitions[i].partition_index = entry->partition;
-        partitions[i].replicas = entry->replicas.at;
-        partitions[i].replicas_count = is_cancel ? -1 : entry->replicas.count;
-        if (partition_entries_begin_topic(entries, i))
-            topics[count++] = (struct alter_partition_reassignments_request_topics){.name = entry->topic, .partitions = &partitions[i]};
-        topics[count - 1].partitions_count++;
+        *CODEC_ADD_PARTITION(tool->arena, &request, alter_partition_reassignments_request, name,
+                             entry->topic) = (struct alter_partition_reassignments_request_partitions){
+            .partition_index = entry->partition, .replicas = entry->replicas.at, .replicas_count = is_cancel ? -1 : entry->replicas.count};
         names_add(&labels, entry->label);
     }
-    if (!TOOL_ASK_FOR(tool, answer, admin_alter_reassignments(tool->client, CLIENT_ANY_NODE, topics, count, may_change_factor, &answer)) ||
+    if (!TOOL_ASK_FOR(
+            tool, answer,
+            admin_alter_reassignments(tool->client, CLIENT_ANY_NODE, request.topics, request.topics_count, may_change_factor, &answer)) ||
         !check_move_results(tool, answer))
         return false;
     tool_print(tool, "Successfully %s partition reassignment%s for%s %s\n", result, plural_ending(labels.count), is_cancel ? ":" : "",

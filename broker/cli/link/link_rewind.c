@@ -11,30 +11,23 @@ struct group_rewind {
     struct map cuts; /* topic -> Skiff__LinkTopicChange */
 };
 
-struct lowered_offsets {
-    struct offset_commit_request_topics *topics;
-    int32_t topics_count;
-};
-
 static int compare_cut_index(const void *index, const void *cut)
 {
     return compare_i32(index, &(*(Skiff__LinkPartitionChange *const *)cut)->index);
 }
 
 static void add_lowered_offsets(const struct group_rewind *r, const struct offset_fetch_response_groups_topics *topic,
-                                struct lowered_offsets *commit)
+                                struct offset_commit_request *commit)
 {
     const Skiff__LinkTopicChange *change = map_get(&r->cuts, topic->name);
-    struct offset_commit_request_topics entry = {.name = topic->name};
     if (!change) return;
     CODEC_EACH (found, topic, partitions) {
         Skiff__LinkPartitionChange **cut =
             bsearch(&found->partition_index, change->partitions, change->n_partitions, sizeof(void *), compare_cut_index);
         if (!cut || found->committed_offset <= (*cut)->to->offset) continue;
-        *CODEC_ADD(r->run->arena, &entry, partitions, offset_commit_request_partitions) = (struct offset_commit_request_partitions){
+        *CODEC_ADD_PARTITION(r->run->arena, commit, offset_commit_request, name, topic->name) = (struct offset_commit_request_partitions){
             .partition_index = found->partition_index, .committed_offset = (*cut)->to->offset, .committed_leader_epoch = -1};
     }
-    if (entry.partitions_count > 0) *CODEC_ADD(r->run->arena, commit, topics, offset_commit_request_topics) = entry;
 }
 
 static bool rewind_group(const struct group_rewind *r, const struct group_listing *listed)
@@ -42,7 +35,7 @@ static bool rewind_group(const struct group_rewind *r, const struct group_listin
     struct client *client = r->cluster->client;
     struct offset_fetch_response_groups *offsets;
     struct offset_commit_response *response;
-    struct lowered_offsets commit = {0};
+    struct offset_commit_request commit = {0};
     if (admin_fetch_offsets(client, listed->coordinator, listed->group, &offsets)) return false;
     CODEC_EACH (topic, offsets, topics) add_lowered_offsets(r, topic, &commit);
     if (commit.topics_count == 0) return true;
