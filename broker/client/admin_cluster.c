@@ -41,14 +41,11 @@ int16_t admin_describe_quorum(struct client *client, int32_t node, struct descri
     struct describe_quorum_request_partitions partition = {0};
     struct describe_quorum_request_topics topic = {
         .topic_name = SLICE_LITERAL("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
-    struct describe_quorum_response *response =
-        client_ask(client, node, REQUEST_DESCRIBE_QUORUM, &(struct describe_quorum_request){.topics = &topic, .topics_count = 1});
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_DESCRIBE_QUORUM, response,
-                response->error_code || (response->topics_count == 1 && response->topics->partitions_count == 1));
-    *out = response;
-    if (response->error_code) return ERROR_AND_MESSAGE_OF(client, response);
-    RETURN_FIRST_ERROR(client, response->topics, partitions);
+    *out = client_ask(client, node, REQUEST_DESCRIBE_QUORUM, &(struct describe_quorum_request){.topics = &topic, .topics_count = 1});
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_QUORUM, *out,
+                (*out)->error_code || ((*out)->topics_count == 1 && (*out)->topics->partitions_count == 1));
+    if ((*out)->error_code) return ERROR_AND_MESSAGE_OF(client, *out);
+    RETURN_FIRST_ERROR(client, (*out)->topics, partitions);
 }
 
 int16_t admin_add_voter(struct client *client, int32_t node, int32_t id, struct uuid directory,

@@ -12,11 +12,9 @@ int16_t admin_describe_configs(struct client *client, int32_t node, struct admin
                                                                            .resource_name = query.names[i],
                                                                            .configuration_keys = &key,
                                                                            .configuration_keys_count = query.key ? 1 : -1};
-    struct describe_configs_response *response = client_ask(client, node, REQUEST_DESCRIBE_CONFIGS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_DESCRIBE_CONFIGS, response, response->results_count == query.count);
-    *out = response;
-    RETURN_FIRST_ERROR(client, response, results);
+    *out = client_ask(client, node, REQUEST_DESCRIBE_CONFIGS, &request);
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_CONFIGS, *out, (*out)->results_count == query.count);
+    RETURN_FIRST_ERROR(client, *out, results);
 }
 
 int16_t admin_topic_configs(struct client *client, int32_t node, struct slice topic, struct describe_configs_response_results **out)
@@ -42,12 +40,9 @@ int16_t admin_alter_configs(struct client *client, int32_t node, struct incremen
                             int32_t count, bool only_validates, struct incremental_alter_configs_response **out)
 {
     struct incremental_alter_configs_request request = {.resources = resources, .resources_count = count, .validate_only = only_validates};
-    struct incremental_alter_configs_response *response =
-        (only_validates ? client_ask : client_change)(client, node, REQUEST_ALTER_CONFIGS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_ALTER_CONFIGS, response, response->responses_count == count);
-    *out = response;
-    RETURN_FIRST_ERROR(client, response, responses);
+    *out = (only_validates ? client_ask : client_change)(client, node, REQUEST_ALTER_CONFIGS, &request);
+    REQUIRE_FIT(client, REQUEST_ALTER_CONFIGS, *out, (*out)->responses_count == count);
+    RETURN_FIRST_ERROR(client, *out, responses);
 }
 
 int16_t admin_alter_cluster_setting(struct client *client, int32_t node, const char *key, enum config_operation operation,

@@ -75,11 +75,9 @@ int16_t admin_describe_users(struct client *client, int32_t node, struct describ
 {
     struct describe_user_scram_credentials_request request = {
         .users = user, .users_count = user ? 1 : -1, .skiff_compares_passwords = compares_passwords};
-    struct describe_user_scram_credentials_response *response = client_ask(client, node, REQUEST_DESCRIBE_USERS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_DESCRIBE_USERS, response, !user || response->error_code || response->results_count == 1);
-    *out = response;
-    return client_judge(client, response->error_code, response->error_message);
+    *out = client_ask(client, node, REQUEST_DESCRIBE_USERS, &request);
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_USERS, *out, !user || (*out)->error_code || (*out)->results_count == 1);
+    return client_judge(client, (*out)->error_code, (*out)->error_message);
 }
 
 int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_scram_credentials_request_upsertions *credential)

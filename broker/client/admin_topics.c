@@ -32,11 +32,9 @@ int16_t admin_describe_partitions(struct client *client, int32_t node, struct sl
     struct describe_topic_partitions_request_cursor cursor = {.topic_name = topic, .partition_index = first};
     struct describe_topic_partitions_request request = {
         .topics = &asked, .topics_count = 1, .response_partition_limit = count, .cursor = &cursor};
-    struct describe_topic_partitions_response *response = client_ask(client, node, REQUEST_DESCRIBE_PARTITIONS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_DESCRIBE_PARTITIONS, response, response->topics_count == 1);
-    *out = response;
-    return client_judge(client, response->topics->error_code, SLICE_NULL);
+    *out = client_ask(client, node, REQUEST_DESCRIBE_PARTITIONS, &request);
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_PARTITIONS, *out, (*out)->topics_count == 1);
+    return client_judge(client, (*out)->topics->error_code, SLICE_NULL);
 }
 
 int16_t admin_create_topics(struct client *client, int32_t node, struct create_topics_request_topics *topics, int32_t count,
@@ -44,11 +42,9 @@ int16_t admin_create_topics(struct client *client, int32_t node, struct create_t
 {
     struct create_topics_request request = {
         .topics = topics, .topics_count = count, .timeout_ms = client_request_timeout_ms(client), .validate_only = only_validates};
-    struct create_topics_response *response = (only_validates ? client_ask : client_change)(client, node, REQUEST_CREATE_TOPICS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_CREATE_TOPICS, response, response->topics_count == count);
-    *out = response;
-    RETURN_FIRST_ERROR(client, response, topics);
+    *out = (only_validates ? client_ask : client_change)(client, node, REQUEST_CREATE_TOPICS, &request);
+    REQUIRE_FIT(client, REQUEST_CREATE_TOPICS, *out, (*out)->topics_count == count);
+    RETURN_FIRST_ERROR(client, *out, topics);
 }
 
 int16_t admin_grow_topics(struct client *client, int32_t node, struct create_partitions_request_topics *topics, int32_t count,
@@ -56,23 +52,18 @@ int16_t admin_grow_topics(struct client *client, int32_t node, struct create_par
 {
     struct create_partitions_request request = {
         .topics = topics, .topics_count = count, .timeout_ms = client_request_timeout_ms(client), .validate_only = only_validates};
-    struct create_partitions_response *response =
-        (only_validates ? client_ask : client_change)(client, node, REQUEST_CREATE_PARTITIONS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_CREATE_PARTITIONS, response, response->results_count == count);
-    *out = response;
-    RETURN_FIRST_ERROR(client, response, results);
+    *out = (only_validates ? client_ask : client_change)(client, node, REQUEST_CREATE_PARTITIONS, &request);
+    REQUIRE_FIT(client, REQUEST_CREATE_PARTITIONS, *out, (*out)->results_count == count);
+    RETURN_FIRST_ERROR(client, *out, results);
 }
 
 int16_t admin_delete_topics(struct client *client, int32_t node, struct slice *names, int32_t count, struct delete_topics_response **out)
 {
     struct delete_topics_request request = {
         .topic_names = names, .topic_names_count = count, .timeout_ms = client_request_timeout_ms(client)};
-    struct delete_topics_response *response = client_change(client, node, REQUEST_DELETE_TOPICS, &request);
-    *out = NULL;
-    REQUIRE_FIT(client, REQUEST_DELETE_TOPICS, response, response->responses_count == count);
-    *out = response;
-    RETURN_FIRST_ERROR(client, response, responses);
+    *out = client_change(client, node, REQUEST_DELETE_TOPICS, &request);
+    REQUIRE_FIT(client, REQUEST_DELETE_TOPICS, *out, (*out)->responses_count == count);
+    RETURN_FIRST_ERROR(client, *out, responses);
 }
 
 int16_t admin_list_reassignments(struct client *client, int32_t node, struct list_partition_reassignments_response **out)

@@ -81,11 +81,13 @@ int32_t client_request_timeout_ms(const struct client *client);
 #define ERROR_OF(client, response) ((response) ? client_judge(client, (response)->error_code, SLICE_NULL) : client_error(client))
 #define ERROR_AND_MESSAGE_OF(client, response)                                                                                             \
     ((response) ? client_judge(client, (response)->error_code, (response)->error_message) : client_error(client))
-/* Returns from the function unless a response has come and `fits`. */
+/* Returns from the function unless a response has come and `fits`. One that does not fit becomes NULL. */
 #define REQUIRE_FIT(client, kind, response, fits)                                                                                          \
     do {                                                                                                                                   \
         if (!(response)) return client_error(client);                                                                                      \
-        if (!(fits)) return client_misfit(client, kind);                                                                                   \
+        if (fits) break;                                                                                                                   \
+        (response) = NULL;                                                                                                                 \
+        return client_misfit(client, kind);                                                                                                \
     } while (0)
 /* Returns from the function with the first error in a list of the response. */
 #define RETURN_FIRST_ERROR(client, response, list)                                                                                         \
