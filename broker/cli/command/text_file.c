@@ -16,26 +16,26 @@ int text_file_drain(FILE *file, size_t bytes_max, struct writer *bytes)
     return error;
 }
 
-bool text_file_read(const struct cli_command *command, const char *path, struct arena *arena, struct slice *text)
+int text_file_load(const char *path, size_t bytes_max, bool decodes, struct arena *arena, struct slice *content)
 {
-    struct writer bytes, decoded;
-    int status = CLI_OK;
-    writer_init(&bytes, 4096);
-    writer_init(&decoded, 4096);
+    struct writer bytes = {0}, decoded = {0};
     FILE *file = fopen(path, "re");
-    int error = file ? text_file_drain(file, TEXT_FILE_BYTES_MAX, &bytes) : errno;
-    (void)charset_decode(writer_slice(&bytes), &decoded);
-    struct slice all = writer_slice(&decoded);
-    if (error)
-        status = cli_failed(command, "cannot read %s: %s", path, strerror(error));
-    else if (writer_size(&bytes) > TEXT_FILE_BYTES_MAX)
-        status = cli_failed(command, "%s is larger than %d MiB: is it the right file?", path, TEXT_FILE_BYTES_MAX >> 20);
-    else if (all.n && memchr(all.p, 0, all.n))
-        status = cli_failed(command, "%s has zero bytes: it is not text, or a part of it is UTF-16; save all of it as UTF-8", path);
-    *text = status == CLI_OK ? arena_copy(arena, all) : SLICE_NULL;
+    int error = file ? text_file_drain(file, bytes_max, &bytes) : errno;
+    if (!error && writer_size(&bytes) > bytes_max) error = EFBIG;
+    if (!error && decodes) (void)charset_decode(writer_slice(&bytes), &decoded);
+    *content = error ? SLICE_NULL : arena_copy(arena, writer_slice(decodes ? &decoded : &bytes));
     writer_deinit(&bytes);
     writer_deinit(&decoded);
-    return status == CLI_OK;
+    return error;
+}
+
+bool text_file_read(const struct cli_command *command, const char *path, struct arena *arena, struct slice *text)
+{
+    int error = text_file_load(path, TEXT_FILE_BYTES_MAX, true, arena, text);
+    if (error == EFBIG) return !cli_failed(command, "%s is larger than %d MiB: is it the right file?", path, TEXT_FILE_BYTES_MAX >> 20);
+    if (error) return !cli_failed(command, "cannot read %s: %s", path, strerror(error));
+    return !memchr(text->p, 0, text->n) ||
+           !cli_failed(command, "%s has zero bytes: it is not text, or a part of it is UTF-16; save all of it as UTF-8", path);
 }
 
 /* Only librdkafka has this key, and its files have no escapes. */

@@ -33,26 +33,13 @@ struct reset {
 
 /* ---- a plan from a file -------------------------------------------------------------------------------------------- */
 
-/* Decodes the file, which may come from a spreadsheet or a shell. */
-static struct slice decoded(struct arena *arena, struct slice bytes)
-{
-    struct writer text;
-    writer_init(&text, bytes.n + 1);
-    (void)charset_decode(bytes, &text);
-    struct slice copy = arena_copy(arena, writer_slice(&text));
-    writer_deinit(&text);
-    return copy;
-}
-
+/* The file may come from a spreadsheet or a shell. */
 static bool read_reset_file(const struct reset *reset, struct arena *arena, const char *path, struct slice *text)
 {
-    struct writer bytes = {0};
-    FILE *file = fopen(path, "rb");
-    if (!file) return !cli_failed(&reset->options->command, "%s cannot be read: %s", path, strerror(errno));
-    bool is_whole = text_file_drain(file, FILE_BYTES_MAX, &bytes) == 0 && writer_size(&bytes) <= FILE_BYTES_MAX;
-    *text = decoded(arena, writer_slice(&bytes));
-    writer_deinit(&bytes);
-    return is_whole || !cli_failed(&reset->options->command, "%s cannot be read, or is too large", path);
+    int error = text_file_load(path, FILE_BYTES_MAX, true, arena, text);
+    if (error == EFBIG || error == EISDIR || error == EIO)
+        return !cli_failed(&reset->options->command, "%s cannot be read, or is too large", path);
+    return !error || !cli_failed(&reset->options->command, "%s cannot be read: %s", path, strerror(error));
 }
 
 /* A line ends with LF, CR LF or CR. */

@@ -81,15 +81,11 @@ static bool open_produce_encoder(struct produce_run *run, const char *flag, cons
 static bool read_produced_file(struct produce_run *run, const char *path, struct slice *value)
 {
     struct console *console = &run->console;
-    struct writer bytes = {0};
     if (strcmp(path, "-") == 0) path = "/dev/stdin";
     if (run->value_encoder) return text_file_read(console->command, path, &console->arena, value);
-    FILE *file = fopen(path, "re");
-    int error = file ? text_file_drain(file, LINE_BYTES_MAX, &bytes) : errno;
-    bool is_read = !error && writer_size(&bytes) <= LINE_BYTES_MAX;
-    if (is_read) *value = arena_copy(&console->arena, writer_slice(&bytes));
-    writer_deinit(&bytes);
-    return is_read || !cli_failed(console->command, "cannot read %s: %s", path, error ? strerror(error) : "it has more than 128 MiB");
+    int error = text_file_load(path, LINE_BYTES_MAX, false, &console->arena, value);
+    return !error ||
+           !cli_failed(console->command, "cannot read %s: %s", path, error == EFBIG ? "it has more than 128 MiB" : strerror(error));
 }
 
 static bool choose_produced_values(struct produce_run *run)
