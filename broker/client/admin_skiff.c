@@ -51,7 +51,7 @@ static bool relay_request(struct client *client, const struct client_node *node,
     const Skiff__LinkAnswer *answer = NULL;
     query->relay = PB_NEW(arena, link_relay);
     query->relay->config_path = pb_lend(client->via_config_path);
-    query->relay->address = pb_lend(ARENA_TEXT(arena, strchr(node->host, ':') ? "[%s]:%u" : "%s:%u", node->host, node->port));
+    query->relay->address = pb_lend(client_address_text(arena, slice_str(node->host), node->port));
     query->relay->api_key = api_key;
     query->relay->api_version = version;
     query->relay->body = pb_lend_bytes(*body);

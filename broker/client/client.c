@@ -31,6 +31,20 @@ const struct client_node *client_nodes(const struct client *client, size_t *coun
     return client->nodes;
 }
 
+const char *client_address_text(struct arena *arena, struct slice host, int32_t port)
+{
+    return ARENA_TEXT(arena, host.n && memchr(host.p, ':', host.n) ? "[%.*s]:%d" : "%.*s:%d", SLICE_ARG(host), port);
+}
+
+const char *client_list_addresses(const struct client *client, struct arena *arena, size_t count_max)
+{
+    const char *list = "";
+    for (size_t i = 0; i < client->node_count && i < count_max; i++)
+        list = ARENA_TEXT(arena, "%s%s%s", list, i ? "," : "",
+                          client_address_text(arena, slice_str(client->nodes[i].host), client->nodes[i].port));
+    return list;
+}
+
 struct client_node *client_find_node(struct client *client, int32_t id)
 {
     for (size_t i = 0; i < client->node_count; i++)

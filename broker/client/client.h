@@ -89,6 +89,10 @@ bool client_is_coordinator_moving(int16_t error);
 
 /* The brokers of the cluster, or its controllers with the active one first. */
 const struct client_node *client_nodes(const struct client *client, size_t *count);
+/* "HOST:PORT", with brackets around an IPv6 address. */
+const char *client_address_text(struct arena *arena, struct slice host, int32_t port);
+/* "HOST:PORT,..." of at most that many of client_nodes(). */
+const char *client_list_addresses(const struct client *client, struct arena *arena, size_t count_max);
 /* NULL: none of client_nodes() has this id. */
 struct client_node *client_find_node(struct client *client, int32_t id);
 /* Replaces them with the brokers that the response names. */

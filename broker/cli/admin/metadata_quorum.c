@@ -19,7 +19,7 @@ struct quorum_report {
 
 static void add_endpoint_text(struct names *to, struct slice name, struct slice host, uint16_t port)
 {
-    NAMES_ADD(to, host.n && memchr(host.p, ':', host.n) ? "%.*s://[%.*s]:%u" : "%.*s://%.*s:%u", SLICE_ARG(name), SLICE_ARG(host), port);
+    NAMES_ADD(to, "%.*s://%s", SLICE_ARG(name), client_address_text(to->arena, host, port));
 }
 
 /* ---- describe ---- */

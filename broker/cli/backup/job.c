@@ -82,10 +82,9 @@ static void look_up_brokers_again(struct job *job)
     writer_init(&list, 0);
     for (size_t i = 0; count > 0 && i < 2 * count; i++) {
         size_t at = (job->connects + i) % count;
-        char address[sizeof nodes->host + sizeof "[]:65535,"];
         if (nodes[at].is_silent != (i >= count)) continue;
-        (void)snprintf(address, sizeof address, strchr(nodes[at].host, ':') ? "[%s]:%u," : "%s:%u,", nodes[at].host, nodes[at].port);
-        writer_bytes(&list, slice_str(address));
+        writer_bytes(&list, slice_str(client_address_text(job_scratch(job), slice_str(nodes[at].host), nodes[at].port)));
+        writer_u8(&list, ',');
     }
     writer_bytes(&list, slice_str(job->options->bootstrap));
     writer_u8(&list, 0);

@@ -25,7 +25,7 @@
 static const char *append_address(struct client *client, const char *list, struct slice host, int32_t port)
 {
     if (host.n == 0) host = SLICE_LITERAL("localhost");
-    return TEXT(client, memchr(host.p, ':', host.n) ? "%s%s[%.*s]:%d" : "%s%s%.*s:%d", list, *list ? "," : "", SLICE_ARG(host), port);
+    return TEXT(client, "%s%s%s", list, *list ? "," : "", client_address_text(client_arena(client), host, port));
 }
 
 /* Takes "PLAINTEXT://host:9092" and ":9092" as Kafka's clients do. Returns NULL after it has printed why. */

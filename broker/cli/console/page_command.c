@@ -32,17 +32,6 @@ static void add_command_argument(struct page_job *job, struct command_line *line
     line->at[line->count++] = memcpy(arena_alloc(&job->texts, text.n + 1), text.p, text.n);
 }
 
-static const char *list_answering_brokers(struct page_job *job)
-{
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(job->client, &count);
-    const char *list = "";
-    for (size_t i = 0; i < count; i++)
-        list = ARENA_TEXT(job->arena, strchr(nodes[i].host, ':') ? "%s%s[%s]:%u" : "%s%s%s:%u", list, i ? "," : "", nodes[i].host,
-                          nodes[i].port);
-    return list;
-}
-
 /* The file is in memory, and stays open until the process ends. */
 static bool add_file_option(struct page_job *job, struct command_line *line, const char *option, struct slice content)
 {
@@ -76,7 +65,7 @@ static bool build_command_line(struct page_job *job, struct command_line *line)
     ADD_ARGUMENT(job, line, "%s", job->path + strlen(PATH_PREFIX));
     for (char *slash = line->at[0]; (slash = strchr(slash, '/'));) *slash = ' ';
     ADD_ARGUMENT(job, line, "--json");
-    ADD_ARGUMENT(job, line, "--bootstrap-server=%s", list_answering_brokers(job));
+    ADD_ARGUMENT(job, line, "--bootstrap-server=%s", client_list_addresses(job->client, job->arena, SIZE_MAX));
     if (!add_file_option(job, line, "--command-config", SLICE_LITERAL(CLIENT_CONFIG))) return false;
     for (struct slice rest = slice_str(job->parameter_names), listed; str_split(&rest, ',', &listed);) {
         listed = str_trim(listed);

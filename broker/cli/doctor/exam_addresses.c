@@ -36,7 +36,7 @@ static struct visit *visit_address(struct findings *exam, const char *host, uint
 {
     struct visit *visit = arena_alloc(client_arena(exam->client), sizeof *visit);
     visit->host = host;
-    visit->address = EXAM_TEXT(exam, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
+    visit->address = client_address_text(client_arena(exam->client), slice_str(host), port);
     struct metadata_response *answer;
     (void)admin_metadata(exam->client, client_node_at(exam->client, slice_str(host), port), NULL, 0, &answer);
     visit->err = answer ? ERR_OK : client_failure(exam->client);

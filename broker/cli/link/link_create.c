@@ -207,7 +207,7 @@ static Skiff__Link *reversed_link(const struct link_run *run, const Skiff__Link 
     link->source = link->config_path = pb_lend("");
     CODEC_EACH (broker, run->own.view.metadata, brokers)
         link->source = pb_lend(ARENA_TEXT(run->arena, "%s%s%s", link->source, *link->source ? "," : "",
-                                          link_address_text(run->arena, broker->host, broker->port)));
+                                          client_address_text(run->arena, broker->host, broker->port)));
     return link;
 }
 

@@ -261,8 +261,7 @@ static void remember_addresses(struct run *run)
     for (size_t i = 0; i < run->view.node_count; i++) {
         const struct view_node *node = &run->view.nodes[i];
         if (node->bytes == VIEW_UNKNOWN) continue;
-        bool is_v6 = memchr(node->host.p, ':', node->host.n) != NULL;
-        struct slice address = arena_printf(run->arena, is_v6 ? "[%.*s]:%d," : "%.*s:%d,", SLICE_ARG(node->host), node->port);
+        struct slice address = arena_printf(run->arena, "%s,", client_address_text(run->arena, node->host, node->port));
         if (used + address.n >= sizeof run->addresses) break;
         memcpy(run->addresses + used, address.p, address.n + 1);
         used += address.n;

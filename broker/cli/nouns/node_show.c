@@ -76,8 +76,8 @@ static const char *find_node_url(struct tool *tool, int32_t id)
         return NULL;
     }
     if (host.n == 0 || slice_equal_str(host, "0.0.0.0") || slice_equal_str(host, "::")) host = slice_str(node->host);
-    return TEXT_OF(tool->arena, memchr(host.p, ':', host.n) ? "%s://[%.*s]:%u" : "%s://%.*s:%u",
-                   slice_equal_str(settings_find(all, "admin.http.tls"), "true") ? "https" : "http", SLICE_ARG(host), port);
+    return TEXT_OF(tool->arena, "%s://%s", slice_equal_str(settings_find(all, "admin.http.tls"), "true") ? "https" : "http",
+                   client_address_text(tool->arena, host, port));
 }
 
 static const char *choose_node_url(struct tool *tool)

@@ -121,18 +121,6 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
     return status == CLI_OK && ending_signal ? STATUS_AFTER_SIGNAL + ending_signal : status;
 }
 
-/* librdkafka gets the brokers that serve now. With the user's list it would pause after each dead one that it picks. */
-static const char *serving_addresses(struct console *console, const struct client *client)
-{
-    const char *list = "";
-    size_t count = 0;
-    const struct client_node *nodes = client_nodes(client, &count);
-    for (size_t i = 0; i < count && i < BOOTSTRAP_NODES_MAX; i++)
-        list = CONSOLE_TEXT(console, strchr(nodes[i].host, ':') ? "%s%s[%s]:%u" : "%s%s%s:%u", list, i ? "," : "", nodes[i].host,
-                            nodes[i].port);
-    return list;
-}
-
 bool console_connect(struct console *console, bool is_producer)
 {
     struct bootstrap *bootstrap = &console->bootstrap;
@@ -148,7 +136,8 @@ bool console_connect(struct console *console, bool is_producer)
     struct client *client = bootstrap_connect(console->command, bootstrap);
     if (!client) return false;
     bootstrap->addresses = CONSOLE_TEXT(console, "%s", bootstrap->addresses);
-    pairs_set(settings, "bootstrap.servers", serving_addresses(console, client));
+    /* librdkafka gets the brokers that serve now. With the user's list it would pause after each dead one that it picks. */
+    pairs_set(settings, "bootstrap.servers", client_list_addresses(client, &console->arena, BOOTSTRAP_NODES_MAX));
     if (is_producer) client_announce_change(client);
     client_destroy(client);
     pairs_default(settings, "socket.nagle.disable", "true");

@@ -40,11 +40,6 @@ enum kafka_error link_cluster_change(struct link_cluster *cluster, const Skiff__
 
 /* ---- the view ---- */
 
-const char *link_address_text(struct arena *arena, struct slice host, int32_t port)
-{
-    return ARENA_TEXT(arena, memchr(host.p, ':', host.n) ? "[%.*s]:%d" : "%.*s:%d", SLICE_ARG(host), port);
-}
-
 static bool load_view_from(struct link_cluster *cluster, const char *address)
 {
     struct api_versions_response *versions;
@@ -75,7 +70,7 @@ bool link_cluster_load(struct link_cluster *cluster)
     const struct client_node *nodes = client_nodes(cluster->client, &count);
     for (size_t i = 0; !cluster->via && i < count; i++) {
         const struct client_node *node = &nodes[(client_seed_index(cluster->client) + i) % count];
-        if (load_view_from(cluster, link_address_text(arena, slice_str(node->host), node->port))) return true;
+        if (load_view_from(cluster, client_address_text(arena, slice_str(node->host), node->port))) return true;
     }
     for (struct slice rest = slice_str(cluster->via ? cluster->link->source : NULL), address; str_split(&rest, ',', &address);)
         if (load_view_from(cluster, arena_text(arena, str_trim(address)))) return true;

@@ -26,7 +26,6 @@ struct link_cluster link_cluster_behind(struct link_cluster *via);
 /* Loads the view, also anew. */
 NODISCARD bool link_cluster_load(struct link_cluster *cluster);
 void link_cluster_deinit(struct link_cluster *cluster);
-const char *link_address_text(struct arena *arena, struct slice host, int32_t port);
 /* The `node` for a request to that broker with the cluster's client. */
 int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id);
 const Skiff__LinkAnswer *link_cluster_query(struct link_cluster *cluster, int32_t broker_id, uint32_t shard, const Skiff__LinkQuery *query);
