@@ -8,6 +8,7 @@
 #include "common/checked.h"
 #include "common/prng.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <time.h>
 #include <unistd.h>
@@ -60,16 +61,9 @@ static void act_on_option(struct console *console, const struct cli_option *opti
     if (setting) pairs_set(&console->settings, setting, value);
 }
 
-static const char *find_console_setting(const void *settings, const char *name)
-{
-    for (const struct pair *pair = ((const struct pairs *)settings)->first; pair; pair = pair->next)
-        if (strcmp(pair->key, name) == 0) return pair->value;
-    return NULL;
-}
-
 static const char *fill_console_settings(struct console *console)
 {
-    struct providers providers = {&system_reader, find_console_setting, .user = &console->settings};
+    struct providers providers = {&system_reader, pairs_find, .user = &console->settings};
     for (struct pair *pair = console->settings.first; pair; pair = pair->next) {
         struct slice value = slice_str(pair->value);
         const char *wrong = providers_fill(&providers, &console->arena, &value);
@@ -102,7 +96,7 @@ bool console_load_settings(struct console *console)
         if (command->values[i]) act_on_option(console, &command->options[i], command->values[i]);
     const char *wrong = fill_console_settings(console);
     show_settings_to_bootstrap(console);
-    if (!wrong) wrong = credentials_set(find_console_setting, &console->settings);
+    if (!wrong) wrong = credentials_set(pairs_find, &console->settings);
     if (wrong) cli_note(command, "%s; nothing was sent", wrong);
     return !wrong;
 }
@@ -157,6 +151,18 @@ void console_warn(struct console *console, const char *text)
     if (console_now_us() < console->quiet_until_us) return;
     console->quiet_until_us = console_now_us() + WARNING_PERIOD_US;
     cli_note(console->command, "%s; retrying. To find the cause: skiff doctor --bootstrap-server %s", text, console->bootstrap.addresses);
+}
+
+bool console_flush(struct console *console)
+{
+    if (!console->output_errno && (ferror(stdout) || fflush(stdout) != 0)) console->output_errno = errno ? errno : EIO;
+    return !console->output_errno;
+}
+
+bool console_end_output(struct console *console)
+{
+    return console_flush(console) || console->output_errno == EPIPE || ending_signal ||
+           !cli_failed(console->command, "cannot write the output: %s", strerror(console->output_errno));
 }
 
 static void on_console_error(rd_kafka_t *handle, int err, const char *reason, void *user)

@@ -42,6 +42,7 @@ struct console {
     int64_t quiet_until_us;
     bool is_broken; /* a client has had a fatal error */
     bool wants_metrics;
+    int output_errno; /* of the first write to stdout that has failed */
 };
 
 /* Reads the options and settings, and calls `run`. Returns the exit status. */
@@ -54,6 +55,10 @@ NODISCARD bool console_connect(struct console *console, bool is_producer);
 rd_kafka_t *console_open(struct console *console, rd_kafka_type_t type, rd_kafka_conf_t *conf);
 /* Tells of trouble that the client may get over, at most every ten seconds. */
 void console_warn(struct console *console, const char *text);
+/* Flushes stdout. Returns false from its first failure on, and prints nothing. */
+bool console_flush(struct console *console);
+/* The last flush. A reader that has gone away, or a signal, is no failure. */
+NODISCARD bool console_end_output(struct console *console);
 /* With --print-metrics: prints librdkafka's statistics. */
 void console_print_metrics(struct console *console, rd_kafka_t *handle);
 /* The signal that asks the command to end, or 0. */

@@ -16,21 +16,14 @@ struct record_printer {
     int64_t count_max, timeout_ms; /* negative: none */
     bool skips_errors;
     int64_t count;
-    int output_errno;
 };
-
-static bool flush_printed(struct record_printer *printer)
-{
-    if (!printer->output_errno && (ferror(stdout) || fflush(stdout) != 0)) printer->output_errno = errno ? errno : EIO;
-    return !printer->output_errno;
-}
 
 /* Returns NULL if the command is to end. */
 static rd_kafka_message_t *await_record(struct record_printer *printer)
 {
     struct receiver *receiver = &printer->receiver;
     rd_kafka_message_t *message = receiver_next(receiver, 0);
-    if (message || !flush_printed(printer)) return message;
+    if (message || !console_flush(&printer->console)) return message;
     struct progress *progress =
         receiver->group && receiver->member && !receiver->has_joined ? progress_begin("joining group %s", receiver->group) : NULL;
     bool is_late = false;
@@ -50,18 +43,16 @@ static rd_kafka_message_t *await_record(struct record_printer *printer)
 static bool print_received_records(struct record_printer *printer)
 {
     struct receiver *receiver = &printer->receiver;
-    while (printer->count != printer->count_max && receiver_may_go_on(receiver) && !printer->output_errno) {
+    while (printer->count != printer->count_max && receiver_may_go_on(receiver) && !printer->console.output_errno) {
         rd_kafka_message_t *message = await_record(printer);
         if (!message) break;
         printer->count++;
         bool is_done = printer->formatter.print(&printer->formatter, message) || printer->skips_errors;
-        if (is_done && (receiver->group || ferror(stdout)) && flush_printed(printer)) receiver_confirm(receiver, message);
+        if (is_done && (receiver->group || ferror(stdout)) && console_flush(&printer->console)) receiver_confirm(receiver, message);
         printer->console.rd.message_destroy(message);
         if (!is_done) return false;
     }
-    if (flush_printed(printer) || printer->output_errno == EPIPE || console_signal()) return true;
-    cli_note(printer->console.command, "cannot write the output: %s", strerror(printer->output_errno));
-    return false;
+    return console_end_output(&printer->console);
 }
 
 static int choose_first_offset(struct console *console, int64_t *offset)

@@ -19,29 +19,22 @@ struct consume_run {
     int64_t from_ms, until_ms, offset; /* or NOT_GIVEN */
     int64_t last, count_max, timeout_ms;
     int64_t count;
-    int output_errno;
 };
 
 /* ---- output ---- */
-
-static bool flush_consumed(struct consume_run *run)
-{
-    if (!run->output_errno && (ferror(stdout) || fflush(stdout) != 0)) run->output_errno = errno ? errno : EIO;
-    return !run->output_errno;
-}
 
 static void print_consumed(struct consume_run *run, const rd_kafka_message_t *message)
 {
     struct writer line = {0};
     if (!record_lines_format(&run->lines, message, &line)) return;
     run->count++;
-    if (fwrite(writer_slice(&line).p, 1, writer_size(&line), stdout) < writer_size(&line)) (void)flush_consumed(run);
+    if (fwrite(writer_slice(&line).p, 1, writer_size(&line), stdout) < writer_size(&line)) (void)console_flush(&run->console);
     writer_deinit(&line);
 }
 
 static bool wants_more_records(const struct consume_run *run)
 {
-    return !run->output_errno && (!run->count_max || run->count < run->count_max);
+    return !run->console.output_errno && (!run->count_max || run->count < run->count_max);
 }
 
 /* ---- without a group ---- */
@@ -83,7 +76,7 @@ static void print_consumed_ranges(struct consume_run *run, struct range_reader *
     range_reader_start(reader);
     for (int64_t read_count = 0; wants_more_records(run) && range_reader_has_more(reader);) {
         rd_kafka_message_t *message = range_reader_next(reader, 0);
-        if (!message && flush_consumed(run) && range_reader_has_more(reader)) message = range_reader_next(reader, CONSOLE_POLL_MS);
+        if (!message && console_flush(&run->console) && range_reader_has_more(reader)) message = range_reader_next(reader, CONSOLE_POLL_MS);
         if (!message) continue;
         progress_update(progress, ++read_count, 0);
         print_consumed(run, message);
@@ -118,7 +111,7 @@ static bool consume_with_group(struct consume_run *run)
         rd_kafka_message_t *message = receiver_next(&receiver, CONSOLE_POLL_MS);
         if (!message) continue;
         print_consumed(run, message);
-        if (flush_consumed(run)) receiver_confirm(&receiver, message);
+        if (console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
     return receiver_close(&receiver);
@@ -150,9 +143,7 @@ static int run_consume(struct console *console)
     topic_access_close(&run->access);
     if (run->lines.undecoded_count > 1)
         cli_note(console->command, "%lld keys and values were not decoded; --raw does not try", (long long)run->lines.undecoded_count);
-    if (!flush_consumed(run) && run->output_errno != EPIPE && !console_signal())
-        return cli_failed(console->command, "cannot write the output: %s", strerror(run->output_errno));
-    return is_whole ? CLI_OK : CLI_FAILED;
+    return console_end_output(console) && is_whole ? CLI_OK : CLI_FAILED;
 }
 
 int command_consume(int argc, char **argv)

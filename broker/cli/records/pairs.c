@@ -12,6 +12,13 @@ static struct pair **find_pair_link(struct pairs *pairs, const char *key)
     return link;
 }
 
+const char *pairs_find(const void *pairs, const char *key)
+{
+    for (const struct pair *pair = ((const struct pairs *)pairs)->first; pair; pair = pair->next)
+        if (strcmp(pair->key, key) == 0) return pair->value;
+    return NULL;
+}
+
 void pairs_set(struct pairs *pairs, const char *key, const char *value)
 {
     if (!value) return;

@@ -29,4 +29,7 @@ int64_t pairs_number(struct pairs *pairs, const char *key, int64_t otherwise);
 /* Says which keys nobody has asked for. */
 void pairs_note_unread(const struct pairs *pairs, const struct cli_command *command);
 
+/* The value or NULL, for a callback that looks settings up. It does not count as reading it. */
+const char *pairs_find(const void *pairs, const char *key);
+
 #endif

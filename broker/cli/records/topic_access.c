@@ -4,13 +4,6 @@
 #include "gen/kmsg.h"
 #include "proto/errors.h"
 
-static const char *find_access_setting(const void *user, const char *name)
-{
-    for (const struct pair *pair = ((const struct pairs *)user)->first; pair; pair = pair->next)
-        if (strcmp(pair->key, name) == 0) return pair->value;
-    return NULL;
-}
-
 static void report_missing_topic(const struct topic_access *access, struct console *console)
 {
     struct names topics = {.arena = &console->arena};
@@ -45,12 +38,12 @@ bool topic_access_open(struct topic_access *access, struct console *console)
     struct bootstrap bootstrap = console->bootstrap;
     access->topic = console->command->words[0];
     if (strlen(access->topic) > TOPIC_NAME_MAX) return !cli_failed(console->command, "a topic's name has at most %d bytes", TOPIC_NAME_MAX);
-    if (!bootstrap.servers) bootstrap.servers = find_access_setting(&console->settings, "bootstrap.servers");
+    if (!bootstrap.servers) bootstrap.servers = pairs_find(&console->settings, "bootstrap.servers");
     bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
     access->client = bootstrap_connect(console->command, &bootstrap);
     if (!access->client) return false;
-    access->registry = registry_client_create(
-        &(struct registry_options){access->client, access->registry_urls, find_access_setting, .user = &console->settings});
+    access->registry =
+        registry_client_create(&(struct registry_options){access->client, access->registry_urls, pairs_find, .user = &console->settings});
     access->codec = record_codec_create(access->registry);
     return count_topic_partitions(access, console);
 }
