@@ -4,6 +4,7 @@
 #include "common/str.h"
 
 #include <ctype.h>
+#include <time.h>
 
 #define DAY_MS     86400000
 #define HOUR_MS    3600000
@@ -52,24 +53,12 @@ struct moment {
     int64_t year, month, day, hour, minute, second, ms;
 };
 
-static bool is_leap(int64_t year) { return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0); }
-
-static int64_t days_of(int64_t year, int64_t month)
+/* Returns false for a day that the month lacks, which timegm() would move into another month. */
+static bool moment_ms(const struct moment *m, int64_t *ms)
 {
-    static const int64_t days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    return days[month - 1] + (month == 2 && is_leap(year));
-}
-
-/* Days of the years before this one, counted from the year 0 of the Gregorian calendar. */
-static int64_t days_before(int64_t year) { return year == 0 ? 0 : year * 365 + (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400 + 1; }
-
-static bool is_moment(const struct moment *m) { return m->month >= 1 && m->day >= 1 && m->day <= days_of(m->year, m->month); }
-
-static int64_t moment_ms(const struct moment *m)
-{
-    int64_t days = days_before(m->year) - days_before(1970) + m->day - 1;
-    for (int64_t month = 1; month < m->month; month++) days += days_of(m->year, month);
-    return days * DAY_MS + m->hour * HOUR_MS + m->minute * MINUTE_MS + m->second * SECOND_MS + m->ms;
+    struct tm day = {.tm_year = (int)m->year - 1900, .tm_mon = (int)m->month - 1, .tm_mday = (int)m->day};
+    *ms = (int64_t)timegm(&day) * SECOND_MS + m->hour * HOUR_MS + m->minute * MINUTE_MS + m->second * SECOND_MS + m->ms;
+    return day.tm_mon == m->month - 1;
 }
 
 /* As in Java's SimpleDateFormat, a field may have blanks before it and any number of digits. So ".5" is five milliseconds. */
@@ -111,9 +100,9 @@ bool group_text_parse_time(struct slice text, int64_t *ms)
 {
     struct slice rest = text;
     struct moment moment = {0};
-    int64_t zone_ms = 0;
-    if (!take_moment(&rest, &moment) || !is_moment(&moment) || !take_zone(&rest, &zone_ms)) return false;
-    *ms = moment_ms(&moment) - zone_ms;
+    int64_t local_ms = 0, zone_ms = 0;
+    if (!take_moment(&rest, &moment) || !moment_ms(&moment, &local_ms) || !take_zone(&rest, &zone_ms)) return false;
+    *ms = local_ms - zone_ms;
     return true;
 }
 

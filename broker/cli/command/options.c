@@ -196,17 +196,10 @@ static bool parse_option_number(const struct cli_command *command, const struct 
     return strcmp(option->argument, "BYTES") == 0 && units_parse_bytes(slice_str(value), number);
 }
 
-static int64_t wall_clock_ms(void)
-{
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 bool cli_parse_time(const struct cli_command *command, const char *text, int64_t *ms)
 {
     struct arena arena;
-    int64_t now_ms = wall_clock_ms();
+    int64_t now_ms = units_clock_us(CLOCK_REALTIME) / 1000;
     if (!units_parse_time(slice_str(text), now_ms, ms)) return false;
     arena_init(&arena, SIZE_MAX);
     const char *note = units_future_note(&arena, *ms, now_ms);

@@ -8,7 +8,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
-#include <time.h>
 
 #define FRACTION_DIGITS_MAX 6
 #define TIME_BYTES_MAX      64
@@ -208,4 +207,11 @@ const char *units_time_text(struct arena *arena, int64_t ms)
     time_t seconds = (time_t)min_i64(ms / 1000, SHOWN_SECONDS_MAX);
     if (gmtime_r(&seconds, &parts)) (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%SZ", &parts);
     return UNITS_TEXT(arena, "%s", text);
+}
+
+int64_t units_clock_us(clockid_t clock)
+{
+    struct timespec now = {0};
+    (void)clock_gettime(clock, &now);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }

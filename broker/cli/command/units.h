@@ -5,6 +5,8 @@
 #include "common/arena.h"
 #include "common/attr.h"
 
+#include <time.h>
+
 #define UNITS_DURATION_HINT "a duration such as 500ms, 30s, 5m, 1h30m or 7d"
 #define UNITS_TIME_HINT     "a time such as 2026-12-27, 2026-12-27T09:30, 2026-12-27T09:30:00+01:00 or 1h (ago)"
 
@@ -26,6 +28,8 @@ const char *units_setting_value(struct arena *arena, const char *key, const char
 /* The way back, for people: "7d" for retention.ms and "604800000". NULL if no larger unit gives the exact value. */
 const char *units_setting_text(struct arena *arena, const char *key, struct slice value);
 
+/* The time of one of the system's clocks. */
+int64_t units_clock_us(clockid_t clock);
 /* Cut to its two largest units: "3m20s". */
 const char *units_duration_text(struct arena *arena, int64_t ms);
 /* "2026-12-27 09:30:00Z" */

@@ -1,6 +1,7 @@
 #include "broker/cli/groups/group_report.h"
 
 #include "broker/cli/command/table.h"
+#include "broker/cli/command/units.h"
 #include "common/array.h"
 #include "common/os/terminal.h"
 
@@ -132,11 +133,8 @@ static void print_members(const struct group_report *report, bool is_verbose)
 
 static void print_reason(struct arena *arena, const struct describe_groups_response_rebalance_reasons *reason)
 {
-    char when[40] = "";
-    struct tm parts;
-    time_t seconds = (time_t)(reason->wall_ms / 1000);
-    if (gmtime_r(&seconds, &parts)) (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%SZ", &parts);
-    terminal_printf(stdout, "  %s  generation %d: %.*s", when, reason->generation, SLICE_ARG(reason->cause));
+    terminal_printf(stdout, "  %s  generation %d: %.*s", units_time_text(arena, reason->wall_ms), reason->generation,
+                    SLICE_ARG(reason->cause));
     if (reason->member.n) terminal_printf(stdout, " (%.*s)", SLICE_ARG(table_printable(arena, reason->member)));
     if (reason->gap_ms > 0) (void)printf(", not heard of for %lld ms", (long long)reason->gap_ms);
     if (reason->told.n) terminal_printf(stdout, "; it said: %.*s", SLICE_ARG(table_printable(arena, reason->told)));

@@ -3,6 +3,7 @@
 #include "broker/cli/nodes/node_job.h"
 
 #include "broker/cli/command/table.h"
+#include "broker/cli/command/units.h"
 #include "broker/cli/nodes/node_progress.h"
 #include "common/checked.h"
 #include "common/config/config.h"
@@ -247,13 +248,6 @@ static enum round_end advance_job(struct run *run)
 
 /* ---- rounds ---------------------------------------------------------------------------------------------------------- */
 
-static int64_t job_clock_us(void)
-{
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 /* The broker on the command line may be the one that is removed. */
 static void remember_addresses(struct run *run)
 {
@@ -292,11 +286,11 @@ static void pause_after_round(int64_t round_us)
 int node_job_run(const struct cli_command *command, const struct node_job *job)
 {
     struct run run = {.job = job, .progress = {.job = job}};
-    int64_t began_us = job_clock_us(), unhindered_us = began_us;
+    int64_t began_us = units_clock_us(CLOCK_MONOTONIC), unhindered_us = began_us;
     for (;;) {
-        run.now_us = job_clock_us();
+        run.now_us = units_clock_us(CLOCK_MONOTONIC);
         enum round_end end = run_round(&run);
-        int64_t now_us = job_clock_us();
+        int64_t now_us = units_clock_us(CLOCK_MONOTONIC);
         bool is_late = job->timeout_s && now_us - began_us >= job->timeout_s * 1000000;
         if (end == ROUND_DONE) return CLI_OK;
         if (end == ROUND_WORKING) unhindered_us = now_us;

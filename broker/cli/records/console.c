@@ -1,5 +1,6 @@
 #include "broker/cli/records/console.h"
 
+#include "broker/cli/command/units.h"
 #include "broker/cli/records/java_login.h"
 #include "broker/cli/records/java_settings.h"
 #include "broker/client/credentials.h"
@@ -31,19 +32,12 @@ static void catch_console_signal(int number)
     if (!is_under_nohup) (void)sigaction(number, &action, NULL);
 }
 
-static int64_t console_clock_us(clockid_t clock)
-{
-    struct timespec now;
-    (void)clock_gettime(clock, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
-int64_t console_now_us(void) { return console_clock_us(CLOCK_MONOTONIC); }
-int64_t console_wall_ms(void) { return console_clock_us(CLOCK_REALTIME) / 1000; }
+int64_t console_now_us(void) { return units_clock_us(CLOCK_MONOTONIC); }
+int64_t console_wall_ms(void) { return units_clock_us(CLOCK_REALTIME) / 1000; }
 
 uint32_t console_random(void)
 {
-    uint64_t seed = (uint64_t)console_clock_us(CLOCK_REALTIME) ^ (uint64_t)getpid() << 32;
+    uint64_t seed = (uint64_t)units_clock_us(CLOCK_REALTIME) ^ (uint64_t)getpid() << 32;
     return (uint32_t)prng_splitmix(&seed);
 }
 
