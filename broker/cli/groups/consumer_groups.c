@@ -66,18 +66,6 @@ bool group_command_groups(struct client *client, const struct group_options *opt
 
 /* ---- --list -------------------------------------------------------------------------------------------------------- */
 
-/* Whether the name is one of "a,b", in any letter case. True if no names are given. */
-static bool is_groups_among(struct slice name, const char *names)
-{
-    struct slice rest = slice_str(names), part;
-    bool is_fine = !names || !*names;
-    while (!is_fine && str_split(&rest, ',', &part)) {
-        part = str_trim(part);
-        is_fine = part.n == name.n && strncasecmp((const char *)part.p, (const char *)name.p, name.n) == 0;
-    }
-    return is_fine;
-}
-
 /* "Classic": brokers write it in small letters. */
 static struct slice capitalized(struct arena *arena, struct slice text)
 {
@@ -95,8 +83,8 @@ int group_command_list(struct client *client, const struct group_options *option
     bool is_bare = !has_type && !has_state && options->style != GROUP_STYLE_JSON;
     table_begin(&table, arena, TEXT_OF(arena, "GROUP%s%s", has_type ? ",TYPE" : "", has_state ? ",STATE" : ""));
     for (size_t i = 0; i < count; i++) {
-        if (!is_groups_among(listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
-        if (!is_groups_among(listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
+        if (!group_options_choose(arena, listings[i].state, options->value[GROUP_OPTION_STATE])) continue;
+        if (!group_options_choose(arena, listings[i].type, options->value[GROUP_OPTION_TYPE])) continue;
         if (is_bare) terminal_printf(stdout, "%.*s\n", SLICE_ARG(table_printable(arena, listings[i].group)));
         table_put(&table, listings[i].group);
         if (has_type) table_put(&table, capitalized(arena, listings[i].type));

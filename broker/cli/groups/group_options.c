@@ -1,5 +1,6 @@
 #include "broker/cli/groups/group_options.h"
 
+#include "broker/cli/admin/names.h"
 #include "broker/cli/command/units.h"
 #include "broker/client/group_text.h"
 #include "common/array.h"
@@ -65,6 +66,12 @@ static bool are_names(const char *text, const char *const *names, size_t count)
         if (!is_name) return false;
     }
     return true;
+}
+
+bool group_options_choose(struct arena *arena, struct slice name, const char *list)
+{
+    struct names items = names_split(arena, list, ',');
+    return items.count == 0 || are_names(arena_text(arena, name), items.at, items.count);
 }
 
 bool group_options_are_states(const char *text)

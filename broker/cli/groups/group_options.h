@@ -37,6 +37,8 @@ struct group_options {
 /* Whether each item of "a,b" is one of them, in any letter case. Takes NULL. */
 bool group_options_are_states(const char *text);
 
+/* Whether the name is an item of "a,b", in any letter case. A list without items, or NULL, chooses every name. */
+bool group_options_choose(struct arena *arena, struct slice name, const char *list);
 /* Returns like cli_parse(). The options live in the arena. */
 NODISCARD bool group_options_parse(int argc, char **argv, struct arena *arena, struct group_options *options, int *status);
 

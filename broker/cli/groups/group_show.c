@@ -44,14 +44,6 @@ bool group_look_up(struct tool *tool, const char *name, struct group_description
 
 /* ---- list ---- */
 
-static bool is_listed_by(struct tool *tool, const char *option, struct slice value)
-{
-    struct names wanted = names_split(tool->arena, tool_value(tool, option), ',');
-    for (size_t i = 0; i < wanted.count; i++)
-        if (strcasecmp(wanted.at[i], TEXT_OF_SLICE(tool->arena, value)) == 0) return true;
-    return wanted.count == 0;
-}
-
 static int16_t measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic, int64_t *ages_left_us,
                                    struct group_lag *lag)
 {
@@ -68,7 +60,9 @@ static bool list_one_group(struct listing *listing, const struct group_listing *
     const char *topic = tool_value(tool, "--topic");
     struct group_description described;
     struct group_lag lag = {.records = ROW_UNKNOWN, .oldest_ms = ROW_UNKNOWN};
-    if (!is_listed_by(tool, "--state", group->state) || !is_listed_by(tool, "--type", group->type)) return true;
+    if (!group_options_choose(tool->arena, group->state, tool_value(tool, "--state")) ||
+        !group_options_choose(tool->arena, group->type, tool_value(tool, "--type")))
+        return true;
     struct arena_mark mark = arena_mark(client_arena(tool->client));
     int16_t error = KAFKA_NONE;
     if (has_lag) error = group_describe_any(tool->client, group->group, &described);
