@@ -33,8 +33,9 @@ void group_add_assigned(struct client *client, const struct describe_groups_resp
     }
 }
 
-struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
-                                                     bool is_read_committed)
+/* Fetches about `bytes` from the row's leader, but at least one whole batch. The last batch may be cut. Asks only once. */
+static struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset,
+                                                            int32_t bytes, bool is_read_committed)
 {
     struct admin_fetch fetch = {.partition = {.topic = row->topic, .index = row->partition},
                                 .leader_epoch = -1,

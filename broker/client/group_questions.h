@@ -76,16 +76,13 @@ void group_measure_logs(struct client *client, struct group_rows *rows);
 void group_add_assigned(struct client *client, const struct describe_groups_response_groups *group, struct group_rows *rows);
 /* NULL: the bytes are not the assignment of a consumer. */
 const struct consumer_protocol_assignment *group_parse_assignment(struct client *client, struct slice bytes);
-/* Fetches about `bytes` from the row's leader, but at least one whole batch. The last batch may be cut. Asks only once. */
-struct fetch_response_partitions group_fetch_batches(struct client *client, const struct group_row *row, int64_t offset, int32_t bytes,
-                                                     bool is_read_committed);
 /* A batch's part in a transaction. */
 struct batch_transaction {
     const char *state; /* "committed", "aborted", or "pending" from the last stable offset on; NULL: it is in none */
     int64_t producer_id;
     bool is_marker;
 };
-/* The same fetch, which also tells how transactions have ended. */
+/* Fetches about `bytes` from the row's leader, but at least one whole batch, and tells how transactions have ended. Asks only once. */
 struct fetch_response_partitions group_fetch_with_outcomes(struct client *client, const struct group_row *row, int64_t at, int32_t bytes);
 /* To be called for each batch of such a fetch in turn, since a marker takes its transaction off the list of aborted ones. */
 struct record_batch;

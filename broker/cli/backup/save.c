@@ -14,8 +14,6 @@
 
 #include <stdio.h>
 
-#define SOURCE_TOPIC 1 /* DescribeConfigs: the topic itself has the setting */
-
 static Skiff__BackupTopic *note_topic(struct job *job, const struct metadata_response_topics *told)
 {
     Skiff__BackupTopic *topic = MANIFEST_NEW(job, backup_topic);
@@ -79,7 +77,7 @@ static enum attempt step_save_settings(struct job *job, void *context)
         Skiff__BackupSetting *setting = MANIFEST_NEW(job, backup_setting);
         setting->name = arena_text(&job->arena, told->name);
         setting->value = arena_text(&job->arena, told->value);
-        setting->is_own = told->config_source == SOURCE_TOPIC;
+        setting->is_own = told->config_source == CONFIG_SOURCE_TOPIC;
         topic->settings[topic->n_settings++] = setting;
     }
     return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;

@@ -19,8 +19,6 @@
 #define FETCH_BYTES     (1 << 20)
 #define FETCH_WAIT_MS   500
 #define COPIES_MAX      4
-#define OFFSET_LATEST   (-1)
-#define OFFSET_EARLIEST (-2)
 
 struct download {
     const Skiff__BackupTopic *topic;
@@ -56,9 +54,9 @@ static enum attempt step_save_range(struct job *job, void *context)
 {
     struct download *d = context;
     Skiff__BackupPartition *saved = d->topic->partitions[d->partition];
-    enum attempt attempt = ask_log_offset(job, d, OFFSET_EARLIEST, &saved->start_offset);
+    enum attempt attempt = ask_log_offset(job, d, OFFSETS_EARLIEST, &saved->start_offset);
     saved->leader_epoch = d->route->leaders[d->partition].epoch;
-    return attempt == ATTEMPT_DONE ? ask_log_offset(job, d, OFFSET_LATEST, &saved->end_offset) : attempt;
+    return attempt == ATTEMPT_DONE ? ask_log_offset(job, d, OFFSETS_LATEST, &saved->end_offset) : attempt;
 }
 
 bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route)
@@ -93,7 +91,7 @@ static enum attempt follow_log_start(struct job *job, struct download *d)
 {
     Skiff__BackupPartition *saved = d->out.saved;
     int64_t start = 0;
-    enum attempt attempt = ask_log_offset(job, d, OFFSET_EARLIEST, &start);
+    enum attempt attempt = ask_log_offset(job, d, OFFSETS_EARLIEST, &start);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (start <= d->next_offset) return give_up_on_lost_records(job, d);
     start = min_i64(start, saved->end_offset);
@@ -126,7 +124,7 @@ static enum attempt follow_cleaner(struct job *job, struct download *d)
 {
     Skiff__BackupPartition *saved = d->out.saved;
     int64_t end = 0;
-    enum attempt attempt = ask_log_offset(job, d, OFFSET_LATEST, &end);
+    enum attempt attempt = ask_log_offset(job, d, OFFSETS_LATEST, &end);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (end < saved->end_offset) return give_up_on_lost_records(job, d);
     saved->end_offset = end;

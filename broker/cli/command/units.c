@@ -22,8 +22,6 @@ struct unit {
 static const struct unit TIME_UNITS[] = {{"w", 604800000}, {"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
 static const struct unit SIZE_UNITS[] = {{"TiB", INT64_C(1) << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}};
 
-#define UNITS_TEXT(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)
-
 /* ---- reading ---- */
 
 static struct slice take_leading(struct slice *rest, int (*belongs)(int))
@@ -140,7 +138,7 @@ bool units_parse_time(struct slice text, int64_t now_ms, int64_t *ms)
 const char *units_future_note(struct arena *arena, int64_t ms, int64_t now_ms)
 {
     if (ms - now_ms <= CLOCK_TOLERANCE_MS) return NULL;
-    return UNITS_TEXT(arena, "%s lies %s in the future; a time without a zone is taken as UTC", units_time_text(arena, ms),
+    return ARENA_TEXT(arena, "%s lies %s in the future; a time without a zone is taken as UTC", units_time_text(arena, ms),
                       units_duration_text(arena, ms - now_ms));
 }
 
@@ -168,16 +166,16 @@ const char *units_setting_value(struct arena *arena, const char *key, const char
     int64_t number = 0, factor = setting_time_factor(key);
     if (!value || str_parse_i64(slice_str(value), &number)) return value;
     if (factor && units_parse_duration(slice_str(value), &number) && number % factor == 0)
-        return UNITS_TEXT(arena, "%lld", (long long)(number / factor));
+        return ARENA_TEXT(arena, "%lld", (long long)(number / factor));
     if (!factor && is_size_setting(key) && units_parse_bytes(slice_str(value), &number))
-        return UNITS_TEXT(arena, "%lld", (long long)number);
+        return ARENA_TEXT(arena, "%lld", (long long)number);
     return value;
 }
 
 static const char *in_largest_exact_unit(struct arena *arena, int64_t number, const struct unit *units, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (number % units[i].factor == 0) return UNITS_TEXT(arena, "%lld%s", (long long)(number / units[i].factor), units[i].name);
+        if (number % units[i].factor == 0) return ARENA_TEXT(arena, "%lld%s", (long long)(number / units[i].factor), units[i].name);
     return NULL;
 }
 
@@ -196,8 +194,8 @@ const char *units_duration_text(struct arena *arena, int64_t ms)
     const struct unit *unit = TIME_UNITS + 1;
     while (unit->factor > 1 && ms < unit->factor) unit++;
     long long count = ms / unit->factor, rest = unit->factor > 1000 ? ms % unit->factor / unit[1].factor : 0;
-    if (rest == 0) return ms ? UNITS_TEXT(arena, "%lld%s", count, unit->name) : "0s";
-    return UNITS_TEXT(arena, "%lld%s%lld%s", count, unit->name, rest, unit[1].name);
+    if (rest == 0) return ms ? ARENA_TEXT(arena, "%lld%s", count, unit->name) : "0s";
+    return ARENA_TEXT(arena, "%lld%s%lld%s", count, unit->name, rest, unit[1].name);
 }
 
 const char *units_time_text(struct arena *arena, int64_t ms)
@@ -206,7 +204,7 @@ const char *units_time_text(struct arena *arena, int64_t ms)
     struct tm parts;
     time_t seconds = (time_t)min_i64(ms / 1000, SHOWN_SECONDS_MAX);
     if (gmtime_r(&seconds, &parts)) (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%SZ", &parts);
-    return UNITS_TEXT(arena, "%s", text);
+    return ARENA_TEXT(arena, "%s", text);
 }
 
 int64_t units_clock_us(clockid_t clock)

@@ -12,8 +12,6 @@
 #define TIMEOUT_MS     10000
 #define TIMEOUT_MS_MAX 3600000
 
-#define EXPLAIN(arena, ...) ((const char *)arena_printf((arena), __VA_ARGS__).p)
-
 struct parsing {
     const struct cli_option *rows; /* by enum group_option */
     struct cli_texts groups, topics;
@@ -50,7 +48,7 @@ static const char *check_option_groups(struct parsing *p)
         return "--group and --all-groups cannot be used together";
     if (options->action == GROUP_OPTION_DELETE_OFFSETS && options->group_count != 1) return "--delete-offsets needs one --group";
     if (options->group_count == 0 && !options->has[GROUP_OPTION_ALL_GROUPS])
-        return EXPLAIN(p->arena, "%s needs --group or --all-groups", action);
+        return ARENA_TEXT(p->arena, "%s needs --group or --all-groups", action);
     return NULL;
 }
 
@@ -123,7 +121,7 @@ static const char *check_reset(struct parsing *p)
     else if (options->reset == GROUP_OPTION_BY_DURATION)
         is_fine = group_text_parse_duration(value, &options->number) || (p->takes_units && units_parse_duration(value, &options->number));
     if (!is_fine)
-        return EXPLAIN(p->arena, "%s cannot be \"%s\"; it takes %s", p->rows[options->reset].name, text, p->rows[options->reset].help);
+        return ARENA_TEXT(p->arena, "%s cannot be \"%s\"; it takes %s", p->rows[options->reset].name, text, p->rows[options->reset].help);
     return check_topics(options);
 }
 
@@ -155,7 +153,7 @@ static const char *take_group_options(struct parsing *p, const struct cli_comman
     for (size_t i = 0; i < p->groups.count; i++) options->groups[options->group_count++] = slice_str(p->groups.at[i]);
     for (size_t i = 0; i < p->topics.count; i++)
         if (!group_text_parse_scope(slice_str(p->topics.at[i]), p->arena, &options->topics[options->topic_count++]))
-            return EXPLAIN(p->arena, "%s is not TOPIC or TOPIC:PARTITION,...", p->topics.at[i]);
+            return ARENA_TEXT(p->arena, "%s is not TOPIC or TOPIC:PARTITION,...", p->topics.at[i]);
     return options->bootstrap.timeout_ms > TIMEOUT_MS_MAX ? "--timeout takes milliseconds, an hour at most" : check_option(p);
 }
 

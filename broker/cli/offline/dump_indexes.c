@@ -2,13 +2,12 @@
  * transactions and the leader epochs. */
 #include "broker/cli/offline/dump_internal.h"
 #include "broker/storage/log/epoch_cache.h"
+#include "broker/storage/log/segment_index.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 
 #include <limits.h>
 
-#define OFFSET_ENTRY_BYTES   8
-#define TIME_ENTRY_BYTES     12
 #define PRODUCER_ENTRY_BYTES 46
 #define SNAPSHOT_VERSION     1
 
@@ -132,7 +131,8 @@ static bool dump_time_entries(struct dump *dump, struct dumped_index *index)
 
 static bool dump_index(struct dump *dump, struct dump_file *file, bool is_of_times)
 {
-    struct dumped_index index = {.is_of_times = is_of_times, .entry_bytes = is_of_times ? TIME_ENTRY_BYTES : OFFSET_ENTRY_BYTES};
+    struct dumped_index index = {.is_of_times = is_of_times,
+                                 .entry_bytes = is_of_times ? TIME_INDEX_ENTRY_BYTES : OFFSET_INDEX_ENTRY_BYTES};
     char segment_path[PATH_MAX];
     bool is_read = true;
     (void)snprintf(segment_path, sizeof segment_path, "%.*s.log", (int)(dump->name + strcspn(dump->name, ".") - dump->path), dump->path);

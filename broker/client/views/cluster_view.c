@@ -298,7 +298,8 @@ bool view_load_min_isr(struct cluster_view *view)
     return true;
 }
 
-struct slice view_version_of(const struct api_versions_response *response)
+/* Null if the node is not Skiff's. */
+static struct slice view_version_of(const struct api_versions_response *response)
 {
     if (!slice_is_null(response->skiff_version)) return response->skiff_version;
     for (int32_t i = 0; i < response->supported_features_count; i++)

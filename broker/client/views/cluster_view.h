@@ -71,9 +71,6 @@ NODISCARD bool view_load_without_quorum(struct cluster_view *view, struct client
 void view_load_quorum(struct cluster_view *view);
 /* Asks each running node for its version, its roles and its facts. */
 void view_load_versions(struct cluster_view *view);
-struct api_versions_response;
-/* Null if the node is not Skiff's. */
-struct slice view_version_of(const struct api_versions_response *response);
 /* Asks for min.insync.replicas of all topics. Returns false like view_load(). */
 NODISCARD bool view_load_min_isr(struct cluster_view *view);
 /* Asks that broker whether all its replicas are in sync. One that is behind may still show the ISRs from before its restart. */
