@@ -12,6 +12,7 @@
 #include "controller/metadata/config_resource.h"
 #include "controller/metadata/links.h"
 #include "gen/faults.pb-c.h"
+#include "proto/deleted_action.h"
 #include "proto/errors.h"
 #include "proto/history.h"
 
@@ -194,5 +195,11 @@ int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, c
                           const Skiff__LinkAnswer **out);
 int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change);
 int16_t admin_send_fault(struct client *client, int32_t node, const Skiff__FaultRequest *request, const Skiff__FaultResponse **out);
+
+/* About deleted topics that are kept (proto/deleted_action.h). These two return the response in place of an error.
+ * The answer, also a refusal. NULL: there is none, and client_reason() says why. */
+const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id);
+/* The same, but a refusal is NULL, too. */
+const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id);
 
 #endif

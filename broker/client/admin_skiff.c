@@ -2,6 +2,7 @@
 #include "broker/client/client_internal.h"
 #include "proto/released_forms.h"
 
+#define DELETED_TIMEOUT_MS 15000
 #define LINK_CHANGE_MS 10000 /* less than a broker waits for a source that it relays to */
 
 /* The software version is for an older node, which gets the same request as ApiVersions. */
@@ -88,4 +89,23 @@ int16_t admin_send_fault(struct client *client, int32_t node, const Skiff__Fault
     *out = client_ask_private(client, node, PRIVATE_API_FAULTS, &request->base, &skiff__fault_response__descriptor);
     if (!*out) return client_error(client);
     return client_judge(client, (int16_t)(*out)->error, slice_str((*out)->error_message));
+}
+
+const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id)
+{
+    struct delete_topics_request request = {.timeout_ms = DELETED_TIMEOUT_MS, .skiff_action = (int8_t)action, .skiff_topic_id = id};
+    bool is_change = action != DELETED_LIST && action != DELETED_PREVIEW;
+    return (is_change ? client_change : client_ask)(client, CLIENT_ANY_NODE, REQUEST_DELETED_TOPICS, &request);
+}
+
+const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id)
+{
+    const struct delete_topics_response *response = deleted_topics_send(client, action, id);
+    if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
+    client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION), response->skiff_error_message);
+    if (!response->skiff_action)
+        client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
+    else if (response->skiff_error_message.n == 0)
+        client_complain(client, "%s. `skiff topic deleted` shows what is kept now", kafka_error_name(response->skiff_error_code));
+    return NULL;
 }

@@ -9,7 +9,6 @@
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/units.h"
-#include "broker/client/deleted_topics.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"

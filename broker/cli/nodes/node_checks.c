@@ -1,6 +1,5 @@
 #include "broker/cli/nodes/node_checks.h"
 
-#include "broker/client/deleted_topics.h"
 #include "common/checked.h"
 #include "common/config/drain_order.h"
 #include "controller/control/move_plan.h"
