@@ -9,6 +9,7 @@
 #include "broker/client/views/diagnosis.h"
 #include "common/checked.h"
 #include "common/str.h"
+#include "proto/rebalance_cause.h"
 
 #include <math.h>
 #include <strings.h>
@@ -184,18 +185,22 @@ static void print_group_members(struct tool *tool, const struct group_descriptio
 
 /* ---- describe: rebalances ---- */
 
-static const char *advise_on_rebalances(const char *diagnosis)
+static const char *advise_on_rebalances(struct slice cause)
 {
-    if (strstr(diagnosis, "no heartbeat")) return "A member has crashed, paused or lost its network for longer than its session timeout.";
-    if (strstr(diagnosis, "a member left") || strstr(diagnosis, "rebalance timeout"))
+    if (rebalance_cause_is(cause, REBALANCE_MEMBER_TIMED_OUT))
+        return "A member has crashed, paused or lost its network for longer than its session timeout.";
+    if (rebalance_cause_is(cause, REBALANCE_MEMBER_LEFT) || rebalance_cause_is(cause, REBALANCE_NOT_REJOINED) ||
+        rebalance_cause_is(cause, REBALANCE_NOT_SYNCED) || rebalance_cause_is(cause, REBALANCE_NOT_REVOKED))
         return "Unless members are being restarted, one needs longer than max.poll.interval.ms for the records of a poll: raise that, or "
                "lower max.poll.records.";
-    return strstr(diagnosis, "instance id") ? "Two processes may have the same group.instance.id." : "See what its members log.";
+    return rebalance_cause_is(cause, REBALANCE_STATIC_REPLACED) ? "Two processes may have the same group.instance.id."
+                                                                : "See what its members log.";
 }
 
 static void print_group_rebalances(struct tool *tool, const struct describe_groups_response_groups *group)
 {
-    const char *diagnosis = diagnose_rebalances(tool->client, group);
+    struct slice cause = SLICE_NULL;
+    const char *diagnosis = diagnose_rebalances(tool->client, group, &cause);
     int32_t count =
         tool->is_json || tool_has(tool, "--all") ? group->rebalance_reasons_count : min_i32(group->rebalance_reasons_count, REASONS_SHOWN);
     struct listing listing;
@@ -213,7 +218,7 @@ static void print_group_rebalances(struct tool *tool, const struct describe_grou
         listing_text(&listing, reason->told);
     }
     end_group_section(&listing);
-    const char *text = diagnosis ? TEXT_OF(tool->arena, "The group %s. %s", diagnosis, advise_on_rebalances(diagnosis)) : NULL;
+    const char *text = diagnosis ? TEXT_OF(tool->arena, "The group %s. %s", diagnosis, advise_on_rebalances(cause)) : NULL;
     if (text) tool_print(tool, "\n%s\n", text);
     if (tool->is_json) json_put_text(&tool->json, "rebalance_problem", slice_str(text));
 }

@@ -1,11 +1,12 @@
 /* See diagnosis.h. */
 #include "broker/client/views/diagnosis.h"
 
+#include "proto/rebalance_cause.h"
+
 #define DISTURBANCES_MIN    4
 #define REBALANCE_WINDOW_MS 1800000 /* several times the default of max.poll.interval.ms */
 #define REBALANCE_APART_MS  1000
 #define REBALANCE_QUIET_MS  10000
-#define CAUSE_OF_JOINS      "a member joined" /* broker/coordinators/groups/core/base/group_reasons.c */
 
 /* ---- partitions ---- */
 
@@ -53,14 +54,14 @@ const char *partition_cause_advice(enum partition_cause cause)
 /* ---- groups ---- */
 
 /* Members that only join, or that leave together, are a start or a stop. A group is quiet again after twice its usual pause. */
-const char *diagnose_rebalances(struct client *client, const struct describe_groups_response_groups *group)
+const char *diagnose_rebalances(struct client *client, const struct describe_groups_response_groups *group, struct slice *cause)
 {
     const struct describe_groups_response_rebalance_reasons *reasons = group->rebalance_reasons, *newest = NULL;
     int64_t now_ms = env_wall_ms(client_env(client)), span_ms = 0;
     int count = 0;
     for (int32_t i = 0; i < group->rebalance_reasons_count && now_ms - reasons[i].wall_ms < REBALANCE_WINDOW_MS; i++) {
-        if (slice_equal_str(reasons[i].cause, CAUSE_OF_JOINS)) continue;
-        if (i > 0 && !slice_equal_str(reasons[i - 1].cause, CAUSE_OF_JOINS) &&
+        if (rebalance_cause_is(reasons[i].cause, REBALANCE_MEMBER_JOINED)) continue;
+        if (i > 0 && !rebalance_cause_is(reasons[i - 1].cause, REBALANCE_MEMBER_JOINED) &&
             reasons[i - 1].wall_ms - reasons[i].wall_ms < REBALANCE_APART_MS)
             continue;
         if (!newest) newest = &reasons[i];
@@ -68,6 +69,7 @@ const char *diagnose_rebalances(struct client *client, const struct describe_gro
         count++;
     }
     if (!newest || count < DISTURBANCES_MIN || now_ms - newest->wall_ms > REBALANCE_QUIET_MS + 2 * span_ms / (count - 1)) return NULL;
+    if (cause) *cause = newest->cause;
     return ARENA_TEXT(client_arena(client), "has rebalanced at least %d times in %lld s, last because %.*s%s%.*s", count,
                       (long long)span_ms / 1000 + 1, SLICE_ARG(newest->cause), newest->told.n ? ": " : "", SLICE_ARG(newest->told));
 }

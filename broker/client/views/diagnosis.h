@@ -21,7 +21,7 @@ const char *partition_cause_advice(enum partition_cause cause);
 
 static inline bool view_node_is_full(const struct view_node *node) { return node->facts && node->facts->skiff_full_log_dirs_count > 0; }
 
-/* NULL, or how often and why the group keeps rebalancing: "has rebalanced ...". */
-const char *diagnose_rebalances(struct client *client, const struct describe_groups_response_groups *group);
+/* NULL, or how often and why the group keeps rebalancing: "has rebalanced ...". `cause` may be NULL; it gets the last one. */
+const char *diagnose_rebalances(struct client *client, const struct describe_groups_response_groups *group, struct slice *cause);
 
 #endif

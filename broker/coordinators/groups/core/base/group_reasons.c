@@ -1,34 +1,9 @@
 /* See group_reasons.h. */
 #include "broker/coordinators/groups/core/base/group_reasons.h"
 
-#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
-
-const char *rebalance_cause_text(enum rebalance_cause cause)
-{
-    static const char *const texts[] = {
-        [REBALANCE_MEMBER_JOINED] = "a member joined",
-        [REBALANCE_MEMBER_LEFT] = "a member left",
-        [REBALANCE_MEMBER_TIMED_OUT] = "a member sent no heartbeat within its session timeout",
-        [REBALANCE_NOT_REJOINED] = "a member did not join again within the rebalance timeout",
-        [REBALANCE_NOT_SYNCED] = "a member joined but did not sync within the rebalance timeout",
-        [REBALANCE_PROTOCOLS_CHANGED] = "a member joined again with another subscription",
-        [REBALANCE_LEADER_REJOINED] = "the leader joined again",
-        [REBALANCE_STATIC_REPLACED] = "another process took over a group instance id",
-        [REBALANCE_STORE_FAILED] = "the assignment could not be written",
-        [REBALANCE_OVER_CAPACITY] = "the group has more members than group.max.size",
-        [REBALANCE_DOWNGRADED] = "the group went back to the classic protocol",
-        [REBALANCE_FORCED] = "skiff fault forced a rebalance, or evicted a member",
-        [REBALANCE_RESUBSCRIBED] = "a member changed its subscription, rack or assignor",
-        [REBALANCE_TOPICS_CHANGED] = "the subscribed topics or their partitions changed",
-        [REBALANCE_NOT_REVOKED] = "a member did not give up partitions within the rebalance timeout",
-        [REBALANCE_TOPOLOGY_REFITTED] = "the topics of the topology, or the number of standbys changed",
-    };
-    ASSERT((size_t)cause < ARRAY_COUNT(texts));
-    return texts[cause];
-}
 
 void group_reasons_deinit(struct group_reasons *reasons)
 {

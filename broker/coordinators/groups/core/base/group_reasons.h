@@ -4,29 +4,9 @@
 
 #include "common/limits.h"
 #include "common/slice.h"
+#include "proto/rebalance_cause.h"
 
 #include <stdint.h>
-
-enum rebalance_cause {
-    REBALANCE_MEMBER_JOINED,
-    REBALANCE_MEMBER_LEFT,       /* LeaveGroup, its own or an administrator's */
-    REBALANCE_MEMBER_TIMED_OUT,  /* no heartbeat within the session timeout; gap_ms tells how long */
-    REBALANCE_NOT_REJOINED,      /* did not join within the rebalance timeout */
-    REBALANCE_NOT_SYNCED,        /* joined, but did not sync within the rebalance timeout; the leader's assignment counts too */
-    REBALANCE_PROTOCOLS_CHANGED, /* a member joined again with other metadata, e.g. another subscription */
-    REBALANCE_LEADER_REJOINED,   /* e.g. because it saw that topics changed */
-    REBALANCE_STATIC_REPLACED,   /* another process took over an instance id while the group could not go on with it */
-    REBALANCE_STORE_FAILED,      /* the assignment could not be written */
-    REBALANCE_OVER_CAPACITY,     /* loaded with more members than group.max.size */
-    REBALANCE_DOWNGRADED,        /* a consumer group has become a classic one */
-    REBALANCE_FORCED,
-    /* Only in consumer groups. */
-    REBALANCE_RESUBSCRIBED,
-    REBALANCE_TOPICS_CHANGED,
-    REBALANCE_NOT_REVOKED,
-    REBALANCE_TOPOLOGY_REFITTED,
-};
-const char *rebalance_cause_text(enum rebalance_cause cause);
 
 struct rebalance_reason {
     enum rebalance_cause cause;
