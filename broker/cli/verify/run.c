@@ -91,17 +91,9 @@ static const char *copy_client_error(struct verifier *v, const char *error)
     return copy;
 }
 
-static const char *explain_client_error(struct verifier *v, const char *error)
-{
-    const char *text = copy_client_error(v, error);
-    if (!text || !strcasestr(text, "authoriz")) return text;
-    return CONSOLE_TEXT(&v->console, "%s (the user needs ACLs on the topics, groups and transactional ids with the prefix %s)", text,
-                        v->options.prefix);
-}
-
 static const char *explain_stall(struct verifier *v, const char *client)
 {
-    const char *error = explain_client_error(v, v->last_error);
+    const char *error = copy_client_error(v, v->last_error);
     return CONSOLE_TEXT(&v->console,
                         "%s made no progress for %" PRId64
                         " s (--timeout). Last error: %s. To find the cause: skiff doctor --bootstrap-server %s",
@@ -130,7 +122,7 @@ static const char *supervise_run(struct verify_run *run)
         verify_report_event(v, "all clients are running");
         return NULL;
     }
-    return verifier_now_ms() - v->began_ms > v->options.timeout_ms ? explain_stall(v, client) : explain_client_error(v, v->refusal);
+    return verifier_now_ms() - v->began_ms > v->options.timeout_ms ? explain_stall(v, client) : copy_client_error(v, v->refusal);
 }
 
 /* Sets *client to the first one that the others wait for. */
@@ -243,7 +235,7 @@ static int check_cluster(struct verify_run *run)
     if (!verifier_configure(v)) return CLI_MISUSED;
     block_stop_signals(&run->stop_signals, v->options.move_to != NULL);
     const char *obstacle = exporter_start(&exporter, v);
-    if (!obstacle && !own_topics_create(v)) obstacle = explain_client_error(v, v->last_error);
+    if (!obstacle && !own_topics_create(v)) obstacle = copy_client_error(v, v->last_error);
     v->began_ms = verifier_now_ms();
     int status = verify_report_verdict(v, obstacle ? obstacle : run_workloads(run));
     join_client_threads(run);

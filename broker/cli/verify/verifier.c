@@ -17,9 +17,8 @@ static const char *const DEFAULT_SETTINGS[][2] = {
     {"session.timeout.ms", "10000"}, {"heartbeat.interval.ms", "1000"}, {"max.poll.interval.ms", "45000"}, {"fetch.max.wait.ms", "250"},
 };
 
+/* Like a missing permission, these stay after a retry. */
 static const rd_kafka_resp_err_t REFUSALS[] = {
-    RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,   RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED,
-    RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
     RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE,           RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT,
     RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,  RD_KAFKA_RESP_ERR__INVALID_ARG,
 };
@@ -59,11 +58,19 @@ void verifier_sleep(struct verifier *v, int64_t ms)
 bool verifier_check(struct verifier *v, const char *action, rd_kafka_resp_err_t error, const char *text)
 {
     if (!error) return true;
+    bool is_denied = error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED || error == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED ||
+                     error == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED ||
+                     error == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    bool is_refusal = is_denied;
+    for (size_t i = 0; i < ARRAY_COUNT(REFUSALS); i++) is_refusal |= error == REFUSALS[i];
     v->client_errors++;
     (void)verifier_lock(v);
     (void)snprintf(v->last_error, sizeof v->last_error, "%s: %s", action, text ? text : v->rd->err2str(error));
-    for (size_t i = 0; i < ARRAY_COUNT(REFUSALS); i++)
-        if (error == REFUSALS[i] && !*v->refusal) memcpy(v->refusal, v->last_error, sizeof v->refusal);
+    size_t size = strlen(v->last_error);
+    if (is_denied)
+        (void)snprintf(v->last_error + size, sizeof v->last_error - size,
+                       " (the user needs ACLs on the topics, groups and transactional ids with the prefix %s)", v->options.prefix);
+    if (is_refusal && !*v->refusal) memcpy(v->refusal, v->last_error, sizeof v->refusal);
     verifier_unlock(v);
     return false;
 }
