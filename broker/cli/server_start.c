@@ -8,7 +8,6 @@
 #include "broker/process/node_status.h"
 #include "broker/process/service_manager.h"
 #include "common/array.h"
-#include "common/logger.h"
 #include "common/os/os.h"
 
 #include <errno.h>

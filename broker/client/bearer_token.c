@@ -4,7 +4,6 @@
 #include "common/base64.h"
 #include "common/io/io.h"
 #include "common/jansson_library.h"
-#include "common/list.h"
 #include "common/str.h"
 
 #include <ctype.h>

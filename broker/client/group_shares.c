@@ -1,7 +1,6 @@
 /* A share group in the terms of a consumer group (group_questions.h): its start offsets are the committed ones. */
 #include "broker/client/client_internal.h"
 #include "broker/client/group_questions.h"
-#include "proto/codec.h"
 #include "proto/codec_build.h"
 #include "proto/errors.h"
 

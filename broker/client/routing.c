@@ -2,7 +2,6 @@
 #include "broker/client/client_internal.h"
 #include "common/assert.h"
 
-#include <stdio.h>
 void client_route_to(struct client *client, size_t index) { client->route = index; }
 void client_pass_over(struct client *client, int32_t id) { client->route += client_any_node(client) == id; }
 void client_try_only_once(struct client *client) { client->tries_once = true; }

@@ -1,7 +1,5 @@
 #include "broker/cli/admin/acl_change.h"
 
-#include "proto/codec.h"
-
 #include <ctype.h>
 #include <strings.h>
 

@@ -3,9 +3,6 @@
 #include "broker/cli/command/table.h"
 #include "common/str.h"
 #include "proto/auth/sasl.h"
-#include "proto/codec.h"
-
-#include <stdio.h>
 
 static bool is_user_subject(const struct quota_subject *subject)
 {

@@ -6,8 +6,6 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/views/cluster_view.h"
-#include "common/array.h"
-#include "common/os/terminal.h"
 #include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/codec.h"

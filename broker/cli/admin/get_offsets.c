@@ -2,12 +2,10 @@
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
-#include "broker/cli/command/units.h"
 #include "broker/client/group_questions.h"
 #include "common/str.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 /* They stand for -1, -2 and so on. */
 #define TIME_NAMES "latest|earliest|max-timestamp|earliest-local|latest-tiered|earliest-pending-upload"

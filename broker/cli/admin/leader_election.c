@@ -2,7 +2,6 @@
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_change.h"
 #include "broker/cli/command/cli.h"
-#include "proto/codec.h"
 
 #include <strings.h>
 

@@ -10,7 +10,6 @@
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
-#include "proto/codec.h"
 #include "proto/errors.h"
 #include "proto/store_access.h"
 

@@ -4,7 +4,6 @@
 #include "common/checked.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
-#include "proto/codec.h"
 
 #include <errno.h>
 #include <stdarg.h>

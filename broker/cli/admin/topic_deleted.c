@@ -8,14 +8,10 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
-#include "broker/cli/command/units.h"
-#include "common/array.h"
 #include "common/checked.h"
 #include "gen/kmsg.h"
 #include "proto/codec_build.h"
 #include "proto/errors.h"
-
-#include <stdio.h>
 
 #define WARNING_TIMEOUT_MS 2000 /* a node that hangs must not hold up a deletion */
 

@@ -1,7 +1,6 @@
 /* The committed offsets of groups, into a manifest and out of it. */
 #include "broker/cli/backup/backup_internal.h"
 #include "broker/client/group_questions.h"
-#include "common/array.h"
 #include "common/checked.h"
 #include "common/reader.h"
 

@@ -6,8 +6,6 @@
 #include "common/os/terminal.h"
 #include "common/str.h"
 
-#include <time.h>
-
 /* The settings of a topic while it is filled: the brokers take each batch as it is, and delete none. */
 static const char *const filling_settings[][2] = {
     {"cleanup.policy", "delete"},

@@ -6,7 +6,6 @@
 
 #include "broker/cli/backup/repack.h"
 #include "broker/cli/backup/set_aside_files.h"
-#include "broker/storage/log/log_aside.h"
 #include "common/json.h"
 #include "common/map.h"
 #include "common/os/os.h"

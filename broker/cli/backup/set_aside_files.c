@@ -5,7 +5,6 @@
 #include "broker/storage/log/checkpoint.h"
 #include "broker/storage/log/log_aside.h"
 #include "common/array.h"
-#include "common/limits.h"
 #include "common/mem.h"
 #include "common/str.h"
 

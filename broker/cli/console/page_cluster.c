@@ -2,7 +2,6 @@
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/console/page_internal.h"
 #include "broker/client/views/problems.h"
-#include "proto/api.h"
 
 #include <ctype.h>
 

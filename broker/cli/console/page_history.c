@@ -4,7 +4,6 @@
 #include "broker/client/views/group_lag.h"
 #include "common/array.h"
 #include "common/checked.h"
-#include "proto/codec.h"
 #include "proto/history.h"
 
 #include <stdlib.h>

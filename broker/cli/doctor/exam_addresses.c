@@ -7,7 +7,6 @@
 #include "gen/kmsg.h"
 
 #include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define OWN_ID_BEHIND            "broker id, expected "

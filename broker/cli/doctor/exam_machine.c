@@ -1,7 +1,6 @@
 /* A node's clock, ports and settings. Kafka and older nodes leave them out. */
 #include "broker/cli/doctor/exam_internal.h"
 #include "common/config/review.h"
-#include "proto/codec.h"
 
 #define SKEW_MS_MAX 2000
 

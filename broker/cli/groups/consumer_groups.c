@@ -10,13 +10,11 @@
 #include "broker/client/group_text.h"
 #include "common/os/terminal.h"
 #include "common/pattern.h"
-#include "common/str.h"
 #include "proto/errors.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define OPTIONS_BYTES_MAX (16 << 20)
 

@@ -3,7 +3,6 @@
 #include "broker/cli/groups/group_commands.h"
 #include "broker/cli/groups/group_report.h"
 #include "broker/client/group_questions.h"
-#include "common/assert.h"
 #include "proto/errors.h"
 
 #include <stdio.h>

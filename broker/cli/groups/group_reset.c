@@ -7,7 +7,6 @@
 #include "broker/cli/groups/group_commands.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
-#include "common/charset.h"
 #include "common/checked.h"
 #include "common/os/terminal.h"
 #include "common/str.h"

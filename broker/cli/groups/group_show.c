@@ -12,7 +12,6 @@
 #include "proto/rebalance_cause.h"
 
 #include <math.h>
-#include <strings.h>
 
 #define AGES_US       5000000 /* for all groups of a command */
 #define REASONS_SHOWN 5

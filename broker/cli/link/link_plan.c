@@ -3,8 +3,6 @@
 #include "broker/cli/link/link_run_internal.h"
 #include "broker/link/core/copy.h"
 #include "broker/link/core/settings.h"
-#include "common/array.h"
-#include "common/checked.h"
 #include "common/os/terminal.h"
 #include "controller/metadata/config_resource.h"
 

@@ -2,7 +2,6 @@
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
 #include "broker/client/views/problems.h"
-#include "common/array.h"
 #include "common/checked.h"
 #include "common/os/terminal.h"
 

@@ -1,9 +1,7 @@
 #include "broker/cli/migrate/folder.h"
 
 #include "common/array.h"
-#include "common/io/io.h"
 #include "common/limits.h"
-#include "common/mem.h"
 #include "common/os/os.h"
 
 #include <errno.h>

@@ -2,7 +2,6 @@
 #include "broker/cli/migrate/kraft_log.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/storage/log/log.h"
-#include "common/checked.h"
 #include "common/str.h"
 
 #include <errno.h>

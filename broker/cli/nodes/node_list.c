@@ -3,7 +3,6 @@
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/views/diagnosis.h"
-#include "common/array.h"
 #include "common/os/terminal.h"
 
 static const char *listed_roles(const struct view_node *node)

@@ -1,7 +1,6 @@
 #include "broker/cli/offline/recover_report.h"
 
 #include "broker/cli/command/table.h"
-#include "common/array.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/str.h"

@@ -6,7 +6,6 @@
 #include "common/array.h"
 #include "common/str.h"
 
-#include <errno.h>
 #include <strings.h>
 
 struct record_printer {

@@ -6,8 +6,6 @@
 #include "common/array.h"
 #include "common/checked.h"
 
-#include <errno.h>
-
 #define TIMEOUT_MS 30000
 #define NOT_GIVEN  INT64_MIN
 

@@ -7,7 +7,6 @@
 #include "common/str.h"
 #include "controller/control/move_plan.h"
 #include "controller/metadata/config_resource.h"
-#include "proto/codec.h"
 #include "proto/errors.h"
 
 #include <stdlib.h>

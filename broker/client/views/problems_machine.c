@@ -3,7 +3,6 @@
 #include "broker/client/views/problems.h"
 
 #include "common/array.h"
-#include "proto/codec.h"
 #include "proto/store_access.h"
 
 #define FILES_SHARE_MAX   0.8
