@@ -78,7 +78,7 @@ static struct slice deleted_state_text(struct arena *arena, const struct delete_
     return topic->offline_partitions > 0 ? arena_printf(arena, "offline in %d", topic->offline_partitions) : SLICE_LITERAL("complete");
 }
 
-static bool list_deleted_topics(struct tool *tool, const struct delete_topics_response *list)
+static bool print_deleted_topics(struct tool *tool, const struct delete_topics_response *list)
 {
     struct listing listing;
     listing_begin(&listing, tool,
@@ -170,7 +170,7 @@ static bool run_deleted_verb(struct tool *tool)
     if (!tool_connect(tool)) return false;
     const struct delete_topics_response *list = deleted_topics_ask(tool->client, DELETED_LIST, UUID_ZERO);
     if (!list) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
-    return tool_has(tool, "deleted") ? list_deleted_topics(tool, list) : change_deleted(tool, list, id);
+    return tool_has(tool, "deleted") ? print_deleted_topics(tool, list) : change_deleted(tool, list, id);
 }
 
 int verb_topic_deleted(int argc, char **argv)
