@@ -3,7 +3,7 @@
 #include "proto/released_forms.h"
 
 #define DELETED_TIMEOUT_MS 15000
-#define LINK_CHANGE_MS 10000 /* less than a broker waits for a source that it relays to */
+#define LINK_CHANGE_MS     10000 /* less than a broker waits for a source that it relays to */
 
 /* The software version is for an older node, which gets the same request as ApiVersions. */
 static int16_t ask_for_report(struct client *client, int32_t node, int16_t key, struct api_versions_request request,
@@ -102,7 +102,8 @@ const struct delete_topics_response *deleted_topics_ask(struct client *client, e
 {
     const struct delete_topics_response *response = deleted_topics_send(client, action, id);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
-    client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION), response->skiff_error_message);
+    client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
+                 response->skiff_error_message);
     if (!response->skiff_action)
         client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
     else if (response->skiff_error_message.n == 0)

@@ -16,9 +16,9 @@
 #include "common/mutant.h"
 #include "common/str.h"
 
-#define FETCH_BYTES     (1 << 20)
-#define FETCH_WAIT_MS   500
-#define COPIES_MAX      4
+#define FETCH_BYTES   (1 << 20)
+#define FETCH_WAIT_MS 500
+#define COPIES_MAX    4
 
 struct download {
     const Skiff__BackupTopic *topic;

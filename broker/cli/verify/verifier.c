@@ -19,8 +19,10 @@ static const char *const DEFAULT_SETTINGS[][2] = {
 
 /* Like a missing permission, these stay after a retry. */
 static const rd_kafka_resp_err_t REFUSALS[] = {
-    RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE,           RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT,
-    RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,  RD_KAFKA_RESP_ERR__INVALID_ARG,
+    RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE,
+    RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT,
+    RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,
+    RD_KAFKA_RESP_ERR__INVALID_ARG,
 };
 
 struct judge *verifier_lock(struct verifier *v)
