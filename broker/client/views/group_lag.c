@@ -127,7 +127,7 @@ static enum lag_verdict verdict_of(const struct group_lag *lag, struct lag_evide
 {
     if (lag->waited_ms >= LAG_BEHIND_MS) return VERDICT_BEHIND;
     bool is_far = lag->records > LAG_RECORDS_MAX, may_keep_up = lag->has_members && lag->waited_ms < LAG_KEEP_UP_MS;
-    if (seen.is_partial) return is_far && !may_keep_up ? VERDICT_BEHIND : VERDICT_UNKNOWN;
+    if (seen.is_partial) return is_far && (!may_keep_up || lag->uncommitted) ? VERDICT_BEHIND : VERDICT_UNKNOWN;
     /* No broker knows whether the group reads only committed records. Either way so many are a problem. */
     if (!seen.has_records && seen.has_open_transaction) return is_far ? VERDICT_BEHIND : VERDICT_OPEN_TRANSACTION;
     if (!seen.has_records) return lag->beyond_end ? VERDICT_UNKNOWN : VERDICT_CAUGHT_UP;
