@@ -25,9 +25,26 @@ static int64_t read_group_number(const char *directory, const char *name, int in
     return is_read && str_parse_i64(word, &number) && number > 0 && number < UNLIMITED ? number : 0;
 }
 
+/* Version 1 has here the least limit of the groups above, which a container may not see. */
+static int64_t read_inherited_memory(const char *directory)
+{
+    char path[PATH_BYTES_MAX], line[128];
+    int64_t limit = 0;
+    int n = snprintf(path, sizeof path, "%s/memory.stat", directory);
+    FILE *file = n > 0 && (size_t)n < sizeof path ? fopen(path, "re") : NULL;
+    if (!file) return 0;
+    while (limit == 0 && fgets(line, sizeof line, file)) {
+        struct slice rest = str_trim(slice_str(line)), name;
+        if (str_split(&rest, ' ', &name) && slice_equal_str(name, "hierarchical_memory_limit") && !str_parse_i64(rest, &limit)) limit = 0;
+    }
+    (void)fclose(file);
+    return limit > 0 && limit < UNLIMITED ? limit : 0;
+}
+
 static int64_t read_group_memory(const char *directory)
 {
-    return lower_limit(read_group_number(directory, "memory.max", 0), read_group_number(directory, "memory.limit_in_bytes", 0));
+    int64_t version_2 = lower_limit(read_group_number(directory, "memory.max", 0), read_group_number(directory, "memory.high", 0));
+    return lower_limit(version_2, lower_limit(read_group_number(directory, "memory.limit_in_bytes", 0), read_inherited_memory(directory)));
 }
 
 static int64_t cores_of_quota(int64_t quota_us, int64_t period_us) { return quota_us && period_us ? max_i64(quota_us / period_us, 1) : 0; }

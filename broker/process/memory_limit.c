@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The last -Xmx among the options of a JVM; 0: there is none, or it is no size. */
 static int64_t limit_of_heap(const char *options)
@@ -25,20 +26,25 @@ static int64_t limit_of_heap(const char *options)
     return str_parse_i64(size, &bytes) && bytes > 0 && checked_mul_i64(bytes, factor, &bytes) ? bytes : 0;
 }
 
+/* 0: it is unknown. */
+static int64_t machine_memory(void) { return max_i64(sysconf(_SC_PHYS_PAGES), 0) * sysconf(_SC_PAGESIZE); }
+
 void memory_limit_apply(struct config *config, const struct logger *logger)
 {
     const char *options = getenv("KAFKA_HEAP_OPTS");
     int64_t before = broker_server_limits(config).memory_bytes_max, heap = options ? limit_of_heap(options) : 0;
-    config->memory_limit_bytes = lower_limit(cgroup_memory_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT), heap);
+    int64_t group = cgroup_memory_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT);
+    config->memory_limit_bytes = lower_limit(lower_limit(group, heap), machine_memory());
     long long after = broker_server_limits(config).memory_bytes_max;
     if (after < before && config->memory_limit_bytes != heap)
-        log_line(logger, LOG_INFO, "config", "this process may have %lld MB of memory (control group): queued.max.request.bytes is %lld",
-                 (long long)config->memory_limit_bytes >> 20, after);
+        log_line(logger, LOG_INFO, "config", "this process may have %lld MB of memory (%s): queued.max.request.bytes is %lld",
+                 (long long)config->memory_limit_bytes >> 20, config->memory_limit_bytes == group ? "control group" : "all of the machine",
+                 after);
     if (heap > 0)
         log_line(logger, LOG_INFO, "config",
                  "KAFKA_HEAP_OPTS: there is no JVM, and nothing is reserved. -Xmx sets a memory budget of %lld MB: "
                  "queued.max.request.bytes is %lld",
-                 (long long)heap >> 20, after);
+                 (long long)config->memory_limit_bytes >> 20, after);
     else if (options && *options)
         log_line(logger, LOG_WARN, "config", "KAFKA_HEAP_OPTS has no effect: only a size such as -Xmx256M counts, as the memory budget");
 }

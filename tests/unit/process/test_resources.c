@@ -80,6 +80,19 @@ START_TEST(version_1_beside_an_empty_version_2)
 }
 END_TEST
 
+START_TEST(a_limit_that_throttles_and_one_that_is_inherited_count)
+{
+    put("membership", "0::/\n");
+    put("memory.max", "500000000\n");
+    put("memory.high", "67108864\n");
+    ck_assert_int_eq(find(), 64 * MB);
+    put("membership", "4:memory:/ecs/task/container\n");
+    put("memory/memory.limit_in_bytes", "9223372036854771712\n");
+    put("memory/memory.stat", "cache 4096\nhierarchical_memory_limit 33554432\nhierarchical_memsw_limit 1\n");
+    ck_assert_int_eq(find(), 32 * MB);
+}
+END_TEST
+
 START_TEST(a_group_that_is_not_where_its_name_says_is_that_of_the_mount)
 {
     put("membership", "4:memory:/docker/abc\n0::/docker/abc\n");
@@ -169,6 +182,7 @@ int main(void)
         TEST(without_groups_there_is_no_limit),
         TEST(version_2_the_least_of_the_group_and_those_above),
         TEST(version_1_beside_an_empty_version_2),
+        TEST(a_limit_that_throttles_and_one_that_is_inherited_count),
         TEST(a_group_that_is_not_where_its_name_says_is_that_of_the_mount),
         TEST_LOOP(requests_get_an_eighth_of_it, 0, sizeof shares / sizeof *shares),
         TEST(the_cleaners_of_all_shards_get_an_eighth_of_it),
