@@ -276,6 +276,7 @@ void env_download(struct env *env, struct env_download *download);
 /* Runs fn(arg) on another thread (the simulator: later, on this one), then op->done(OK). fn shares nothing with the loop but
  * `arg`, immutable buffers and file references. */
 void env_work(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);
+#define ENV_WORK_THREADS 9 /* of one loop, each started on first use: seven check batches, one parses schemas, one is left for logins */
 /* The same for work that no request waits for, on threads of its own. fn may wait for the disk: it may pass `env` to env_pread_wait(),
  * env_pwritev() and env_truncate(). It should return within some milliseconds, because a stop waits for it. */
 void env_chore(struct env *env, struct env_op *op, void (*fn)(void *arg), void *arg);

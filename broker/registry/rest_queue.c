@@ -76,7 +76,7 @@ static void decide_visit(struct rest_visit *visit)
                                        .may_have_old_nodes = image_feature_level(&rest->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION,
                                        .access = &access,
                                        .cluster_id = rest->image.cluster_id,
-                                       .catalog_bytes_max = (size_t)config_number(rest->options.config, CONFIG_SCHEMA_REGISTRY_MAX_BYTES),
+                                       .catalog_bytes_max = schemas_bytes_max(rest->options.config),
                                        .wall_ms = env_wall_ms(rest->env),
                                        .is_late = is_decision_late,
                                        .user = &clock};

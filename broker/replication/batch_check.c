@@ -5,9 +5,6 @@
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 
-#define LONG_FROM            ((size_t)16 << 10)  /* from this size on, decompressing and compressing take some hundred microseconds */
-#define BRIEFLY_OPENED_MAX   ((size_t)256 << 10) /* the most that a shorter one may expand to on the loop ... */
-#define BRIEFLY_CONVERTED    ((size_t)32 << 10)  /* ... and the same if it must also be compressed again */
 #define EXPANSION_MAX        64
 #define DECOMPRESSED_LEAST   ((int64_t)64 << 20)
 #define CONVERTED_MAX        ((size_t)64 << 20) /* the limit for a batch that is compressed again or has schemas, because it is held in memory */
@@ -20,18 +17,23 @@ size_t batch_check_decompressed_max(int64_t message_bytes_max)
     return (size_t)max_i64(message_bytes_max * EXPANSION_MAX, DECOMPRESSED_LEAST);
 }
 
-/* ---- one batch ----------------------------------------------------------------------------------------------------- */
-
 static struct record_batch_verdict refuse_checked(enum kafka_error error, const char *message)
 {
     return (struct record_batch_verdict){.error = error, .record_index = -1, .message = message};
+}
+
+static size_t opened_within_allowance(const struct batch_check *check, size_t limit)
+{
+    return check->allowance.steps ? min_size(limit, check->allowance.opened_max) : limit;
 }
 
 /* Lists all invalid records. If the timestamp of one is out of range, that is the error of the whole batch, as in Kafka. */
 static void list_faults(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch)
 {
     struct record_fault *faults = mem_calloc(FAULTS_MAX, sizeof *faults);
-    int32_t count = record_batch_list_faults(walker, batch, &check->rules, faults, FAULTS_MAX);
+    struct record_batch_rules rules = check->rules;
+    rules.decompressed_max = opened_within_allowance(check, rules.decompressed_max);
+    int32_t count = record_batch_list_faults(walker, batch, &rules, faults, FAULTS_MAX);
     check->faults = faults;
     check->fault_count = count;
     for (int32_t i = 0; i < count && check->verdict.error != KAFKA_INVALID_TIMESTAMP; i++) {
@@ -67,13 +69,32 @@ static void rewrite(struct batch_check *check, const struct record_batch *batch,
     }
 }
 
+static void exceed_allowance(struct batch_check *check)
+{
+    check->needs_more = check->allowance.steps > 0;
+    check->lacks_memory = !check->needs_more;
+}
+
+/* Validates the batch without keeping its records. */
+static void validate_checked(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch)
+{
+    struct record_batch_rules rules = check->rules;
+    rules.decompressed_max = opened_within_allowance(check, rules.decompressed_max);
+    check->verdict = record_batch_validate(walker, batch, &rules);
+    if (check->verdict.is_beyond_cap && (rules.decompressed_max < check->rules.decompressed_max || record_walker_lacks_memory(walker)))
+        exceed_allowance(check);
+}
+
 /* Validates the batch. Returns its decompressed records, or NULL if it is invalid or not compressed. */
 static struct buf *open_checked(struct batch_check *check, struct record_walker *walker, const struct record_batch *batch)
 {
     struct record_batch_rules rules = check->rules;
     struct buf *opened = NULL;
-    rules.decompressed_max = min_size(rules.decompressed_max, CONVERTED_MAX);
+    size_t limit = min_size(rules.decompressed_max, CONVERTED_MAX);
+    /* The other half is for the copy that a codec makes, or for the values of a record. */
+    rules.decompressed_max = min_size(opened_within_allowance(check, limit), check->allowance.memory_bytes / 2);
     check->verdict = record_batch_validate_and_open(walker, batch, &rules, &opened);
+    if (check->verdict.is_beyond_cap && rules.decompressed_max < limit) exceed_allowance(check);
     return opened;
 }
 
@@ -99,7 +120,12 @@ static NOINLINE void check_with_schemas(struct batch_check *check, struct record
     struct buf *opened = open_checked(check, walker, batch);
     struct slice records = opened ? buf_slice(opened) : record_batch_payload(batch);
     enum compression own = record_batch_compression(batch), codec = check->is_recompressed ? check->compression : own;
-    if (check->verdict.error == KAFKA_NONE) record_check_run(check->schemas, batch, records, check->is_on_loop);
+    if (check->verdict.error == KAFKA_NONE) {
+        struct check_allowance rest = check->allowance;
+        rest.memory_bytes -= opened ? opened->size : 0;
+        record_check_run(check->schemas, batch, records, &rest);
+        if (check->schemas->state == RECORD_CHECK_NEEDS_MORE) exceed_allowance(check);
+    }
     if (check->schemas->state == RECORD_CHECK_PASSED && (codec != own || check->verdict.is_misnumbered))
         rewrite(check, batch, records, codec, check->is_recompressed ? check->level : compression_default_level(codec));
     else if (check->schemas->state == RECORD_CHECK_PASSED)
@@ -107,9 +133,24 @@ static NOINLINE void check_with_schemas(struct batch_check *check, struct record
     buf_unref(opened);
 }
 
-static bool is_in_schema_state(const struct batch_check *check, enum record_check_state state)
+bool batch_check_needs_schemas(const struct batch_check *check)
 {
-    return check->schemas && check->verdict.error == KAFKA_NONE && check->schemas->state == state;
+    return check->schemas && check->schemas->state == RECORD_CHECK_NEEDS_SCHEMAS;
+}
+
+bool batch_check_is_open(const struct batch_check *check)
+{
+    if (check->needs_more || batch_check_needs_schemas(check)) return true;
+    return check->schemas && check->schemas->state == RECORD_CHECK_NEEDS_MORE && check->verdict.error == KAFKA_NONE;
+}
+
+enum batch_check_work batch_check_work(const struct batch_check *check)
+{
+    if (check->records.n < RECORD_BATCH_HEADER || check->records.n > check->rules.bytes_max) return BATCH_CHECK_PLAIN;
+    enum compression codec = COMPRESSION_OF(check->records.p);
+    if (check->is_recompressed && codec != check->compression) return BATCH_CHECK_CONVERTS;
+    bool is_opened = codec != COMPRESSION_NONE && (!check->rules.trusts_compressed || check->rules.needs_keys);
+    return is_opened || check->schemas ? BATCH_CHECK_OPENS : BATCH_CHECK_PLAIN;
 }
 
 void batch_check_run(struct batch_check *check, struct record_walker *walker)
@@ -118,6 +159,8 @@ void batch_check_run(struct batch_check *check, struct record_walker *walker)
     check->converted = NULL;
     check->faults = NULL;
     check->fault_count = 0;
+    check->needs_more = false;
+    record_walker_limit_memory(walker, check->allowance.memory_bytes);
     check->verdict = record_batch_parse_produced(check->records, &batch);
     if (check->verdict.error != KAFKA_NONE) return;
     check->last_offset_delta = batch.last_offset_delta;
@@ -131,12 +174,13 @@ void batch_check_run(struct batch_check *check, struct record_walker *walker)
     } else if (check->is_recompressed && codec != check->compression) {
         convert(check, walker, &batch, check->compression, check->level);
     } else {
-        check->verdict = record_batch_validate(walker, &batch, &check->rules);
+        validate_checked(check, walker, &batch);
         if (check->verdict.is_misnumbered)
             convert(check, walker, &batch, codec, check->is_recompressed ? check->level : compression_default_level(codec));
         else if (check->verdict.error == KAFKA_NONE)
             correct_time(check, &batch);
     }
+    if (check->lacks_memory) check->verdict = refuse_checked(KAFKA_INVALID_RECORD, NULL);
     if (check->verdict.record_index >= 0) list_faults(check, walker, &batch);
 }
 
@@ -146,193 +190,4 @@ void batch_check_deinit(struct batch_check *check)
     check->faults = NULL;
     if (check->schemas) record_check_destroy(check->schemas);
     check->schemas = NULL;
-}
-
-static void check_free(struct batch_check *check)
-{
-    batch_check_deinit(check);
-    buf_unref(check->buf);
-    mem_free(check);
-}
-
-/* ---- on another thread --------------------------------------------------------------------------------------------- */
-
-/* More than there are threads for such work, so that a thread that becomes free finds the next job ready. */
-#define JOBS          5
-#define JOB_BYTES_MAX ((size_t)1 << 20) /* batches of one job, which are answered together; at least one batch */
-
-/* If the checker is destroyed while a job runs, the job is freed later. */
-struct check_job {
-    struct env_op op;
-    struct batch_checker *checker; /* NULL: it was destroyed */
-    struct list checks;            /* not empty: under way */
-    struct record_walker *walker;
-};
-
-struct batch_checker {
-    struct env *env;
-    struct record_walker *walker; /* the loop's */
-    struct list waiting;          /* for a job */
-    struct list looking_up;       /* checks that wait for schemas */
-    struct check_job *jobs[JOBS];
-};
-
-static struct batch_check *check_of(struct list_node *node) { return CONTAINER_OF(node, struct batch_check, node); }
-
-static void job_work(void *arg)
-{
-    struct check_job *job = arg;
-    LIST_FOR_EACH (&job->checks, node) batch_check_run(check_of(node), job->walker);
-}
-
-static void job_free(struct check_job *job)
-{
-    record_walker_destroy(job->walker);
-    mem_free(job);
-}
-
-static void job_start(struct check_job *job)
-{
-    struct batch_checker *checker = job->checker;
-    size_t bytes = 0;
-    while (!list_is_empty(&checker->waiting)) {
-        struct batch_check *check = check_of(list_first(&checker->waiting));
-        bytes += check->records.n;
-        if (bytes > JOB_BYTES_MAX && !list_is_empty(&job->checks)) break;
-        list_remove(&check->node);
-        list_push_back(&job->checks, &check->node);
-    }
-    if (!list_is_empty(&job->checks)) env_work(checker->env, &job->op, job_work, job);
-}
-
-static void on_schemas_looked_up(void *user);
-
-static void queue_check(struct batch_checker *checker, struct batch_check *check)
-{
-    if (is_in_schema_state(check, RECORD_CHECK_NEEDS_SCHEMAS)) {
-        check->checker = checker;
-        list_push_back(&checker->looking_up, &check->node);
-        record_check_look_up(check->schemas, on_schemas_looked_up, check);
-        return;
-    }
-    list_push_back(&checker->waiting, &check->node);
-    for (size_t i = 0; i < JOBS; i++) {
-        struct check_job *job = checker->jobs[i];
-        if (!list_is_empty(&job->checks)) continue;
-        if (!job->walker) job->walker = record_walker_create();
-        job_start(job);
-        return;
-    }
-}
-
-static bool is_check_open(const struct batch_check *check)
-{
-    return is_in_schema_state(check, RECORD_CHECK_NEEDS_SCHEMAS) || is_in_schema_state(check, RECORD_CHECK_NEEDS_TIME);
-}
-
-static void end_or_queue_check(struct batch_checker *checker, struct batch_check *check)
-{
-    if (check->part && is_check_open(check)) {
-        queue_check(checker, check);
-        return;
-    }
-    check->done(check);
-    check_free(check);
-}
-
-static void on_schemas_looked_up(void *user)
-{
-    struct batch_check *check = user;
-    list_remove(&check->node);
-    end_or_queue_check(check->checker, check);
-}
-
-static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
-{
-    struct check_job *job = CONTAINER_OF(op, struct check_job, op);
-    struct list checked;
-    ASSERT(err == ERR_OK && job->checker); /* a job is never cancelled */
-    (void)now_us;
-    list_init(&checked);
-    for (struct list_node *node; (node = list_pop_front(&job->checks));) list_push_back(&checked, node);
-    job_start(job);
-    for (struct list_node *node; (node = list_pop_front(&checked));) end_or_queue_check(job->checker, check_of(node));
-}
-
-static void drop_checks(struct list *checks)
-{
-    for (struct list_node *node; (node = list_pop_front(checks));) {
-        struct batch_check *check = check_of(node);
-        check->dropped(check);
-        buf_unref(check->converted);
-        check_free(check);
-    }
-}
-
-static void on_job_dropped(struct env_op *op)
-{
-    struct check_job *job = CONTAINER_OF(op, struct check_job, op);
-    drop_checks(&job->checks);
-    if (!job->checker) job_free(job);
-}
-
-struct batch_checker *batch_checker_create(struct env *env)
-{
-    struct batch_checker *checker = mem_alloc(sizeof *checker);
-    checker->env = env;
-    checker->walker = record_walker_create();
-    list_init(&checker->waiting);
-    list_init(&checker->looking_up);
-    for (size_t i = 0; i < JOBS; i++) {
-        struct check_job *job = mem_alloc(sizeof *job);
-        *job = (struct check_job){.op = {.done = on_job_done, .dropped = on_job_dropped}, .checker = checker};
-        list_init(&job->checks);
-        checker->jobs[i] = job;
-    }
-    return checker;
-}
-
-void batch_checker_destroy(struct batch_checker *checker)
-{
-    if (!checker) return;
-    drop_checks(&checker->waiting);
-    drop_checks(&checker->looking_up);
-    for (size_t i = 0; i < JOBS; i++) {
-        struct check_job *job = checker->jobs[i];
-        job->checker = NULL;
-        if (list_is_empty(&job->checks)) job_free(job);
-    }
-    record_walker_destroy(checker->walker);
-    mem_free(checker);
-}
-
-static bool is_converted(const struct batch_check *check)
-{
-    return check->is_recompressed && COMPRESSION_OF(check->records.p) != check->compression;
-}
-
-static bool is_opened(const struct batch_check *check)
-{
-    return COMPRESSION_OF(check->records.p) != COMPRESSION_NONE && (!check->rules.trusts_compressed || check->rules.needs_keys);
-}
-
-bool batch_checker_try(struct batch_checker *checker, struct batch_check *check)
-{
-    size_t size = check->records.n, cap = check->rules.decompressed_max;
-    bool is_refused = size < RECORD_BATCH_HEADER || size > check->rules.bytes_max;
-    bool converts = !is_refused && is_converted(check);
-    if (!is_refused && size >= LONG_FROM && (converts || check->schemas || is_opened(check))) return false;
-    size_t cap_here = min_size(cap, converts ? BRIEFLY_CONVERTED : BRIEFLY_OPENED_MAX);
-    check->rules.decompressed_max = cap_here;
-    check->is_on_loop = true;
-    batch_check_run(check, checker->walker);
-    check->rules.decompressed_max = cap;
-    return (!check->verdict.is_beyond_cap || cap_here == cap) && !is_check_open(check);
-}
-
-void batch_checker_submit(struct batch_checker *checker, struct batch_check *check)
-{
-    (void)buf_ref(check->buf);
-    check->is_on_loop = false;
-    queue_check(checker, check);
 }

@@ -819,7 +819,7 @@ struct fetch_queue *fetch_queue_create(struct replica_manager *m)
     struct fetch_queue *queue = mem_alloc(sizeof *queue);
     fetch_session_cache_init(&queue->sessions, m->options.fetch_sessions_max, env_random64(m->env), on_session_ended, m);
     queue->sessions.budgets = env_budgets(m->env);
-    if (m->options.fetch_session_entries_max > 0) queue->sessions.entries_max = m->options.fetch_session_entries_max;
+    queue->sessions.entries_max = replica_budget(m, BUDGET_FETCH_SESSION_ENTRIES);
     list_init(&queue->parked);
     list_init(&queue->woken);
     list_init(&queue->answered);

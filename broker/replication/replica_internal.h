@@ -304,7 +304,12 @@ void replica_produce_confirm(const struct replica *replica, int32_t leader_epoch
 void replica_produce_stop(struct replica_manager *manager);
 /* Calls done() of all requests that have their answer. */
 void replica_produce_answer(struct replica_manager *manager, int64_t now_us);
-struct produce_queue *produce_queue_create(struct env *env);
+static inline size_t replica_budget(const struct replica_manager *m, enum budget budget)
+{
+    return budget_size(budget, m->options.memory_limit_bytes, m->options.share.count > 0 ? m->options.share.count : 1);
+}
+
+struct produce_queue *produce_queue_create(const struct replica_manager *manager);
 /* Drops the remaining requests. */
 void produce_queue_destroy(struct produce_queue *queue, struct env *env);
 

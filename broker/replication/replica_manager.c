@@ -489,7 +489,7 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->fetchers = replica_fetchers_create(env);
     m->peers = replica_peers_create(&m->network);
     replica_counters_init(&m->counters, env_random64(env));
-    m->produces = produce_queue_create(env);
+    m->produces = produce_queue_create(m);
     m->fetches = fetch_queue_create(m);
     m->offsets = offset_queue_create(m);
     m->deletions = deletion_queue_create();

@@ -90,7 +90,7 @@ struct replica_manager_options {
     struct slice cordoned_dirs;              /* cordoned.log.dirs of the file; borrowed */
     bool is_rack_aware;                      /* replica.selector.class=RackAwareReplicaSelector */
     uint32_t fetch_sessions_max;             /* max.incremental.fetch.session.cache.slots */
-    size_t fetch_session_entries_max;        /* 0: as without a memory limit */
+    int64_t memory_limit_bytes;              /* of the node, for its budgets; 0: it has none */
     uint32_t open_files_max;
     uint32_t recovery_threads;                   /* num.recovery.threads.per.data.dir */
     struct recovery_progress *recovery_progress; /* optional */
@@ -168,6 +168,8 @@ struct produce_partition {
     struct buf *buf;                     /* contains `records` while they wait for the append */
     struct batch_check *check;           /* NULL: no check is under way */
     struct record_check *failed_schemas; /* the batch is to be refused when it is the first in the queue; otherwise NULL */
+    enum { CONVERSION_EARLY, CONVERSION_PUT_OFF, CONVERSION_DUE } conversion; /* see take_checked() */
+    size_t grown_bytes;
     int32_t last_offset_delta;
     int64_t producer_id; /* -1: not idempotent */
     int16_t producer_epoch;
@@ -182,6 +184,8 @@ struct replica_produce {
     /* In. */
     struct buf *buf; /* borrowed during the call. Nobody else may read it any more, because the log writes offsets into its batches. */
     int16_t acks;    /* -1, 0, 1 */
+    uint64_t user_id; /* pool_user_of(), for the memory of its schemas */
+    uint64_t sender;  /* the batches of different senders take turns for their checks */
     int16_t api_version;
     bool is_restore; /* see struct record_batch_rules */
     struct plog_condition condition;

@@ -31,6 +31,7 @@ struct produce_queue {
     struct batch_checker *checker;
     struct schema_cache *schemas; /* NULL until a topic with schema.check gets a batch */
     struct log_limit schema_refusals;
+    size_t grown_bytes;    /* that waiting batches have gained by their conversion */
     struct list to_append; /* replicas that have batches in `produced` */
     struct list waiting;   /* requests */
     struct list answered;  /* requests: done() is due */
@@ -160,7 +161,8 @@ static struct batch_check describe_check(const struct replica *replica, const st
     bool is_create_time = !settings->log.is_log_append_time;
     int64_t wall_ms = env_wall_ms(replica->manager->env);
     return (struct batch_check){
-        .buf = part->request->buf,
+        .buf = part->buf,
+        .sender_id = part->request->sender,
         .records = part->records,
         .is_timed_by_log = settings->log.is_log_append_time,
         .api_version = part->request->api_version,
@@ -231,6 +233,7 @@ static void dequeue(struct produce_partition *part)
 {
     list_remove(&part->node);
     produce_part(part->replica)->produced_count--;
+    part->request->manager->produces->grown_bytes -= part->grown_bytes;
     buf_unref(part->buf);
     part->buf = NULL;
     if (part->check) part->check->part = NULL;
@@ -240,7 +243,8 @@ static void dequeue(struct produce_partition *part)
     count_dequeued(part->request);
 }
 
-/* Takes the batch that the check made, if it made a new one. */
+/* Takes the batch that the check made, if it made a new one. A small request can grow a thousandfold that way. So beyond a budget the copy
+ * is dropped, and made again when the batch is next in its partition. A refusal could change the order of a producer's batches. */
 static void take_checked(struct produce_partition *part, struct batch_check *check)
 {
     part->last_offset_delta = check->last_offset_delta;
@@ -249,6 +253,16 @@ static void take_checked(struct produce_partition *part, struct batch_check *che
         check->schemas = NULL;
     }
     if (!check->converted) return;
+    struct replica_manager *m = part->request->manager;
+    size_t growth = check->converted->size - min_size(check->converted->size, part->records.n);
+    if (growth > 0 && part->conversion == CONVERSION_EARLY &&
+        m->produces->grown_bytes + growth > replica_budget(m, BUDGET_CONVERTED_BYTES)) {
+        part->conversion = CONVERSION_PUT_OFF;
+        buf_unref(check->converted);
+        return;
+    }
+    part->grown_bytes = growth;
+    m->produces->grown_bytes += growth;
     buf_unref(part->buf);
     part->buf = check->converted;
     part->records = buf_slice(part->buf);
@@ -257,6 +271,11 @@ static void take_checked(struct produce_partition *part, struct batch_check *che
 static void take_faults(struct produce_partition *part, const struct batch_check *check)
 {
     part->error_message = check->verdict.message;
+    if (check->lacks_memory) {
+        char reason[REPLICA_REASON_MAX];
+        (void)snprintf(reason, sizeof reason, BATCH_CHECK_LACKS_MEMORY, check->allowance.memory_bytes >> 20);
+        explain_produce(part, reason);
+    }
     if (!part->request->arena) return;
     struct record_fault *faults = arena_calloc(part->request->arena, (size_t)check->fault_count, sizeof *faults);
     for (int32_t i = 0; i < check->fault_count; i++) faults[i] = check->faults[i];
@@ -341,29 +360,34 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     return error;
 }
 
-static NOINLINE struct record_check *create_record_check(const struct replica *replica)
+static NOINLINE struct record_check *create_record_check(const struct replica *replica, uint64_t user)
 {
     struct replica_manager *m = replica->manager;
-    if (!m->produces->schemas) m->produces->schemas = schema_cache_create(m->env, m->options.schema_finder);
-    return record_check_create(m->produces->schemas, replica->settings->schema_rules);
+    if (!m->produces->schemas)
+        m->produces->schemas = schema_cache_create(m->env, m->options.schema_finder, replica_budget(m, BUDGET_SCHEMA_CACHE_BYTES));
+    return record_check_create(m->produces->schemas, replica->settings->schema_rules, user);
 }
 
-static void admit(const struct replica *replica, struct produce_partition *part)
+static void begin_check(const struct replica *replica, struct produce_partition *part)
 {
-    enqueue(replica, part);
-    if (part->is_marker) { /* no setting of the topic may refuse or compress it */
-        want_append(replica);
-        return;
-    }
     struct batch_check check = describe_check(replica, part);
     /* A restore brings back what was accepted once, maybe before the schemas. */
-    if (replica->settings->schema_rules && !part->request->is_restore) check.schemas = create_record_check(replica);
+    if (replica->settings->schema_rules && !part->request->is_restore) check.schemas = create_record_check(replica, part->request->user_id);
     if (!batch_checker_try(replica->manager->produces->checker, &check)) {
         check_elsewhere(part, &check);
         return;
     }
     end_check(part, &check);
     batch_check_deinit(&check);
+}
+
+static void admit(const struct replica *replica, struct produce_partition *part)
+{
+    enqueue(replica, part);
+    if (part->is_marker) /* no setting of the topic may refuse or compress it */
+        want_append(replica);
+    else
+        begin_check(replica, part);
 }
 
 static void take_produce(struct replica_manager *m, struct produce_partition *part)
@@ -427,6 +451,8 @@ static void begin_produce(struct replica_manager *m, struct replica_produce *req
         part->buf = NULL;
         part->check = NULL;
         part->failed_schemas = NULL;
+        part->conversion = CONVERSION_EARLY;
+        part->grown_bytes = 0;
         list_node_init(&part->node);
         list_node_init(&part->waiter.node);
     }
@@ -531,7 +557,7 @@ static struct produce_partition *next_checked(const struct replica *replica)
 {
     LIST_FOR_EACH (&produce_part(replica)->produced, node) {
         struct produce_partition *part = CONTAINER_OF(node, struct produce_partition, node);
-        return part->check ? NULL : part;
+        return part->check || part->conversion == CONVERSION_PUT_OFF ? NULL : part;
     }
     return NULL;
 }
@@ -646,6 +672,15 @@ static bool must_hold_appends(const struct replica *replica)
            replica_group_commit_waits(replica, produce_part(replica)->produced_count, replica_produce_resume);
 }
 
+static void convert_put_off(const struct replica *replica)
+{
+    struct list_node *first = list_first(&produce_part(replica)->produced);
+    struct produce_partition *part = first ? CONTAINER_OF(first, struct produce_partition, node) : NULL;
+    if (!part || part->conversion != CONVERSION_PUT_OFF || must_hold_appends(replica)) return;
+    part->conversion = CONVERSION_DUE;
+    begin_check(replica, part);
+}
+
 void replica_produce_append(struct replica_manager *m, int64_t now_us)
 {
     struct produce_queue *queue = m->produces;
@@ -663,6 +698,7 @@ void replica_produce_append(struct replica_manager *m, int64_t now_us)
         list_remove(node);
         queue->is_appending = true;
         if (!must_hold_appends(replica)) append_some(replica, now_us);
+        convert_put_off(replica);
         queue->is_appending = false;
         if (next_checked(replica) && !must_hold_appends(replica) && !list_is_linked(node)) list_push_front(&queue->to_append, node);
     }
@@ -690,10 +726,11 @@ void replica_produce_answer(struct replica_manager *m, int64_t now_us)
     }
 }
 
-struct produce_queue *produce_queue_create(struct env *env)
+struct produce_queue *produce_queue_create(const struct replica_manager *m)
 {
+    struct env *env = m->env;
     struct produce_queue *queue = mem_alloc(sizeof *queue);
-    queue->checker = batch_checker_create(env);
+    queue->checker = batch_checker_create(env, replica_budget(m, BUDGET_BATCH_CHECK_BYTES));
     env_timer_init(&queue->resume, on_appends_resumed);
     list_init(&queue->to_append);
     list_init(&queue->waiting);

@@ -179,7 +179,7 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.priority_bytes = config_number(config, CONFIG_LOG_DIR_PRIORITY_BYTES);
     options.full_warning_ms = config_number(config, CONFIG_LOG_DIR_FULL_WARNING_MS);
     options.fetch_sessions_max = (uint32_t)config_number(config, CONFIG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
-    options.fetch_session_entries_max = config_budget(config, BUDGET_FETCH_SESSION_ENTRIES);
+    options.memory_limit_bytes = config->memory_limit_bytes;
     const char *selector = config_text(config, CONFIG_REPLICA_SELECTOR_CLASS);
     options.is_rack_aware = selector && strcmp(selector, "org.apache.kafka.common.replica.RackAwareReplicaSelector") == 0;
     options.throttled_rates[THROTTLE_LEADER] = config_number(config, CONFIG_LEADER_REPLICATION_THROTTLED_RATE);

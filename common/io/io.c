@@ -37,7 +37,6 @@
 #define CHORE_THREADS     4
 #define RESOLVE_THREADS   4 /* a name whose look-up hangs must not hold up the others */
 #define READ_THREADS      2
-#define WORK_THREADS      4 /* compressed batches that are opened at the same time: gzip gives 400 MB/s on one thread */
 
 /* ---- turns --------------------------------------------------------------------------------------------------------- */
 
@@ -389,7 +388,7 @@ struct io *io_create(const struct logger *logger)
     lane_init(&io->commit_lane, io, "commit", count_commit_threads());
     lane_init(&io->durable_lane, io, "journal", JOURNAL_THREADS);
     lane_init(&io->read_lane, io, "read", READ_THREADS);
-    lane_init(&io->work_lane, io, "work", WORK_THREADS);
+    lane_init(&io->work_lane, io, "work", ENV_WORK_THREADS);
     lane_init(&io->chore_lane, io, "chore", CHORE_THREADS);
     list_init(&io->resolves);
     lane_init(&io->resolve_lane, io, "resolve", RESOLVE_THREADS);

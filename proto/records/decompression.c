@@ -33,10 +33,19 @@ struct decompressor {
     bool is_framed; /* snappy with xerial's framing */
     /* Some codecs cannot stop in the middle. Their output waits here if it does not fit the caller's room. */
     struct writer spill;
-    size_t spill_at;
+    size_t spill_at, spill_max;
+    bool lacks_memory;
 };
 
-struct decompressor *decompressor_create(void) { return mem_calloc(1, sizeof(struct decompressor)); }
+struct decompressor *decompressor_create(void)
+{
+    struct decompressor *d = mem_alloc(sizeof *d);
+    d->spill_max = SIZE_MAX;
+    return d;
+}
+
+void decompressor_limit_memory(struct decompressor *d, size_t bytes) { d->spill_max = bytes; }
+bool decompressor_lacks_memory(const struct decompressor *d) { return d->lacks_memory; }
 
 void decompressor_destroy(struct decompressor *d)
 {
@@ -147,13 +156,14 @@ static enum err zstd_begin(struct decompressor *d)
 static enum err zstd_at_once(struct decompressor *d)
 {
     for (size_t room = WINDOW;; room *= 2) {
-        room = min_size(room, d->left);
+        room = min_size(room, min_size(d->left, d->spill_max));
         uint8_t *at = writer_reserve(&d->spill, room);
         size_t size = ZSTD_decompressDCtx(d->zstd, at, room, d->in.p, d->in.n);
         d->spill.buf->size -= ZSTD_isError(size) ? room : room - size;
         if (!ZSTD_isError(size)) return ERR_OK;
         if (ZSTD_getErrorCode(size) != ZSTD_error_dstSize_tooSmall) return ERR_CORRUPT;
-        if (room == d->left) return ERR_LIMIT;
+        d->lacks_memory = room == d->spill_max && room < d->left;
+        if (room == d->left || d->lacks_memory) return ERR_LIMIT;
     }
 }
 
@@ -216,6 +226,8 @@ static enum err snappy_read(struct decompressor *d, uint8_t *into, size_t room, 
     if (size > d->left) return ERR_LIMIT;
     if (size / SNAPPY_RATIO_MAX > block.n) return ERR_CORRUPT;
     bool fits = size <= room;
+    d->lacks_memory = !fits && size > d->spill_max;
+    if (d->lacks_memory) return ERR_LIMIT;
     uint8_t *at = fits ? into : writer_reserve(&d->spill, size);
     size_t produced = size;
     if (d->snappy.uncompress((const char *)block.p, block.n, (char *)at, &produced) != 0 || produced != size) return ERR_CORRUPT;
@@ -233,7 +245,7 @@ enum err decompressor_begin(struct decompressor *d, enum compression type, struc
     d->in = in;
     d->at = 0;
     d->left = out_max;
-    d->is_over = false;
+    d->is_over = d->lacks_memory = false;
     spill_clear(d);
     switch (type) {
     case COMPRESSION_NONE: d->is_over = in.n == 0; return ERR_OK;

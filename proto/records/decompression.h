@@ -11,6 +11,10 @@ struct decompressor;
 
 struct decompressor *decompressor_create(void);
 void decompressor_destroy(struct decompressor *d);
+/* Snappy without framing, and zstd at its highest levels, need memory for the whole output. Beyond this limit they fail with ERR_LIMIT, and
+ * decompressor_lacks_memory() says so until the next payload. */
+void decompressor_limit_memory(struct decompressor *d, size_t bytes);
+bool decompressor_lacks_memory(const struct decompressor *d);
 
 /* `in` must live until the last read. ERR_INVALID: unknown codec; ERR_NOT_FOUND: its library is not installed; ERR_CORRUPT. */
 NODISCARD enum err decompressor_begin(struct decompressor *d, enum compression type, struct slice in, size_t out_max);

@@ -22,6 +22,9 @@ struct record_walker *record_walker_create(void)
     return walker;
 }
 
+void record_walker_limit_memory(struct record_walker *walker, size_t bytes) { decompressor_limit_memory(walker->decompressor, bytes); }
+bool record_walker_lacks_memory(const struct record_walker *walker) { return decompressor_lacks_memory(walker->decompressor); }
+
 void record_walker_destroy(struct record_walker *walker)
 {
     if (!walker) return;

@@ -10,6 +10,9 @@
 struct record_walker;
 struct record_walker *record_walker_create(void);
 void record_walker_destroy(struct record_walker *walker);
+/* See decompressor_limit_memory(). */
+void record_walker_limit_memory(struct record_walker *walker, size_t bytes);
+bool record_walker_lacks_memory(const struct record_walker *walker);
 
 struct record_walk {
     enum err err;          /* of the decompression */

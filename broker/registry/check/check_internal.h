@@ -23,6 +23,7 @@ struct schema_key {
     int32_t id; /* -1: by `guid` */
     uint8_t guid[VALUE_GUID_SIZE];
     struct slice subject; /* null: any */
+    bool is_parsed;       /* false: it is enough to know that the schema is registered */
 };
 int schema_key_compare(const struct schema_key *a, const struct schema_key *b);
 #define SCHEMA_NAME_MAX 37
@@ -47,6 +48,7 @@ struct schema_lookup {
     const char *trouble; /* out: why an answer is not known */
     /* For the sender. */
     struct env *home;
+    uint64_t user_id;                                           /* whose share pays for what is parsed */
     void (*done)(struct schema_lookup *lookup, int64_t now_us); /* at home; the lookup is freed afterwards */
     void *user;
     /* For the finder. */
@@ -72,6 +74,8 @@ struct schema_entry {
     /* Only for the shard's thread. */
     uint32_t references, idle_refreshes;
     struct value_codec *codec;
+    struct schema_cache *cache; /* that counts `codec_bytes` */
+    size_t codec_bytes;
 };
 
 /* Entries in the order of their keys. A set never changes, so another thread may read it. Only the shard's thread counts references. */
@@ -85,6 +89,8 @@ void schema_set_unref(struct schema_set *set);
 /* The index of the entry, or -1. */
 int64_t schema_set_find(const struct schema_set *set, const struct schema_key *key);
 
+/* Counts the memory of the entry's codec. Destroys the codec if the cache has no room for it. */
+void schema_cache_count_codec(struct schema_cache *cache, struct schema_entry *entry);
 /* A reference to the schemas that the topic's records have used lately. */
 struct schema_set *schema_cache_get(struct schema_cache *cache, const char *topic);
 /* Takes the lookup over. Its done() must call schema_cache_take(). */

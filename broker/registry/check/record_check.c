@@ -4,13 +4,13 @@
 #include "broker/registry/core/subject_name.h"
 #include "common/array.h"
 #include "common/charset.h"
+#include "common/checked.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#define LOOP_STEPS   100000u /* some hundred microseconds */
-#define RECORD_STEPS 8u      /* to find a record's schema */
-/* On another thread. A batch that expands much gets fewer steps for each byte, so that a small request cannot take minutes. */
+#define RECORD_STEPS 8u /* to find a record's schema */
+/* In the last run. A batch that expands much gets fewer steps for each byte, so that a small request cannot take minutes. */
 #define BATCH_STEPS_BASE      (UINT64_C(10) * VALUE_STEPS_BASE)
 #define STEPS_PER_OPENED_BYTE 16u
 #define MISSING_KEYS_MAX      64u /* of one lookup; a batch with more needs several */
@@ -21,6 +21,9 @@ struct check_run {
     struct record_check *check;
     bool is_on_loop;
     uint64_t steps_left;
+    size_t memory_left; /* without what the codecs have gained in this run */
+    size_t kept_before; /* by the codec of the current call */
+    bool lacks_memory;
     struct value_codec **codecs; /* off the loop: one for each entry of the set, made when it is needed */
     char topic_subjects[RECORD_SIDES][TOPIC_NAME_MAX + sizeof "-value"];
     struct slice subjects[RECORD_SIDES]; /* those of SUBJECT_BY_TOPIC */
@@ -53,6 +56,7 @@ static PRINTF_LIKE(2, 3) bool refuse_checked_record(struct check_run *run, const
 static void note_missing_key(struct record_check *check, const struct schema_key *key)
 {
     if (!check->missing) check->missing = schema_lookup_create();
+    check->missing->user_id = check->user_id;
     for (size_t i = 0; i < check->missing->query_count; i++) {
         if (schema_key_compare(key, &check->missing->queries[i].key) == 0) return;
     }
@@ -85,8 +89,22 @@ static struct value_codec *codec_of_entry(struct check_run *run, int64_t at)
     }
     if (!run->is_on_loop && !run->codecs) run->codecs = mem_calloc(set->count, sizeof(struct value_codec *));
     struct value_codec **codec = run->is_on_loop ? &entry->codec : &run->codecs[at];
+    run->kept_before = value_codec_memory(*codec);
     if (!*codec) *codec = value_codec_create(entry->schema->parsed);
+    value_codec_limit_memory(*codec, run->kept_before + run->memory_left);
     return *codec;
+}
+
+/* Counts what a call has added to the codec of codec_of_entry(). */
+static void end_codec_call(struct check_run *run, int64_t at, const struct value_codec *codec)
+{
+    size_t growth = value_codec_memory(codec) - run->kept_before;
+    run->memory_left -= min_size(run->memory_left, growth);
+    if (value_codec_lacks_memory(codec)) {
+        run->lacks_memory = true;
+        run->steps_left = 0;
+    }
+    if (run->is_on_loop && growth > 0) schema_cache_count_codec(run->check->cache, run->check->schemas->entries[at]);
 }
 
 static bool refuse_by_schema(struct check_run *run, const struct schema_key *key, const char *reason)
@@ -105,6 +123,7 @@ static int64_t find_entry_by_record_name(struct check_run *run, struct schema_ke
     if (!codec) return -1;
     struct value_error error;
     struct slice name = value_type_name(codec, frame, &run->steps_left, &error);
+    end_codec_call(run, at, codec);
     if (!name.p) {
         (void)refuse_by_schema(run, &key, error.message);
         return -1;
@@ -136,11 +155,15 @@ static bool check_record_side(struct check_run *run, const struct record *record
     if (!value_read_frame(bytes, schema_id_header(*record, run->side), &frame, &error))
         return refuse_checked_record(run, "%s", error.message);
     struct schema_key key = {.id = frame.id, .subject = run->subjects[run->side]};
+    key.is_parsed = rules->sides[run->side].check != SCHEMA_CHECK_ID || !key.subject.p;
     if (frame.guid.p) memcpy(key.guid, frame.guid.p, sizeof key.guid);
     int64_t at = key.subject.p ? find_schema_entry(run, &key) : find_entry_by_record_name(run, key, &frame);
     if (at < 0 || rules->sides[run->side].check == SCHEMA_CHECK_ID || run->check->missing) return at >= 0;
     struct value_codec *codec = codec_of_entry(run, at);
-    return codec && (value_check_within(codec, &frame, &run->steps_left, &error) || refuse_by_schema(run, &key, error.message));
+    if (!codec) return false;
+    bool fits = value_check_within(codec, &frame, &run->steps_left, &error);
+    end_codec_call(run, at, codec);
+    return fits || refuse_by_schema(run, &key, error.message);
 }
 
 static void check_all_records(struct check_run *run, const struct record_batch *batch, struct slice records)
@@ -171,32 +194,34 @@ static void name_topic_subjects(struct check_run *run)
 }
 
 /* One bad record decides, whatever schemas are missing. */
-static enum record_check_state conclude_check_run(const struct check_run *run, uint64_t steps)
+static enum record_check_state conclude_check_run(const struct check_run *run, uint64_t steps, bool is_last)
 {
     struct record_check *check = run->check;
     if (check->fault_count > 0) check->message = check->faults[0].message;
     if (check->fault_count > 0) return RECORD_CHECK_REFUSED;
     if (check->missing) return RECORD_CHECK_NEEDS_SCHEMAS;
     if (run->steps_left > 0) return RECORD_CHECK_PASSED;
-    if (run->is_on_loop) return RECORD_CHECK_NEEDS_TIME;
+    if (!is_last || run->lacks_memory) return RECORD_CHECK_NEEDS_MORE;
     check->message =
         ARENA_TEXT(&check->arena, "The schema check of topic %s takes more than %llu steps for this batch: send smaller batches.",
                    check->rules.topic, (unsigned long long)steps);
     return RECORD_CHECK_REFUSED;
 }
 
-void record_check_run(struct record_check *check, const struct record_batch *batch, struct slice records, bool is_on_loop)
+void record_check_run(struct record_check *check, const struct record_batch *batch, struct slice records,
+                      const struct check_allowance *allowance)
 {
-    ASSERT(check->state == RECORD_CHECK_NEEDS_TIME);
-    uint64_t steps = is_on_loop ? LOOP_STEPS
-                                : BATCH_STEPS_BASE + (uint64_t)VALUE_STEPS_PER_BYTE * record_batch_size(batch) +
-                                      (uint64_t)STEPS_PER_OPENED_BYTE * records.n;
-    struct check_run run = {.check = check, .is_on_loop = is_on_loop, .steps_left = steps};
+    ASSERT(check->state == RECORD_CHECK_NEEDS_MORE);
+    uint64_t steps =
+        BATCH_STEPS_BASE + (uint64_t)VALUE_STEPS_PER_BYTE * record_batch_size(batch) + (uint64_t)STEPS_PER_OPENED_BYTE * records.n;
+    if (allowance->steps) steps = allowance->steps;
+    struct check_run run = {
+        .check = check, .is_on_loop = allowance->is_on_loop, .steps_left = steps, .memory_left = allowance->memory_bytes};
     name_topic_subjects(&run);
     check_all_records(&run, batch, records);
     for (size_t i = 0; run.codecs && i < check->schemas->count; i++) value_codec_destroy(run.codecs[i]);
     mem_free(run.codecs);
-    check->state = conclude_check_run(&run, steps);
+    check->state = conclude_check_run(&run, steps, allowance->steps == 0);
 }
 
 static void on_missing_looked_up(struct schema_lookup *lookup, int64_t now_us)
@@ -204,7 +229,7 @@ static void on_missing_looked_up(struct schema_lookup *lookup, int64_t now_us)
     struct record_check *check = lookup->user;
     (void)now_us;
     schema_cache_take(check->cache, check->rules.topic, lookup, &check->schemas);
-    check->state = RECORD_CHECK_NEEDS_TIME;
+    check->state = RECORD_CHECK_NEEDS_MORE;
     for (const struct schema_query *query = lookup->queries; query < lookup->queries + lookup->query_count; query++) {
         if (query->schema || query->refusal) continue;
         char name[SCHEMA_NAME_MAX];
@@ -229,9 +254,10 @@ void record_check_look_up(struct record_check *check, void (*done)(void *user), 
     schema_cache_send(check->cache, lookup);
 }
 
-struct record_check *record_check_create(struct schema_cache *cache, const struct schema_rules *rules)
+struct record_check *record_check_create(struct schema_cache *cache, const struct schema_rules *rules, uint64_t user_id)
 {
     struct record_check *check = mem_alloc(sizeof *check);
+    check->user_id = user_id;
     check->rules = *rules;
     check->cache = cache;
     check->schemas = schema_cache_get(cache, rules->topic);

@@ -19,6 +19,8 @@ struct schema_cache {
     struct map topics; /* by name */
     struct env_timer refresh;
     bool is_refreshing;
+    size_t codec_bytes, codec_bytes_max;
+    size_t references; /* the owner's, and those of entries with a codec, which a check on another thread may keep for longer */
 };
 
 /* ---- entries and sets ---- */
@@ -36,10 +38,35 @@ static struct schema_entry *create_schema_entry(const struct schema_query *query
     return entry;
 }
 
+static void unref_schema_cache(struct schema_cache *cache)
+{
+    if (--cache->references == 0) mem_free(cache);
+}
+
+static void drop_entry_codec(struct schema_entry *entry)
+{
+    value_codec_destroy(entry->codec);
+    entry->codec = NULL;
+    if (!entry->cache) return;
+    entry->cache->codec_bytes -= entry->codec_bytes;
+    unref_schema_cache(entry->cache);
+    entry->cache = NULL;
+    entry->codec_bytes = 0;
+}
+
+void schema_cache_count_codec(struct schema_cache *cache, struct schema_entry *entry)
+{
+    cache->references += !entry->cache;
+    entry->cache = cache;
+    cache->codec_bytes += value_codec_memory(entry->codec) - entry->codec_bytes;
+    entry->codec_bytes = value_codec_memory(entry->codec);
+    if (cache->codec_bytes > cache->codec_bytes_max) drop_entry_codec(entry);
+}
+
 static void unref_schema_entry(struct schema_entry *entry)
 {
     if (--entry->references > 0) return;
-    value_codec_destroy(entry->codec);
+    drop_entry_codec(entry);
     shared_schema_unref(entry->schema);
     mem_free(entry);
 }
@@ -172,9 +199,11 @@ void schema_cache_take(struct schema_cache *cache, const char *topic, const stru
     plan_cache_refresh(cache);
 }
 
-struct schema_cache *schema_cache_create(struct env *env, struct schema_finder *finder)
+struct schema_cache *schema_cache_create(struct env *env, struct schema_finder *finder, size_t codec_bytes_max)
 {
     struct schema_cache *cache = mem_alloc(sizeof *cache);
+    cache->references = 1;
+    cache->codec_bytes_max = codec_bytes_max;
     cache->env = env;
     cache->finder = finder;
     map_init(&cache->topics, env_random64(env));
@@ -188,5 +217,5 @@ void schema_cache_destroy(struct schema_cache *cache)
     MAP_FOR_EACH (&cache->topics, struct cached_topic, topic) forget_cached_topic(cache, topic);
     map_deinit(&cache->topics);
     env_timer_clear(cache->env, &cache->refresh);
-    mem_free(cache);
+    unref_schema_cache(cache);
 }

@@ -11,7 +11,8 @@
 
 struct schema_finder;
 struct schema_cache;
-struct schema_cache *schema_cache_create(struct env *env, struct schema_finder *finder);
+/* `codec_bytes_max` limits what the checks on the loop keep prepared for these schemas. */
+struct schema_cache *schema_cache_create(struct env *env, struct schema_finder *finder, size_t codec_bytes_max);
 /* For the end of the process. `cache` may be NULL. */
 void schema_cache_destroy(struct schema_cache *cache);
 

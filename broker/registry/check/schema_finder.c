@@ -5,19 +5,21 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/mutant.h"
+#include "common/pool.h"
 
 #include <stdio.h>
 
 #define SWEEP_US              60000000   /* unused schemas are dropped this often, and the catalog if none is left */
 #define FETCH_BYTES_ON_A_LOOP (64 << 10) /* more would keep the shard from its clients for milliseconds */
-#define PARSED_BYTES_PER_BYTE 32         /* an estimate, until the schema is parsed */
+#define LACKS_MEMORY          "the parsed schemas that records use have taken their memory, of which one user may have three quarters"
 
 /* Versions with the same texts share one parsed schema. */
 struct finder_schema {
     struct shared_schema shared; /* first: the last reference frees the whole */
     struct fingerprint key;
-    size_t bytes;
-    struct parse_job *job; /* NULL once it is parsed */
+    struct pool_holding memory; /* that of its texts, until it is parsed */
+    struct parse_job *job;      /* NULL once it is parsed */
+    bool is_dropped;            /* it has turned out too large for what is left */
 };
 
 /* One job runs at a time. If the finder is destroyed meanwhile, the job is freed later. */
@@ -36,7 +38,8 @@ struct finder_state {
     struct schema_finder *finder;
     struct schemas_topic topic;
     struct map schemas; /* by key */
-    size_t bytes;
+    struct pool memory;
+    struct finder_schema *unparsed; /* stands for all schemas that need only be registered */
     /* Lookups wait for a round to begin, for it to end, and for their schemas to be parsed. */
     struct list unsynced, syncing, parsing;
     struct list jobs; /* that have not begun */
@@ -75,6 +78,7 @@ int schema_key_compare(const struct schema_key *a, const struct schema_key *b)
 {
     if (a->id != b->id) return a->id > b->id ? 1 : -1;
     int order = a->id < 0 ? memcmp(a->guid, b->guid, sizeof a->guid) : 0;
+    if (order == 0) order = a->is_parsed - b->is_parsed;
     return order ? order : slice_compare(a->subject, b->subject);
 }
 
@@ -149,11 +153,37 @@ static bool waits_for_parsing(const struct schema_lookup *lookup)
     return false;
 }
 
+static void take_back_dropped(struct schema_lookup *lookup)
+{
+    for (struct schema_query *query = lookup->queries; query < lookup->queries + lookup->query_count; query++) {
+        if (!query->schema || !CONTAINER_OF(query->schema, struct finder_schema, shared)->is_dropped) continue;
+        shared_schema_unref(query->schema);
+        query->schema = NULL;
+        lookup->trouble = LACKS_MEMORY;
+    }
+}
+
+static void forget_finder_schema(struct finder_state *state, struct finder_schema *schema)
+{
+    pool_release(&state->memory, &schema->memory);
+    (void)map_remove(&state->schemas, MAP_KEY(&schema->key));
+    shared_schema_unref(&schema->shared);
+}
+
+static bool has_schema_memory(struct finder_state *state, const struct pool_holding *holding, uint64_t user_id, size_t more)
+{
+    if (pool_percent_used(&state->memory, holding, user_id, more) <= 100) return true;
+    budget_reached(env_budgets(state->topic.env), BUDGET_SCHEMA_BYTES,
+                   LACKS_MEMORY ": %zu of %zu bytes are in use. Raise schema.registry.max.bytes", state->memory.used, state->memory.size);
+    return false;
+}
+
 static void continue_parsing(struct finder_state *state)
 {
     LIST_FOR_EACH (&state->parsing, node) {
         if (waits_for_parsing(lookup_of_node(node))) continue;
         list_remove(node);
+        take_back_dropped(lookup_of_node(node));
         return_lookup(lookup_of_node(node));
     }
     if (state->running || list_is_empty(&state->jobs)) return;
@@ -168,14 +198,14 @@ static void on_schema_parsed(struct env_op *op, enum err err, int64_t now_us)
     struct finder_schema *schema = job->schema;
     ASSERT(err == ERR_OK && state); /* a job is never cancelled */
     (void)now_us;
-    state->bytes -= schema->bytes;
-    schema->bytes = job->parsed ? schema_memory(job->parsed) : 0;
-    state->bytes += schema->bytes;
+    pool_set(&state->memory, &schema->memory, job->parsed ? schema_memory(job->parsed) : 0);
     schema->shared.parsed = job->parsed;
     schema->shared.error = job->parsed ? NULL : copy_of_text(job->error);
     schema->job = state->running = NULL;
     job->parsed = NULL;
     free_parse_job(job);
+    schema->is_dropped = !has_schema_memory(state, &schema->memory, POOL_NO_USER, 0);
+    if (schema->is_dropped) forget_finder_schema(state, schema);
     continue_parsing(state);
 }
 
@@ -199,6 +229,7 @@ static void queue_parse_job(struct finder_state *state, struct finder_schema *sc
         references[i].text = arena_copy(&job->arena, source->references[i].text);
     }
     job->source.references = references;
+    job->source.memory_max = max_size(state->memory.size / 2, SCHEMA_MEMORY_LEAST);
     job->source.text = arena_copy(&job->arena, source->text);
     list_push_back(&state->jobs, &job->node);
 }
@@ -224,15 +255,16 @@ static struct fingerprint fingerprint_of_source(const struct finder_state *state
 }
 
 /* NULL if the schemas in use already have their memory. */
-static struct finder_schema *find_or_add_schema(struct finder_state *state, const struct schema_source *source)
+static struct finder_schema *find_or_add_schema(struct finder_state *state, const struct schema_source *source, uint64_t user_id)
 {
     size_t size = 0;
     struct fingerprint key = fingerprint_of_source(state, source, &size);
     struct finder_schema *schema = map_get(&state->schemas, MAP_KEY(&key));
-    if (schema || (int64_t)state->bytes > config_number(state->topic.config, CONFIG_SCHEMA_REGISTRY_MAX_BYTES)) return schema;
+    if (schema || !has_schema_memory(state, NULL, user_id, size)) return schema;
     schema = mem_alloc(sizeof *schema);
-    *schema = (struct finder_schema){.shared.references = 1, .key = key, .bytes = size * PARSED_BYTES_PER_BYTE};
-    state->bytes += schema->bytes;
+    *schema = (struct finder_schema){.shared.references = 1, .key = key};
+    pool_assign(&state->memory, &schema->memory, user_id);
+    pool_set(&state->memory, &schema->memory, size);
     map_put(&state->schemas, MAP_KEY(&schema->key), schema);
     queue_parse_job(state, schema, source);
     return schema;
@@ -249,9 +281,9 @@ static void answer_schema_query(struct finder_state *state, struct schema_lookup
     const struct subject_version *version = catalog_find_for_record(&state->topic.catalog, query->key.id, query->key.id < 0 ? name : NULL,
                                                                     (const char *)query->key.subject.p, &scratch, &reason);
     if (version && catalog_schema_source(&state->topic.catalog, version, &scratch, &source, &reason)) {
-        struct finder_schema *schema = find_or_add_schema(state, &source);
+        struct finder_schema *schema = query->key.is_parsed ? find_or_add_schema(state, &source, lookup->user_id) : state->unparsed;
         if (schema) query->schema = shared_schema_ref(&schema->shared);
-        if (!schema) lookup->trouble = "the parsed schemas that records use need more memory than schema.registry.max.bytes";
+        if (!schema) lookup->trouble = LACKS_MEMORY;
     } else if (is_fresh && version) {
         query->refusal = ARENA_TEXT(&lookup->arena, "schema %s cannot be read: %.*s", name, SLICE_ARG(reason));
     } else if (is_fresh) {
@@ -318,7 +350,8 @@ static void destroy_finder_state(struct finder_state *state)
     }
     for (struct list_node *node; (node = list_pop_front(&state->jobs));) free_parse_job(CONTAINER_OF(node, struct parse_job, node));
     if (state->running) state->running->state = NULL;
-    MAP_FOR_EACH (&state->schemas, struct finder_schema, schema) shared_schema_unref(&schema->shared);
+    MAP_FOR_EACH (&state->schemas, struct finder_schema, schema) forget_finder_schema(state, schema);
+    shared_schema_unref(&state->unparsed->shared);
     map_deinit(&state->schemas);
     env_timer_clear(state->topic.env, &state->deadline);
     env_timer_clear(state->topic.env, &state->sweep);
@@ -330,12 +363,10 @@ static void destroy_finder_state(struct finder_state *state)
 static void on_finder_sweep(struct env_timer *timer, int64_t now_us)
 {
     struct finder_state *state = CONTAINER_OF(timer, struct finder_state, sweep);
-    bool was_idle = map_count(&state->schemas) == 0 && list_is_empty(&state->unsynced) && list_is_empty(&state->syncing);
+    bool is_unused = map_count(&state->schemas) == 0 && state->unparsed->shared.references == 1;
+    bool was_idle = is_unused && list_is_empty(&state->unsynced) && list_is_empty(&state->syncing);
     MAP_FOR_EACH (&state->schemas, struct finder_schema, schema) {
-        if (schema->job || schema->shared.references > 1) continue;
-        state->bytes -= schema->bytes;
-        (void)map_remove(&state->schemas, MAP_KEY(&schema->key));
-        shared_schema_unref(&schema->shared);
+        if (!schema->job && schema->shared.references == 1) forget_finder_schema(state, schema);
     }
     if (was_idle)
         destroy_finder_state(state);
@@ -348,6 +379,9 @@ static struct finder_state *create_finder_state(struct schema_finder *finder, in
     const struct schema_finder_options *options = &finder->options;
     struct finder_state *state = mem_alloc(sizeof *state);
     state->finder = finder;
+    state->memory.size = schemas_bytes_max(options->config);
+    state->unparsed = mem_alloc(sizeof *state->unparsed);
+    state->unparsed->shared.references = 1;
     state->topic = (struct schemas_topic){.env = options->env,
                                           .config = options->config,
                                           .image = options->image,

@@ -3,6 +3,7 @@
  * A stored schema is parsed each time that it is needed: parsed schemas take many times the memory of their texts, and are needed only when
  * a subject gets a new version. */
 #include "broker/registry/core/registry_internal.h"
+#include "common/checked.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -125,6 +126,7 @@ bool rest_fill_source(struct rest_call *call, const char *subject, const json_t 
     struct reference_walk walk = {.call = call, .is_new = source->is_new};
     source->text = slice_str(doc_text(body, "schema"));
     source->seed = call->catalog->seed;
+    if (call->request) source->memory_max = max_size(call->request->catalog_bytes_max / 2, SCHEMA_MEMORY_LEAST);
     if (!schema_type_parse(slice_str(doc_text(body, "schemaType")), &source->type)) {
         *error = SLICE_LITERAL("Its type is not AVRO, JSON or PROTOBUF.");
         return false;

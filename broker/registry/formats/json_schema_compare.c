@@ -6,7 +6,6 @@
  * failures. */
 #include "broker/registry/formats/json_schema_internal.h"
 
-#include "common/pattern.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -137,16 +136,11 @@ static bool js_is_open(const struct js_node *node)
 
 static bool js_pattern_finds(struct work *work, struct slice expression, struct slice name)
 {
-    char reason[PATTERN_REASON_MAX];
-    struct pattern *pattern = pattern_create(work_printf(work, "(?s:.*)(?:%.*s)(?s:.*)", SLICE_ARG(expression)), reason);
-    if (!pattern) {
-        work_fail(work, "The pattern %.*s in patternProperties cannot be evaluated: %s", BRIEF(expression), reason);
-        return false;
-    }
-    work_spend(work, 200 + 4 * expression.n + pattern_written(pattern) + pattern_size(pattern) * (name.n + 4));
-    bool finds = !work->failed && pattern_matches(pattern, name);
-    pattern_destroy(pattern);
-    return finds;
+    struct js_pattern pattern = js_pattern_prepare(work, expression);
+    work_spend(work, pattern.compile_steps);
+    const char *wrong = work->failed ? NULL : js_pattern_compile(work, &pattern);
+    if (wrong) work_fail(work, "The pattern %.*s in patternProperties cannot be evaluated: %s", BRIEF(expression), wrong);
+    return !work->failed && js_pattern_search(work, &pattern, name);
 }
 
 /* The schema for a property or an item that the node does not list; NULL if it has none. */

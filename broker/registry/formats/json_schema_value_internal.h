@@ -56,8 +56,9 @@ enum js_keyword {
 struct js_rule {
     struct slice name; /* of its property, or its pattern */
     const struct tree *json;
-    struct js_plan *plan;    /* use js_plan_of() */
-    struct pattern *pattern; /* of `name`, once it is compiled */
+    struct js_plan *plan;      /* use js_plan_of() */
+    struct js_pattern pattern; /* of `name`, from its first use on */
+    const char *pattern_error;
 };
 
 struct js_plan {

@@ -3,7 +3,6 @@
 
 #include "common/array.h"
 #include "common/checked.h"
-#include "common/pattern.h"
 
 #define KIND(kind) (1u << (kind))
 #define SCHEMA     (KIND(TREE_OBJECT) | KIND(TREE_BOOLEAN))
@@ -11,8 +10,6 @@
 #define MEMBERS    (KIND(TREE_OBJECT) | HAS_PARTS)
 #define LIST       (KIND(TREE_ARRAY) | HAS_PARTS)
 #define HAS_PARTS  KIND(TREE_OBJECT + 1) /* each item is a rule, not the value as a whole */
-
-#define PATTERN_STEPS_PER_INSTRUCTION 16u /* so that the limit of steps also bounds the memory of all patterns, to 40 MB */
 
 static const struct js_keyword_row {
     const char *name;
@@ -144,68 +141,23 @@ bool js_cannot_check(struct value_codec *codec, const char *what, struct slice t
 
 /* ---- patterns ---- */
 
-static bool js_is_hex(struct slice text, size_t at, size_t count)
-{
-    for (size_t i = at; i < at + count; i++) {
-        if (i >= text.n || text_hex_digit(text.p[i]) < 0) return false;
-    }
-    return true;
-}
-
-/* RE2 writes ECMAScript's \u00e9 as \x{00e9}. */
-static struct slice js_pattern_in_re2(struct work *work, struct slice pattern)
-{
-    struct text out = {.work = work};
-    for (size_t i = 0; i < pattern.n; i++) {
-        bool is_escape = pattern.p[i] == '\\' && i + 1 < pattern.n;
-        if (is_escape && pattern.p[i + 1] == 'u' && js_is_hex(pattern, i + 2, 4)) {
-            text_add(&out, work_printf(work, "\\x{%.4s}", pattern.p + i + 2));
-            i += 5;
-        } else {
-            text_add(&out, slice_make(pattern.p + i, is_escape ? 2 : 1));
-            i += is_escape;
-        }
-    }
-    return text_slice(&out);
-}
-
+/* The steps are paid before they are taken, because compiling cannot be stopped. */
 static bool js_compile_pattern(struct value_codec *codec, struct js_rule *rule)
 {
-    char reason[PATTERN_REASON_MAX];
-    struct slice expression = js_pattern_in_re2(&codec->work, rule->name);
-    const char *wrong = expression.n > PATTERN_BYTES_MAX ? "it is too long" : pattern_syntax_error(expression);
-    if (codec->work.failed) return false;
-    struct text anywhere = {.work = &codec->work};
-    text_put(&anywhere, "(?s:.*)(?:");
-    text_add(&anywhere, expression);
-    text_put(&anywhere, ")(?s:.*)");
-    if (!wrong && !codec->work.failed) rule->pattern = pattern_create(text_slice(&anywhere), reason);
-    if (!rule->pattern) return js_cannot_check(codec, "a pattern that is not valid in RE2,", rule->name, wrong ? wrong : reason);
-    items_add(&codec->lasting, &codec->patterns, rule->pattern);
-    work_spend(&codec->lasting, (size_t)PATTERN_STEPS_PER_INSTRUCTION * pattern_size(rule->pattern) + pattern_written(rule->pattern));
-    return value_pay_for_plans(codec);
-}
-
-/* common/pattern.h knows Unicode's classes only for ASCII. */
-static bool js_needs_unicode_classes(struct slice pattern, struct slice text)
-{
-    bool has_class = false, is_ascii = true;
-    for (size_t i = 0; i + 1 < pattern.n; i += pattern.p[i] == '\\' ? 2 : 1)
-        has_class |= pattern.p[i] == '\\' && (pattern.p[i + 1] | 0x20) == 'p';
-    for (size_t i = 0; has_class && i < text.n; i++) is_ascii &= text.p[i] < 0x80;
-    return !is_ascii;
+    if (!rule->pattern.expression.p) rule->pattern = js_pattern_prepare(&codec->lasting, rule->name);
+    if (!rule->pattern_error) {
+        value_allow_steps(codec, codec->work.steps_max + rule->pattern.compile_steps);
+        work_spend(&codec->work, rule->pattern.compile_steps);
+        if (!value_pay_for_plans(codec)) return false;
+        rule->pattern_error = js_pattern_compile(&codec->lasting, &rule->pattern);
+    }
+    return value_pay_for_plans(codec) && (!rule->pattern_error || js_cannot_check(codec, "the pattern", rule->name, rule->pattern_error));
 }
 
 bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text)
 {
-    struct work *work = &codec->work;
-    work_spend(work, 1 + (rule->name.n + text.n) / 8);
-    if (work->failed || (!rule->pattern && !js_compile_pattern(codec, rule))) return false;
-    if (js_needs_unicode_classes(rule->name, text)) return js_cannot_check(codec, "the pattern", rule->name, "\\p works only for ASCII");
-    uint64_t before = pattern_steps(rule->pattern);
-    bool matches = pattern_matches_within(rule->pattern, text, work->steps_max - work->steps);
-    work_spend(work, pattern_steps(rule->pattern) - before);
-    return matches;
+    if (codec->work.failed || (!rule->pattern.code && !js_compile_pattern(codec, rule))) return false;
+    return js_pattern_search(&codec->work, &rule->pattern, text);
 }
 
 /* ---- the order of values ---- */

@@ -92,7 +92,8 @@ static struct pb_field *pb_planned_field(const struct pb_plan *plan, uint32_t nu
 
 static bool pb_push_value(struct value_codec *codec, struct pb_value value)
 {
-    if (codec->pb_value_count == WORK_MEMORY_MAX / sizeof value) {
+    if (codec->pb_value_count >= codec->work.memory_max / sizeof value) {
+        codec->work.lacks_memory |= !codec->work.failed;
         work_fail(&codec->work, "The record is too large: it has more than %zu fields", codec->pb_value_count);
         return false;
     }

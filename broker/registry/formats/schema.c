@@ -75,12 +75,18 @@ static void schema_read(struct work *work, struct schema_source source, struct s
     schema->parsed = parsed;
 }
 
+static void begin_schema_work(struct work *work, const struct schema *schema)
+{
+    work_init(work, schema->seed);
+    if (schema->memory_max > 0 && schema->memory_max < work->memory_max) work->memory_max = schema->memory_max;
+}
+
 struct schema *schema_parse(const struct schema_source *source, struct arena *arena, struct slice *error)
 {
     struct schema *schema = mem_alloc(sizeof *schema);
-    *schema = (struct schema){.type = source->type, .seed = source->seed};
+    *schema = (struct schema){.type = source->type, .seed = source->seed, .memory_max = source->memory_max};
     struct work work;
-    work_init(&work, source->seed);
+    begin_schema_work(&work, schema);
     schema_read(&work, *source, schema);
     schema->arena = work_take_arena(&work);
     if (!work.failed) return schema;
@@ -101,7 +107,7 @@ size_t schema_memory(const struct schema *schema) { return schema->arena.used; }
 struct slice schema_text(const struct schema *schema, enum schema_form form, struct arena *arena, struct slice *error)
 {
     struct work work;
-    work_init(&work, schema->seed);
+    begin_schema_work(&work, schema);
     struct slice text = schema_formats[schema->type].print(&work, schema->parsed, form);
     /* A text can grow when it is printed, and what the registry stores must be parsed again. */
     size_t bytes = text.n + schema->reference_bytes;
@@ -122,7 +128,7 @@ struct slice schema_text(const struct schema *schema, enum schema_form form, str
 void schema_visit_fields(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user)
 {
     struct work work;
-    work_init(&work, schema->seed);
+    begin_schema_work(&work, schema);
     struct items fields = schema_formats[schema->type].fields(&work, schema->parsed);
     ITEMS_FOR_EACH (&work, fields, const struct slice, name) visit(user, *name);
     work_deinit(&work);
@@ -132,7 +138,7 @@ bool schema_can_read(const struct schema *reader, const struct schema *writer, s
                      struct schema_findings *findings)
 {
     struct work work;
-    work_init(&work, reader->seed);
+    begin_schema_work(&work, reader);
     struct sides sides = {question.reader_is_new ? "new" : "old", question.reader_is_new ? "old" : "new", question.is_lenient};
     if (reader->type == writer->type) {
         schema_formats[reader->type].compare(&work, reader->parsed, writer->parsed, sides);

@@ -39,6 +39,8 @@ struct schema_tag_edits {
     size_t count;
 };
 
+#define SCHEMA_MEMORY_LEAST ((size_t)8 << 20) /* a small limit for all schemas does not make one of them unreadable */
+
 struct schema_source {
     enum schema_type type;
     struct slice text; /* Protobuf: a .proto file, or a FileDescriptorProto in base64 */
@@ -50,6 +52,7 @@ struct schema_source {
     bool is_new;
     bool needs_imports; /* a new .proto file may use only those references that it imports */
     struct schema_tag_edits tag_edits;
+    size_t memory_max; /* for the parse, and for each print or comparison of the schema; 0, and at most: 64 MiB */
     uint64_t seed; /* for hash maps; no result depends on it */
 };
 

@@ -2,7 +2,6 @@
 #include "broker/registry/formats/value_internal.h"
 
 #include "common/mem.h"
-#include "common/pattern.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,13 +58,19 @@ struct value_codec *value_codec_create(const struct schema *schema)
     work_init(&codec->lasting, schema->seed);
     codec->plans = work_map(&codec->lasting);
     codec->budget = UINT64_MAX;
+    codec->memory_max = SIZE_MAX;
     return codec;
+}
+
+void value_codec_limit_memory(struct value_codec *codec, size_t bytes) { codec->memory_max = bytes; }
+bool value_codec_lacks_memory(const struct value_codec *codec)
+{
+    return codec->work.lacks_memory && codec->work.memory_max < WORK_MEMORY_MAX;
 }
 
 void value_codec_destroy(struct value_codec *codec)
 {
     if (!codec) return;
-    for (uint32_t i = 0; i < codec->patterns.count; i++) pattern_destroy(codec->patterns.at[i]);
     mem_free(codec->pb_values);
     work_deinit(&codec->lasting);
     writer_deinit(&codec->out);
@@ -76,7 +81,8 @@ static void begin_value_call(struct value_codec *codec, size_t input_size, bool 
 {
     codec->work.steps = 0;
     value_allow_steps(codec, VALUE_STEPS_BASE + (uint64_t)VALUE_STEPS_PER_BYTE * input_size);
-    codec->work.failed = false;
+    codec->work.failed = codec->work.lacks_memory = false;
+    value_allow_memory(codec);
     codec->prints = prints;
     codec->error = error;
     if (writer_size(&codec->out) > OUTPUT_KEPT_MAX) writer_deinit(&codec->out);
@@ -87,6 +93,7 @@ static bool end_value_call(struct value_codec *codec, bool fits)
 {
     const char *failure = codec->work.error;
     arena_deinit(&codec->work.arena);
+    codec->work.matcher = NULL;
     if (codec->pb_value_capacity > STACK_KEPT_MAX) {
         mem_free(codec->pb_values);
         codec->pb_values = NULL;

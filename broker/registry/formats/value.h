@@ -41,6 +41,11 @@ struct value_codec;
 struct value_codec *value_codec_create(const struct schema *schema);
 /* `codec` may be NULL. */
 void value_codec_destroy(struct value_codec *codec);
+/* The memory that the codec keeps between calls. `codec` may be NULL. */
+size_t value_codec_memory(const struct value_codec *codec);
+/* Limits that and the memory of a call together. If a check fails and value_codec_lacks_memory() is true, the data may still be valid. */
+void value_codec_limit_memory(struct value_codec *codec, size_t bytes);
+bool value_codec_lacks_memory(const struct value_codec *codec);
 
 /* Whether the data is a value of the schema. */
 NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);

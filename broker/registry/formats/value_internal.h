@@ -24,7 +24,7 @@ struct value_codec {
     struct map *plans;          /* what a format has derived from a part of the schema, by the address of that part */
     uint64_t plan_steps;        /* those of `lasting` that a call has paid for */
     uint64_t budget;            /* the steps that the caller allows, with those for plans */
-    struct items patterns;      /* JSON Schema: the compiled ones */
+    size_t memory_max;          /* of both works */
     bool is_undecided;          /* JSON Schema: the work has failed on a keyword that cannot be evaluated */
     struct pb_value *pb_values; /* Protobuf: a stack */
     size_t pb_value_count, pb_value_capacity;
@@ -39,6 +39,8 @@ struct value_codec {
 
 /* Sets the limit of the current call, but not above the caller's budget. */
 void value_allow_steps(struct value_codec *codec, uint64_t steps);
+/* Gives the current call the memory that the plans leave. */
+void value_allow_memory(struct value_codec *codec);
 /* Counts the steps that plans have taken against the caller's budget. They do not count against the record's own limit, or its verdict
  * would depend on the records before it. False if the work has failed. */
 NODISCARD bool value_pay_for_plans(struct value_codec *codec);

@@ -14,12 +14,22 @@
 
 void value_allow_steps(struct value_codec *codec, uint64_t steps) { codec->work.steps_max = steps < codec->budget ? steps : codec->budget; }
 
+size_t value_codec_memory(const struct value_codec *codec) { return codec ? sizeof *codec + codec->lasting.arena.used : 0; }
+
+void value_allow_memory(struct value_codec *codec)
+{
+    size_t kept = value_codec_memory(codec);
+    codec->work.memory_max = min_size(codec->memory_max - min_size(codec->memory_max, kept), WORK_MEMORY_MAX);
+    (void)work_has_room(&codec->work, kept > codec->memory_max);
+}
+
 bool value_pay_for_plans(struct value_codec *codec)
 {
     uint64_t steps = codec->lasting.steps - codec->plan_steps;
     codec->plan_steps += steps;
     value_allow_steps(codec, codec->work.steps_max + steps);
     if (codec->lasting.failed) work_fail(&codec->work, "%s", codec->lasting.error);
+    value_allow_memory(codec);
     work_spend(&codec->work, steps);
     return !codec->work.failed;
 }

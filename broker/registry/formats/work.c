@@ -16,7 +16,7 @@
 
 void work_init(struct work *work, uint64_t seed)
 {
-    *work = (struct work){.seed = seed, .subject = "schema", .steps_max = WORK_STEPS_MAX};
+    *work = (struct work){.seed = seed, .subject = "schema", .steps_max = WORK_STEPS_MAX, .memory_max = WORK_MEMORY_MAX};
     arena_init(&work->arena, SIZE_MAX); /* work_alloc() holds the bound */
 }
 
@@ -76,12 +76,19 @@ bool work_same(struct work *work, struct slice a, struct slice b)
     return a.n == b.n && slice_compare(a, b) == 0;
 }
 
+bool work_has_room(struct work *work, size_t size)
+{
+    if (size <= work->memory_max && work->arena.used <= work->memory_max - size) return true;
+    work->lacks_memory |= !work->failed;
+    work_fail(work, "The %s is too large: it takes more than %zu MiB of memory", work->subject, work->memory_max >> 20);
+    return false;
+}
+
 void *work_alloc(struct work *work, size_t size)
 {
     void *memory = arena_alloc(&work->arena, size);
     work_spend(work, 1);
-    if (work->arena.used > WORK_MEMORY_MAX)
-        work_fail(work, "The %s is too large: it takes more than %u MiB of memory", work->subject, WORK_MEMORY_MAX >> 20);
+    (void)work_has_room(work, 0);
     return memory;
 }
 

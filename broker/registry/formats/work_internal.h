@@ -29,6 +29,9 @@ struct work {
     uint64_t seed;
     const char *subject; /* what a message about a limit calls the input: "schema" or "record" */
     uint64_t steps, steps_max;
+    size_t memory_max;          /* up to WORK_MEMORY_MAX */
+    bool lacks_memory;          /* that is why it has failed */
+    struct js_matcher *matcher; /* for patterns; in the arena, from its first use on */
     unsigned depth;
     struct items maps;
     struct slice reference; /* the name of the reference that is being read, for the error; null for the schema itself */
@@ -67,6 +70,8 @@ void work_ascend(struct work *work);
 /* Compares two texts, and pays for their length. */
 bool work_same(struct work *work, struct slice a, struct slice b);
 
+/* Fails the work if `size` more bytes would exceed its memory. */
+bool work_has_room(struct work *work, size_t size);
 void *work_alloc(struct work *work, size_t size);
 #define WORK_NEW(work, type) ((type *)work_alloc((work), sizeof(type)))
 struct slice work_copy(struct work *work, struct slice bytes);
@@ -131,7 +136,7 @@ struct schema {
     struct arena arena;
     enum schema_type type;
     uint64_t seed;
-    size_t reference_bytes;
+    size_t reference_bytes, memory_max;
     const void *parsed;
 };
 

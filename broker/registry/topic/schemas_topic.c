@@ -437,3 +437,9 @@ void schemas_topic_deinit(struct schemas_topic *topic)
     env_timer_clear(topic->env, &topic->timer);
     catalog_deinit(&topic->catalog);
 }
+
+size_t schemas_bytes_max(const struct config *config)
+{
+    bool is_set = config_is_set(config, CONFIG_SCHEMA_REGISTRY_MAX_BYTES);
+    return is_set ? (size_t)config_number(config, CONFIG_SCHEMA_REGISTRY_MAX_BYTES) : config_budget(config, BUDGET_SCHEMA_BYTES);
+}

@@ -89,5 +89,7 @@ const char *schemas_topic_check_append(const struct schemas_topic *topic);
 void schemas_topic_append(struct schemas_topic *topic, struct buf *batch);
 /* No on_appended() comes. The batch may be stored all the same. */
 void schemas_topic_abandon_append(struct schemas_topic *topic);
+/* The memory beyond which nothing new is registered: schema.registry.max.bytes if it is set, and otherwise the budget. */
+size_t schemas_bytes_max(const struct config *config);
 
 #endif

@@ -1,5 +1,6 @@
 /* broker/replication/batch_check: batches are validated, and converted to the topic's codec. */
 #include "broker/replication/batch_check_internal.h"
+#include "common/limits.h"
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 #include "tests/node/fixture/host.h"
@@ -34,6 +35,7 @@ static struct batch_check check_of(struct buf *batch, enum compression target)
         .buf = batch,
         .records = buf_slice(batch),
         .api_version = 11,
+        .allowance = {.memory_bytes = 1 << 28},
         .is_recompressed = true,
         .compression = target,
         .level = compression_default_level(target),
@@ -251,6 +253,8 @@ struct stage {
     struct batch_checker *checker;
     int done_count, dropped_count;
     int checked[8]; /* how often */
+    int done_before[8]; /* `done_count` when the last check with that number ended */
+    enum kafka_error expected;
 };
 static struct stage stage;
 
@@ -258,12 +262,15 @@ static void stage_begin(void)
 {
     stage = (struct stage){.sim = sim_create(1)};
     host_start_idle(&stage.host, stage.sim, "node");
-    stage.checker = batch_checker_create(stage.host.env);
+    stage.checker = batch_checker_create(stage.host.env, 48 << 20);
 }
 
 static void on_done(struct batch_check *check)
 {
-    ck_assert_int_eq(check->verdict.error, KAFKA_NONE);
+    ck_assert_int_eq(check->verdict.error, stage.expected);
+    ck_assert(check->lacks_memory == (stage.expected != KAFKA_NONE));
+    buf_unref(check->converted);
+    stage.done_before[check->level] = stage.done_count;
     stage.checked[check->level]++;
     stage.done_count++;
 }
@@ -273,11 +280,19 @@ static void on_dropped(struct batch_check *check)
     stage.dropped_count++;
 }
 
+static bool has_checked_some(void *context)
+{
+    (void)context;
+    return stage.done_count > 0;
+}
+
 static void submit(struct buf *batch, int32_t number)
 {
     struct batch_check *check = mem_alloc(sizeof *check);
     *check = check_of(batch, COMPRESSION_LZ4);
     check->level = number;
+    check->sender_id = (uint64_t)number;
+    check->part = (struct produce_partition *)&stage; /* somebody waits */
     check->done = on_done;
     check->dropped = on_dropped;
     batch_checker_submit(stage.checker, check);
@@ -328,6 +343,63 @@ START_TEST(all_that_is_submitted_is_checked_once)
 }
 END_TEST
 
+START_TEST(a_turn_pays_for_its_compressed_batches)
+{
+    struct buf *packed = make_batch(COMPRESSION_LZ4, 100), *plain = make_batch(COMPRESSION_NONE, 100);
+    stage_begin();
+    sim_set_work(stage.sim, TURN_TIME_NS / 10);
+    for (int turn = 0; turn < 2; turn++) {
+        int count = 0;
+        for (struct batch_check check;
+             count < 100 && (check = check_of(packed, COMPRESSION_LZ4), batch_checker_try(stage.checker, &check));)
+            count++;
+        ck_assert_int_eq(count, 10);
+        struct batch_check check = check_of(plain, COMPRESSION_NONE);
+        ck_assert(batch_checker_try(stage.checker, &check));
+        sim_run_for(stage.sim, SIM_SECOND);
+    }
+    batch_checker_destroy(stage.checker);
+    sim_destroy(stage.sim);
+    buf_unref(packed);
+    buf_unref(plain);
+}
+END_TEST
+
+/* The first sender's batches are 0: quick, 1: slow, 2: too large for a short job. */
+START_TEST(a_sender_does_not_wait_for_the_many_batches_of_another)
+{
+    struct buf *many = make_batch(COMPRESSION_LZ4, _i == 2 ? 20000 : 100), *one = make_batch(COMPRESSION_LZ4, 100);
+    int count = _i == 2 ? 40 : 2000;
+    stage_begin();
+    sim_set_work(stage.sim, _i == 1 ? 2 * TURN_TIME_NS : 0);
+    for (int i = 0; i < count; i++) submit(many, 0);
+    ck_assert(_i == 0 || sim_wait(stage.sim, has_checked_some, NULL, SIM_SECOND));
+    submit(one, 1);
+    sim_run_for(stage.sim, 60 * SIM_SECOND);
+    ck_assert_int_eq(stage.done_count, count + 1);
+    ck_assert_int_lt(stage.done_before[1], count / 2);
+    batch_checker_destroy(stage.checker);
+    sim_destroy(stage.sim);
+    buf_unref(many);
+    buf_unref(one);
+}
+END_TEST
+
+/* A long job has 16 MiB here, half of which is for the records. _i: they take more. */
+START_TEST(a_conversion_has_the_memory_of_a_long_job)
+{
+    struct buf *batch = make_batch(COMPRESSION_ZSTD, _i ? 45000 : 35000);
+    stage_begin();
+    stage.expected = _i ? KAFKA_INVALID_RECORD : KAFKA_NONE;
+    submit(batch, 1);
+    sim_run_for(stage.sim, SIM_SECOND);
+    ck_assert_int_eq(stage.done_count, 1);
+    batch_checker_destroy(stage.checker);
+    sim_destroy(stage.sim);
+    buf_unref(batch);
+}
+END_TEST
+
 /* The process ends while one check runs and others wait: all memory comes back. */
 START_TEST(what_is_under_way_when_the_process_ends_is_dropped)
 {
@@ -355,6 +427,9 @@ int main(void)
         TEST_LOOP(wrong_offsets_are_put_right, 0, 5),
         TEST(what_takes_long_is_not_for_the_loop),
         TEST(all_that_is_submitted_is_checked_once),
+        TEST(a_turn_pays_for_its_compressed_batches),
+        TEST_LOOP(a_sender_does_not_wait_for_the_many_batches_of_another, 0, 3),
+        TEST_LOOP(a_conversion_has_the_memory_of_a_long_job, 0, 2),
         TEST(what_is_under_way_when_the_process_ends_is_dropped),
     };
     return check_main("batch_check", tests, COUNT_OF(tests), NULL, NULL);

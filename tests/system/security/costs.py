@@ -1,14 +1,18 @@
 """See costs.sh. The APIs are those that the node announces, so a new one is in the test by itself."""
+import os
 import re
 import resource
 import sys
 import threading
 import time
 
-from caller import Closed, logged_in
+import costly_batches
+import kmsg
+from caller import Closed, logged_in, to_base64
 from large_requests import NAME, PARTITIONS, Requests
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, read, same
-from wire_peer import APIS, TOOL_APIS, error_codes, header
+from visitor import RegistryNode
+from wire_peer import APIS, SCHEMA, TOOL_APIS, error_codes, header
 
 MEMORY_MB = 512
 HELD_MS_MAX = 100
@@ -70,19 +74,22 @@ def build_world(admin):
 
 
 class Bench:
-    def __init__(self):
+    def __init__(self, name="node", kind=Node):
         users = jaas("Plain", username="admin", password="x", user_admin="x", user_all="x", user_nobody="x")
         sessions = {f"group.{kind}.{bound}session.timeout.ms": 3_600_000
                     for kind in ("consumer", "share", "streams") for bound in ("", "max.")}
-        self.node = Node("node", {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
+        self.node = kind(name, {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
             **AUTHORIZER, **sessions, "super.users": "User:admin", "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": users,
             "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "log.flush.policy": "os",
             "delegation.token.secret.key": "x", "auto.create.topics.enable": "false", "audit.log.file": "audit.log",
         }).start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M")
         self.pid = self.node.process.pid
+        if group := os.environ.get("COSTS_GROUP"):
+            with open(f"{group}/cgroup.procs", "w", encoding="ascii") as file:
+                file.write(str(self.pid))
         resource.prlimit(self.pid, resource.RLIMIT_DATA, (4 * MEMORY_MB << 20,) * 2)  # for the sake of the machine
         self.pinger = self.connect("admin")
-        self.world = build_world(self.connect("admin"))
+        self.world = None
 
     def connect(self, user, listener="SASL"):
         return logged_in(self.node.ports[listener], user, "x")
@@ -156,6 +163,47 @@ def try_api(bench, listener, api, versions):
     print(f"# {len(results)} requests; at most {max(r[0] for r in results):.0f} ms and {max(r[1] for r in results)} MB")
 
 
+def produce_frame(topic, batches):
+    body = header("Produce", 9) + kmsg.encode(SCHEMA["ProduceRequest"], 9, costly_batches.request(topic, batches))
+    return len(body).to_bytes(4, "big") + body
+
+
+def try_batches(bench):
+    admin = bench.connect("admin")
+
+    def create_topic(name, settings):
+        configs = [{"Name": key, "Value": value} for key, value in settings.items()]
+        topic = {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1, "Configs": configs}
+        succeed(admin, "CreateTopics", 7, {"Topics": [topic], "TimeoutMs": 60_000})
+    succeed(admin, "CreateAcls", 1, {"Creations": [
+        {"ResourceType": 2, "ResourceName": "*", "Principal": "User:all", "Host": "*", "Operation": 4, "PermissionType": 3}]})
+    costly = costly_batches.CostlyBatches(bench.node, {"Authorization": "Basic " + to_base64(b"admin:x")}, create_topic)
+    for what, topic, batches, errors in costly.cases(2000 if IS_FULL else 400):
+        same(f"{what}: the first gets its verdict", errors,
+             {code for _, code in error_codes(admin.ask("Produce", 9, costly_batches.request(topic, batches[:1])))})
+        held, peak, is_answered = bench.measure("all", "SASL", produce_frame(topic, batches), 1)
+        is_cheap = held <= HELD_MS_MAX and peak <= MEMORY_MB // 2
+        check(f"{what} stay within their budget", is_answered and is_cheap, f"{held:.0f} ms, {peak} MB")
+    try_turns(bench, costly)
+    bench.node.stop()
+
+
+def try_turns(bench, costly):
+    """The other user's batch is too large for the loop, so it needs the same threads."""
+    floods = [bench.connect("all") for _ in range(5)]
+    for caller in floods:
+        caller.socket.sendall(produce_frame("empties", [costly.packed("empties", costly_batches.zigzag(450_000) + b"\0")] * 100))
+    other, usual = bench.connect("admin"), costly_batches.request("opened", [costly.packed("opened", os.urandom(30_000))])
+    began = bench.cpu_ms()
+    for _ in range(3):
+        succeed(other, "Produce", 9, usual)
+    waited = bench.cpu_ms() - began
+    for caller in floods:
+        caller.receive(int.from_bytes(caller.receive(4), "big"))
+    total = bench.cpu_ms() - began
+    check("one user's costly batches do not hold up those of another", waited < total / 2, f"{waited:.0f} of {total:.0f} ms")
+
+
 def destructiveness(api):
     """What reads comes first, and what removes comes last, so that the state stays large."""
     return 0 if re.search("Describe|List|Fetch|Metadata|History", api) else 2 if re.search("Delete|EndTxn|Markers", api) else 1
@@ -169,8 +217,13 @@ def announced_apis(caller):
 
 
 def main():
-    bench = Bench()
     chosen = [word for word in sys.argv[4:] if not word.startswith("-")]
+    if "Batches" in chosen or not chosen:
+        try_batches(Bench("batches", RegistryNode))
+    if chosen == ["Batches"]:
+        finish()
+    bench = Bench()
+    bench.world = build_world(bench.connect("admin"))
     served = [(listener, *row) for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
               for row in announced_apis(bench.connect("admin", listener))]
     for listener, api, first, last in sorted(served, key=lambda row: destructiveness(row[1])):

@@ -145,7 +145,10 @@ static enum err create_manager(struct share *share, const char *directory, struc
 static void open_share(struct share *share, uint32_t index)
 {
     const char *base = getenv("TMPDIR");
-    *share = (struct share){.index = index, .logger = io_stderr_logger(LOG_ERROR), .begin = {.deliver = begin}};
+    memset(share, 0, sizeof *share); /* a literal would be too large for the stack */
+    share->index = index;
+    share->logger = io_stderr_logger(LOG_ERROR);
+    share->begin.deliver = begin;
     share->io = io_create(&share->logger);
     share->env = io_env(share->io);
     (void)snprintf(share->directory, sizeof share->directory, "%s/skiff-test-share-XXXXXX", base ? base : "/tmp");

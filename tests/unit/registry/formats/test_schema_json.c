@@ -88,7 +88,8 @@ START_TEST(verdicts_are_those_of_the_registry)
         {WITH("`a`:{`default`:1}", "`required`:[`a`]"), OPEN("`a`:" STRING), NULL},
         {OPEN("`ax1`:" NUMBER), WITH("", "`patternProperties`:{`x\\\\d`:" INTEGER "}"), NULL},
         {OPEN("`ax1`:" STRING), WITH("", "`patternProperties`:{`x\\\\d`:" INTEGER "}"), "PROPERTY_ADDED_NOT_COVERED"},
-        {OPEN("`a`:" STRING), WITH("", "`patternProperties`:{`(?!b)`:" STRING "}"), "cannot be evaluated"},
+        {OPEN("`a`:" STRING), WITH("", "`patternProperties`:{`(?!b)`:" STRING "}"), NULL},
+        {OPEN("`a`:" STRING), WITH("", "`patternProperties`:{`(b`:" STRING "}"), "cannot be evaluated"},
         {"{`dependencies`:{`a`:[`b`,`c`]}}", "{`dependencies`:{`a`:[`b`]}}", "DEPENDENCY_ARRAY_EXTENDED"},
         {"{`items`:[" NUMBER "]}", "{`items`:[" INTEGER "," STRING "]}", NULL},
         {"{`items`:[" NUMBER "," STRING "]}", "{`items`:[" NUMBER "]}", "ITEM_ADDED_TO_OPEN_CONTENT_MODEL', description:'At #/items/1:"},
@@ -144,7 +145,7 @@ START_TEST(size_depth_and_time_are_bounded)
     expect_verdict(SCHEMA_JSON, doubling, doubling, NULL);
     const char *listed = row_repeated("{`properties`:{", "`#`:{},", 1000, "``:{}}}");
     expect_verdict(SCHEMA_JSON, "{`patternProperties`:{`(a{39}){0}`:{}}}", listed, NULL);
-    expect_verdict(SCHEMA_JSON, "{`patternProperties`:{`((a{1000}){39}){0}`:{}}}", listed, "steps");
+    expect_verdict(SCHEMA_JSON, row_repeated("{`patternProperties`:{`(", "a|", 3000, "a){0}`:{}}}"), listed, "steps");
 }
 END_TEST
 

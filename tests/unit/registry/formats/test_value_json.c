@@ -3,7 +3,7 @@
 
 #define MODERN(keywords)  "{`$schema`:`https://json-schema.org/draft/2020-12/schema`," keywords "}"
 #define DRAFT_4(keywords) "{`$schema`:`http://json-schema.org/draft-04/schema#`," keywords "}"
-#define LOOK_AHEAD        "{`pattern`:`^(?=a)`}"
+#define BAD_PATTERN       "{`pattern`:`(a`}"
 
 START_TEST(each_keyword_takes_one_value_and_refuses_another)
 {
@@ -19,6 +19,17 @@ START_TEST(each_keyword_takes_one_value_and_refuses_another)
         {"{`multipleOf`:0.04}", "1e900", "0.3", "expected a multiple of 0.04"},
         {"{`maxLength`:2}", "`é😀`", "`abc`", "it has 3 characters, but maxLength is 2"},
         {"{`pattern`:`b\\\\u00e9+$`}", "`a\\u000abéé`", "`béc`", "expected a match of the pattern"},
+        {"{`pattern`:`^(?!-)[a-z-]+$`}", "`a-b`", "`-a`", "expected a match"},
+        {"{`pattern`:`^\\\\p{L}+$`}", "`José`", "`José1`", "expected a match"},
+        {"{`pattern`:`^\\\\p{Letter}$`}", "`é`", "`1`", "expected a match"},
+        {"{`pattern`:`^.{1,2048}$`}", "`é`", "``", "expected a match"},
+        {"{`pattern`:`^(a|b)\\\\1$`}", "`bb`", "`ab`", "expected a match"},
+        {"{`pattern`:`^\\\\d$`}", "`1`", "`٣`", "expected a match"},
+        {"{`pattern`:`^\\\\s$`}", "`\u00a0`", "`a`", "expected a match"},
+        {"{`pattern`:`^a$`}", "`a`", "`a\\n`", "expected a match"},
+        {"{`pattern`:`^[\\\\w-.]+$`}", "`a-.`", "`a+`", "expected a match"},
+        {"{`pattern`:`^\\\\ud83d\\\\ude00$`}", "`😀`", "`é`", "expected a match"},
+        {"{`pattern`:`^[^]$`}", "`\\u000a`", "``", "expected a match"},
         {"{`items`:[{`type`:`null`}],`additionalItems`:false}", "[null]", "[null,1]", "field [1]: the schema does not allow it"},
         {MODERN("`prefixItems`:[true],`items`:{`type`:`null`}"), "[1,null]", "[1,2]", "field [1]: expected the type null"},
         {"{`uniqueItems`:true}", "[1,true,[1],`1`]", "[1,2,1.0]", "must be unique"},
@@ -53,7 +64,7 @@ END_TEST
 
 START_TEST(what_cannot_be_evaluated_fails_only_a_check)
 {
-    static const char *const schemas[] = {LOOK_AHEAD, "{`not`:" LOOK_AHEAD "}", "{`pattern`:`\\\\p{L}`}", MODERN("`$dynamicRef`:`#a`"),
+    static const char *const schemas[] = {BAD_PATTERN, "{`not`:" BAD_PATTERN "}", MODERN("`$dynamicRef`:`#a`"),
                                           "{`$ref`:`http://json-schema.org/draft-07/schema#`}"};
     for (size_t i = 0; i < COUNT_OF(schemas); i++) {
         struct value_error error;
@@ -71,9 +82,10 @@ START_TEST(json_values_meet_their_limits)
     const char *doubling = row_repeated("{`$ref`:`d0`,`definitions`:{", "`#`:{`$id`:`d#`,`allOf`:[{`$ref`:`d@`},{`$ref`:`d@`}]},", 40,
                                         "`end`:{`$id`:`d40`}}}");
     expect_error(SCHEMA_JSON, doubling, ROW_CHECK, row_text("1"), "the record is too complex");
-    expect_error(SCHEMA_JSON, "{`pattern`:`(a?){1000}b`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "`")),
+    expect_error(SCHEMA_JSON, "{`pattern`:`(a?){1000}b`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "cb`")),
                  "the record is too complex");
-    expect_error(SCHEMA_JSON, "{`pattern`:`^(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")), "expected a match");
+    expect_error(SCHEMA_JSON, "{`pattern`:`^(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")),
+                 "the record is too complex");
 }
 END_TEST
 
