@@ -21,6 +21,7 @@ struct budget_watch {
     const int64_t *now_us;
     uint64_t counts[BUDGET_COUNT];
     struct log_limit lines[BUDGET_COUNT];
+    struct pool *pools[BUDGET_COUNT]; /* of this loop's coordinators, while they exist; otherwise NULL */
 };
 /* Counts, and logs a warning. `watch` may be NULL. */
 void budget_reached(struct budget_watch *watch, enum budget budget, const char *format, ...) PRINTF_LIKE(3, 4);

@@ -114,7 +114,7 @@ static double merge_values(enum metric_id id, double a, double b)
         [METRIC_DIR_FULL_IN_SECONDS] = LOWEST, [METRIC_SCRUB_PASSES] = LOWEST,         [METRIC_DIR_SIZE_BYTES] = HIGHEST,
         [METRIC_DIR_SCARCE] = HIGHEST,         [METRIC_LINK_LAG_SECONDS] = HIGHEST,    [METRIC_OFFLINE_DIRS] = HIGHEST,
         [METRIC_FULL_DIRS] = HIGHEST,          [METRIC_CLEANER_DIRTY_RATIO] = HIGHEST, [METRIC_CLEANER_OVERDUE_SECONDS] = HIGHEST,
-        [METRIC_STALLED_DIRS] = HIGHEST};
+        [METRIC_STALLED_DIRS] = HIGHEST,       [METRIC_LIMIT_USED] = HIGHEST};
     return rules[id] == ADDED ? a + b : (rules[id] == HIGHEST) == (a > b) ? a : b;
 }
 

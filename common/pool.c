@@ -42,5 +42,27 @@ size_t pool_percent_used(const struct pool *pool, const struct pool_holding *hol
 {
     const struct pool_user *owner = holding && holding->user ? holding->user : map_get(&pool->users, MAP_KEY(&user));
     size_t share = max_size(((holding ? holding->used : 0) + more) * 2, ((owner ? owner->used : 0) + more) / 3 * 4);
-    return max_size(pool->used + more, share) * 100 / pool->size;
+    size_t percent = max_size(pool->used + more, share) * 100 / pool->size;
+    if (!pool->partner) return percent;
+    if (owner) user = owner->id;
+    const struct pool_user *there = map_get(&pool->partner->users, MAP_KEY(&user));
+    size_t joint_share = ((owner ? owner->used : 0) + (there ? there->used : 0) + more) / 3 * 4;
+    return max_size(percent, max_size(pool->used + pool->partner->used + more, joint_share) * 80 / pool->size);
+}
+
+size_t pool_percent_of_fullest(const struct pool *pool)
+{
+    const struct pool_user *largest = pool_largest_user(pool);
+    return pool_percent_used(pool, NULL, largest ? largest->id : POOL_NO_USER, 0);
+}
+
+const struct pool_user *pool_largest_user(const struct pool *pool)
+{
+    const struct pool_user *largest = NULL;
+    size_t without_user = pool->used;
+    MAP_FOR_EACH (&pool->users, const struct pool_user, user) {
+        without_user -= user->used;
+        if (!largest || user->used > largest->used) largest = user;
+    }
+    return largest && largest->used >= without_user ? largest : NULL;
 }

@@ -11,6 +11,7 @@
 struct pool {
     size_t size, used;
     struct map users;
+    struct pool *partner; /* may be NULL; together the two have a quarter more than `size`, again with a share for each user */
 };
 struct pool_holding {
     size_t used;
@@ -26,5 +27,9 @@ void pool_release(struct pool *pool, struct pool_holding *holding);
 /* How much would be used with `more` bytes, in percent, of the tightest of three limits: the pool, three quarters of it for a user, half of
  * it for a holding. `holding` may be NULL. `user` counts if the holding has none. */
 size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more);
+/* The fuller of the pool and of the largest user's share. */
+size_t pool_percent_of_fullest(const struct pool *pool);
+/* Who holds most. NULL: the holdings without a user together. */
+const struct pool_user *pool_largest_user(const struct pool *pool);
 
 #endif

@@ -239,6 +239,10 @@ void dispatch_measure(const struct dispatch *dispatch, struct metrics *metrics)
             metrics_put_labelled(metrics, METRIC_REQUESTS_THROTTLED, &label, (double)dispatch->throttled[i]);
         if (times->count > 0) metrics_put_histogram(metrics, METRIC_REQUEST_SECONDS, &label, times);
     }
+    for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
+        int32_t percent = dispatch_percent_used(dispatch, budget);
+        if (percent >= 0) metrics_put_one(metrics, METRIC_LIMIT_USED, budget_label(budget), percent / 100.0);
+    }
     metrics_put(metrics, METRIC_REQUESTS_REFUSED, (double)dispatch->refused_count);
     if (dispatch->faults) metrics_put(metrics, METRIC_FAULTS_INJECTED, (double)dispatch->faults->injected_count);
 }

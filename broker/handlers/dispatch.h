@@ -77,6 +77,7 @@ struct dispatch {
     int32_t (*busy_percent)(struct env *env); /* optional */
     const struct server *server;              /* with the shard's connections; optional */
     const struct listener_config *registry;   /* of the node's schema registry; NULL without one */
+    const _Atomic int32_t *registry_percent;  /* how full it is */
     size_t waiting_fetch_bytes;               /* memory of unanswered fetches; above their budget new fetches do not wait for records */
     size_t marker_bytes;                      /* memory of unanswered WriteTxnMarkers requests */
     struct histogram *times;                  /* one for each API, in the order of handlers[], then one for the fetches of followers */
@@ -95,6 +96,8 @@ void dispatch_deinit(struct dispatch *dispatch);
 /* The on_request() of struct server_handler; `user` is the dispatch. */
 enum request_progress dispatch_request(void *user, struct request *request);
 
+/* How full a limit is that fills over days; -1 for the others. */
+int32_t dispatch_percent_used(const struct dispatch *dispatch, enum budget budget);
 /* Adds the counts and times of requests, by API. */
 struct metrics;
 void dispatch_measure(const struct dispatch *dispatch, struct metrics *metrics);

@@ -3,7 +3,9 @@
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/api_versions.h"
 #include "broker/history/history.h"
+#include "common/pool.h"
 #include "controller/metadata/config_describe.h"
+#include "controller/metadata/image_limits.h"
 #include "proto/net/connection_list.h"
 
 #define DESCRIPTORS_VALID_US   1000000 /* counting takes long when there are many, and any client may ask */
@@ -66,6 +68,24 @@ static void add_log_dir_facts(struct call *call, struct api_versions_response *r
     for (size_t i = 0; i < count; i++) response->skiff_log_dirs_flush_us[i] = dirs[i].flush_us;
 }
 
+int32_t dispatch_percent_used(const struct dispatch *dispatch, enum budget budget)
+{
+    const struct pool *pool = env_budgets(dispatch->env)->pools[budget];
+    if (budget == BUDGET_SCHEMA_BYTES) return dispatch->registry_percent ? *dispatch->registry_percent : -1;
+    return pool ? (int32_t)pool_percent_of_fullest(pool) : image_percent_used(dispatch->image, dispatch->config, budget);
+}
+
+static void add_limit_facts(struct call *call, struct api_versions_response *response)
+{
+    response->skiff_limits = arena_calloc(&call->arena, BUDGET_COUNT, sizeof *response->skiff_limits);
+    for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
+        int32_t percent = dispatch_percent_used(call->dispatch, budget);
+        if (percent < 0) continue;
+        response->skiff_limits[response->skiff_limits_count].name = slice_str(budget_label(budget));
+        response->skiff_limits[response->skiff_limits_count++].percent_used = percent;
+    }
+}
+
 /* A client without the right still learns the version, which every command may need. */
 enum request_progress handle_node_facts(struct call *call, const void *message)
 {
@@ -75,6 +95,7 @@ enum request_progress handle_node_facts(struct call *call, const void *message)
         add_process_facts(call, &response);
         add_replica_facts(call, &response);
         add_log_dir_facts(call, &response);
+        add_limit_facts(call, &response);
     }
     call_respond(call, &response);
     return REQUEST_DONE;

@@ -301,6 +301,8 @@ static void merge_node_reports(struct call *call, void *ours, const void *theirs
     into->skiff_unconfirmed_tails += from->skiff_unconfirmed_tails;
     into->skiff_stuck_transactions += from->skiff_stuck_transactions;
     into->skiff_flush_us = max_i64(into->skiff_flush_us, from->skiff_flush_us);
+    for (int32_t i = 0; i < min_i32(into->skiff_limits_count, from->skiff_limits_count); i++)
+        into->skiff_limits[i].percent_used = max_i32(into->skiff_limits[i].percent_used, from->skiff_limits[i].percent_used);
     /* All shards look at the same file systems, but not at the same moment. */
     if (from->skiff_full_log_dirs_count <= into->skiff_full_log_dirs_count) return;
     into->skiff_full_log_dirs = from->skiff_full_log_dirs;

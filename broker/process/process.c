@@ -510,7 +510,7 @@ static int open_registry(struct process *process)
     struct rest_options options = {&process->config, &process->listeners,
                                    broker_node_port(process->broker, process->listeners.inter_broker), process->audit, &process->logger};
     if (rest_open(&options, &process->rest, reason)) return fail_process(reason);
-    broker_node_set_registry(process->broker, rest_listener(process->rest));
+    broker_node_set_registry(process->broker, rest_listener(process->rest), rest_percent_used(process->rest));
     return 0;
 }
 

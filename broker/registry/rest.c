@@ -1,5 +1,6 @@
 /* See rest.h and rest_internal.h. */
 #include "broker/registry/rest_internal.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/replay.h"
@@ -111,6 +112,7 @@ void rest_publish(struct rest *rest)
     numbers->subjects = map_count(&catalog->subjects);
     numbers->versions = catalog->version_count;
     numbers->bytes = catalog->bytes;
+    rest->percent_used = (int32_t)min_size(catalog->bytes * 100 / schemas_bytes_max(rest->options.config), INT32_MAX);
     numbers->offset = catalog->next_offset;
     numbers->skipped_records = catalog->skipped_count;
     numbers->denials = rest->authorizer->denied_count;
@@ -119,6 +121,8 @@ void rest_publish(struct rest *rest)
     rest->published = *numbers;
     pthread_mutex_unlock(&rest->mutex);
 }
+
+const _Atomic int32_t *rest_percent_used(const struct rest *rest) { return &rest->percent_used; }
 
 void rest_measure(struct rest *rest, struct metrics *metrics)
 {

@@ -33,6 +33,8 @@ NODISCARD bool rest_check(const struct config *config, const struct listeners *l
 NODISCARD enum err rest_open(const struct rest_options *options, struct rest **out, char reason[static CONFIG_LINE_MAX]);
 /* With the port that it has taken. */
 const struct listener_config *rest_listener(const struct rest *rest);
+/* How much of its memory the catalog takes. Any thread may read it. */
+const _Atomic int32_t *rest_percent_used(const struct rest *rest);
 void rest_start(struct rest *rest);
 /* Each update that the broker gets. It stays the caller's. */
 void rest_take_update(struct rest *rest, const struct metadata_update *update);

@@ -53,6 +53,7 @@ struct rest_numbers {
 
 struct rest {
     struct rest_options options;
+    _Atomic int32_t percent_used;
     struct listener_config listener;
     struct io *io;
     struct env *env;

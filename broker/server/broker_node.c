@@ -361,7 +361,12 @@ uint16_t broker_node_port(const struct broker_node *node, size_t listener)
     ASSERT(listener < node->listeners.count);
     return node->ports[listener];
 }
-void broker_node_set_registry(struct broker_node *node, const struct listener_config *listener) { node->registry = listener; }
+void broker_node_set_registry(struct broker_node *node, const struct listener_config *listener, const _Atomic int32_t *percent_used)
+{
+    node->registry = listener;
+    node->registry_percent = percent_used;
+}
+
 bool broker_node_is_active(const struct broker_node *node) { return broker_shard_is_active(first_shard(node)); }
 const struct image *broker_node_image(const struct broker_node *node) { return &first_shard(node)->image; }
 struct broker_shard *broker_node_shard(const struct broker_node *node, uint32_t index)

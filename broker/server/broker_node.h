@@ -66,7 +66,7 @@ void broker_node_on_update(struct env_message *message, int64_t now_us);
 /* The bound port of a listener. The system chooses it if the config says port 0. */
 uint16_t broker_node_port(const struct broker_node *node, size_t listener);
 /* Lets Skiff's commands find the node's schema registry. Call it before broker_node_open(); `listener` outlives the loops. */
-void broker_node_set_registry(struct broker_node *node, const struct listener_config *listener);
+void broker_node_set_registry(struct broker_node *node, const struct listener_config *listener, const _Atomic int32_t *percent_used);
 bool broker_node_is_active(const struct broker_node *node);
 /* The first shard's. */
 const struct image *broker_node_image(const struct broker_node *node);

@@ -430,6 +430,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->busy_percent = shard->node->options.busy_percent;
     dispatch->server = &shard->server;
     dispatch->registry = shard->node->registry;
+    dispatch->registry_percent = shard->node->registry_percent;
     dispatch->history = shard->node->options.keeps_history ? history_create(shard->env, measure_for_history, shard) : NULL;
     dispatch->shard = shard->index;
     dispatch->shard_count = shard->node->layout.count;

@@ -66,6 +66,7 @@ struct broker_node {
     struct listeners listeners;
     uint16_t ports[LISTENERS_MAX];
     const struct listener_config *registry; /* NULL: the node has no schema registry */
+    const _Atomic int32_t *registry_percent;
     int64_t started_us;
     struct uuid incarnation;
     struct recovery_progress recovery;

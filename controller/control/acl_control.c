@@ -1,8 +1,8 @@
 #include "controller/control/acl_control.h"
 
 #include "controller/control/feature_control.h"
+#include "controller/metadata/image_limits.h"
 
-#define ACL_BYTES_MAX   (32 << 20)
 #define LOOKS_MAX       1000000 /* at ACLs and patterns, for the filters of one request: some hundredths of a second */
 
 struct acl acl_of_creation(const struct create_acls_request_creations *c)

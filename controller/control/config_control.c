@@ -294,6 +294,10 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
         struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_SAFE_DELETION, "Takeovers of the object store");
         if (is_refused(refusal)) return refusal;
     }
+    if (setting == &config_table[CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS]) {
+        struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_ID_EXPIRATION, "Changes of transactional.id.expiration.ms");
+        if (is_refused(refusal)) return refusal;
+    }
     if (adds_unchecked_cordon(edit, setting, value))
         return REFUSE(edit->control, INVALID_CONFIG,
                       "A controller can only take directories out of cordoned.log.dirs: ask the broker itself, with --bootstrap-server.");

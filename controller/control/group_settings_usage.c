@@ -2,16 +2,7 @@
 #include "controller/control/group_settings_usage.h"
 
 #include "controller/metadata/access.h"
-
-#define CONFIGURED_GROUPS_MAX 100000
-/* Estimates, for the images of broker and controller together. */
-#define BYTES_PER_GROUP   256
-#define BYTES_PER_SETTING 256
-
-static size_t settings_bytes(const char *group, size_t count)
-{
-    return count > 0 ? BYTES_PER_GROUP + 2 * slice_str(group).n + count * BYTES_PER_SETTING : 0;
-}
+#include "controller/metadata/image_limits.h"
 
 static struct settings_amount add_amount(struct settings_amount amount, size_t groups, size_t bytes)
 {
@@ -26,7 +17,7 @@ static bool may_alter_group(const struct control *control, const char *group)
 static void count_group_settings(const struct control *control, struct group_settings_usage *usage, bool has_share)
 {
     MAP_FOR_EACH (&control->image->named[NAMED_GROUP], const struct image_named_configs, entry) {
-        size_t bytes = settings_bytes(entry->name, entry->configs.count);
+        size_t bytes = image_group_settings_bytes(entry->name, entry->configs.count);
         usage->all = add_amount(usage->all, 1, bytes);
         if (has_share && may_alter_group(control, entry->name)) usage->of_user = add_amount(usage->of_user, 1, bytes);
     }
@@ -41,7 +32,7 @@ struct refusal group_settings_admit(struct control *control, struct group_settin
     if (after <= before) return NOT_REFUSED;
     bool has_share = !may_alter_group(control, ""); /* only the wildcard covers the empty name */
     if (!usage->is_counted) count_group_settings(control, usage, has_share);
-    size_t bytes = settings_bytes(group, after) - settings_bytes(group, before),
+    size_t bytes = image_group_settings_bytes(group, after) - image_group_settings_bytes(group, before),
            most = config_budget(control->settings->file, BUDGET_GROUP_SETTINGS_BYTES);
     struct settings_amount all = add_amount(usage->all, before == 0, bytes), own = add_amount(usage->of_user, before == 0, bytes);
     bool is_over_share = has_share && (own.groups > CONFIGURED_GROUPS_MAX / 2 || own.bytes > most / 2);

@@ -135,6 +135,14 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           runbook: docs/operate/runbook.md#skiffoutoffiles
 
+      - alert: SkiffLimitNear
+        expr: skiff_limit_used_ratio > 0.7
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}."
+          runbook: docs/operate/runbook.md#skifflimitnear
+
       - alert: SkiffStoreFailing
         expr: increase(skiff_tier_errors_total[2m]) > 0
         for: 15m

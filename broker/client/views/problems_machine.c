@@ -3,6 +3,7 @@
 #include "broker/client/views/problems.h"
 
 #include "common/array.h"
+#include "common/budget.h"
 #include "proto/store_access.h"
 
 #define FILES_SHARE_MAX   0.8
@@ -11,6 +12,7 @@
 #define SLOW_FLUSH_US     250000
 #define SATURATED_PERCENT 90
 #define FREE_SHARE_MIN    0.2
+#define LIMIT_PERCENT_MAX 70
 
 /* ---- the process ---- */
 
@@ -31,6 +33,30 @@ static void check_open_files(struct findings *findings, int32_t node, long long 
         findings_add(findings, is_short ? PROBLEM_OUT_OF_FILES : PROBLEM_FEW_FILES, node, "%s", text);
     else
         findings_note(findings, "open-files", node, "%s", text);
+}
+
+static void check_limits(struct findings *findings, int32_t node, const struct api_versions_response *facts)
+{
+    static const char *const REMEDIES[BUDGET_COUNT] = {
+        [BUDGET_TRANSACTION_BYTES] =
+            "let unused ids expire sooner: `skiff cluster config transactional.id.expiration.ms=1d`. From 90% on the oldest expire early",
+        [BUDGET_GROUP_BYTES] =
+            "delete groups that are no longer used (`skiff group list`, `skiff group delete`). At 100% new ones are refused",
+        [BUDGET_SHARE_STATE_BYTES] = "delete share groups that are no longer used: `skiff group delete`",
+        [BUDGET_GROUP_SETTINGS_BYTES] = "remove the settings of groups that are no longer used",
+        [BUDGET_TOKENS] = "let delegation tokens expire that are no longer used",
+        [BUDGET_ACLS] = "remove ACLs that are no longer used, or replace many by one with a prefix",
+        [BUDGET_SCHEMA_BYTES] = "permanently delete versions of schemas that no record uses",
+    };
+    for (int32_t i = 0; i < facts->skiff_limits_count; i++) {
+        struct slice name = facts->skiff_limits[i].name;
+        int32_t percent = facts->skiff_limits[i].percent_used;
+        if (percent <= LIMIT_PERCENT_MAX) continue;
+        struct finding *finding =
+            findings_add(findings, PROBLEM_LIMIT_NEAR, node, "node %d uses %d%% of its limit %.*s", node, percent, SLICE_ARG(name));
+        for (enum budget budget = 0; budget < BUDGET_COUNT; budget++)
+            if (REMEDIES[budget] && slice_equal_str(name, budget_label(budget))) finding->kind.advice = REMEDIES[budget];
+    }
 }
 
 static void check_loops(struct findings *findings, int32_t node, const int32_t *percents, int32_t count)
@@ -197,6 +223,7 @@ void findings_check_machines(struct findings *findings, const struct view_node *
         if (facts->skiff_open_files > 0) check_open_files(findings, node->id, facts->skiff_open_files, facts->skiff_open_files_max);
         if (facts->skiff_busy_percents_count > 0)
             check_loops(findings, node->id, facts->skiff_busy_percents, facts->skiff_busy_percents_count);
+        check_limits(findings, node->id, facts);
         check_disks(findings, node);
         check_node_records(findings, node->id, facts);
     }

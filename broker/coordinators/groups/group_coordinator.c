@@ -210,6 +210,7 @@ struct group_coordinator *group_coordinator_create(struct env *env, const struct
     c->config = config_of(config);
     c->config.pool = &c->pool;
     c->pool.size = config_budget(config, BUDGET_GROUP_BYTES);
+    env_budgets(c->shell.env)->pools[BUDGET_GROUP_BYTES] = &c->pool;
     group_image_init(&c->image, image, config, &c->config);
     c->snapshot_bytes_min = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return c;
@@ -244,6 +245,7 @@ void group_coordinator_destroy(struct group_coordinator *c)
 {
     if (!c) return;
     shell_deinit(&c->shell);
+    if (c->pool.partner) c->pool.partner->partner = NULL;
     mem_free(c);
 }
 

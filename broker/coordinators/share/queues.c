@@ -37,6 +37,7 @@ struct queues *queues_create(const struct queues_options *options)
                                                            .node_id = options->node_id};
     queues->coordinator.rewrite_bytes_min = config_number(options->config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES) / 4;
     queues->coordinator.pool.size = config_budget(options->config, BUDGET_SHARE_STATE_BYTES);
+    env_budgets(options->env)->pools[BUDGET_SHARE_STATE_BYTES] = &queues->coordinator.pool;
     state_coordinator_init(&queues->coordinator);
     queues->states =
         (struct state_caller){.coordinator = &queues->coordinator, .create_topic = options->create_topic, .user = options->user};

@@ -1,10 +1,12 @@
 /* See txn_coordinator.h. */
 #include "broker/coordinators/transactions/txn_internal.h"
 
+#include "broker/cluster/dynamic_config.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/metrics.h"
+#include "common/str.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/links.h"
@@ -70,6 +72,7 @@ static void step_txn_office(struct office *office, struct txn_event event, int64
     event.now_ms = now_us / 1000;
     event.wall_ms = env_wall_ms(c->shell.env);
     event.trust = &c->trust;
+    event.expiration_ms = c->expiration_ms;
     event.is_sure = shell_holds_lease(&c->shell);
     event.is_flexible = image_feature_level(c->shell.image, FEATURE_TRANSACTION) >= 1;
     clock_trust_look(&c->trust, event.wall_ms, now_us);
@@ -145,7 +148,15 @@ static void on_txn_appended(struct office *office, uint64_t token, enum kafka_er
 
 static void tick_txn_office(struct office *office, int64_t now_us)
 {
+    const struct pool *pool = &txn_coordinator_of(office)->pool;
+    uint64_t before = txn_shard_of(office)->expired_early_count;
     step_txn_office(office, (struct txn_event){.type = TXN_EVENT_TICK}, now_us);
+    if (txn_shard_of(office)->expired_early_count == before) return;
+    env_mark(office->shell->env, "transactions: ids expired early");
+    budget_reached(env_budgets(office->shell->env), BUDGET_TRANSACTION_BYTES,
+                   "transactional ids take %zu of %zu bytes, of which one user may have three quarters. The longest unused ones of the "
+                   "largest user expire early: lower transactional.id.expiration.ms, or give the node more memory",
+                   pool->used, pool->size);
 }
 
 static void close_txn_office(struct office *office, int64_t now_us)
@@ -187,6 +198,9 @@ struct txn_coordinator *txn_coordinator_create(struct env *env, const struct con
         .first_epoch = first_producer_epoch,
     };
     c->pool.size = config_budget(config, BUDGET_TRANSACTION_BYTES);
+    env_budgets(env)->pools[BUDGET_TRANSACTION_BYTES] = &c->pool;
+    c->pool.partner = env_budgets(env)->pools[BUDGET_GROUP_BYTES];
+    c->pool.partner->partner = &c->pool;
     c->markers = (struct txn_markers){.shell = &c->shell, .groups = groups, .done = on_txn_marked};
     clock_trust_init(&c->trust, env_wall_ms(env), env_now_us(env));
     shell_init(&c->shell);
@@ -195,10 +209,21 @@ struct txn_coordinator *txn_coordinator_create(struct env *env, const struct con
     return c;
 }
 
+static void read_txn_expiration(struct txn_coordinator *c, int64_t now_us)
+{
+    const char *text = dynamic_config_value(c->shell.image, c->shell.node_id, CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS);
+    int64_t before = c->expiration_ms;
+    uint32_t position = 0;
+    if (!text || !str_parse_i64(slice_str(text), &c->expiration_ms)) c->expiration_ms = c->config.expiration_ms;
+    for (struct office *office; c->expiration_ms != before && (office = shell_next_office(&c->shell, &position));)
+        tick_txn_office(office, now_us);
+}
+
 void txn_coordinator_apply(struct txn_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
     if (delta->deleted_changed || delta->brokers.count > 0) c->undelete_index = c->shell.image->index;
     shell_apply(&c->shell, delta, now_us);
+    read_txn_expiration(c, now_us);
     if (delta->partition_count == 0 && delta->topics_removed.count == 0) return;
     txn_markers_reroute(&c->markers);
     coordinator_caller_reroute(&c->verifier.calls);

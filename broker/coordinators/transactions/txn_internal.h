@@ -17,6 +17,7 @@ struct txn_verifier {
 struct txn_coordinator {
     struct coordinator_shell shell;
     struct txn_config config;
+    int64_t expiration_ms; /* that of the metadata, or else that of `config` */
     struct clock_trust trust;
     struct txn_markers markers;
     struct txn_verifier verifier;

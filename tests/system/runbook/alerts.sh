@@ -259,6 +259,19 @@ page_skiffoutoffiles() {
   FILES=$(ulimit -Hn) step 2
 }
 
+page_skifflimitnear() {
+  local long
+  printf -v long '%30000s' ''
+  given cluster stop 1
+  KAFKA_HEAP_OPTS=-Xmx16M given cluster start 1 --wait
+  until curl -fsS "$HTTP/metrics" | grep -qE 'used_ratio.limit="transaction_bytes". (1|0.[89])'; do
+    given kcat -b "$bootstrap" -P -t orders -X "transactional.id=$RANDOM$RANDOM${long// /x}" /dev/null
+  done
+  fires "$HTTP uses [0-9]+% of its limit transaction_bytes"
+  step 1 "transactional.id.expiration.ms"
+  TIME=1s step 2
+}
+
 page_skiffstorefailing() {
   create_topic archive remote.storage.enable=true segment.ms=100 --partitions 1 --replication-factor 1
   on_node "$(leader_of 0 archive 0)"

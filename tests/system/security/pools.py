@@ -12,7 +12,7 @@ import urllib.request
 import kmsg
 import wire_cases
 from caller import logged_in
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, reserve_port, same
+from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
 from wire_peer import SCHEMA, error_codes, header
 
 COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST, POLICY_VIOLATION, SHARE_SESSION_LIMIT_REACHED = 15, 42, 44, 133
@@ -53,6 +53,21 @@ def is_reported(limit):
     check(f"the log names {limit}", eventually(lambda: re.search(f"WARN .*{limit}: ", node.log())))
     counted = f'skiff_limit_reached_total{{limit="{limit}"}} [1-9]'
     check(f"a metric counts {limit}", eventually(lambda: re.search(counted, get("/metrics"))))
+
+
+def used_ratio(limit):
+    return float(re.search(f'skiff_limit_used_ratio{{limit="{limit}"}} (.+)', get("/metrics"))[1])
+
+
+def skiff(*words):
+    password = jaas("Plain", username="admin", password="x")
+    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": password}
+    return tool(*words, "--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", login))
+
+
+def is_near(limit, remedy):
+    check(f"a gauge shows that {limit} is full", eventually(lambda: used_ratio(limit) >= 0.99), get("/metrics"))
+    matches(f"the doctor names {limit} and a remedy", f"uses [0-9]+% of its limit {limit}.*{remedy}", skiff("doctor")[1])
 
 
 def set_up():
@@ -115,6 +130,10 @@ def groups():
     same("a group stops growing", COORDINATOR_NOT_AVAILABLE, first_error(lambda n: join(greedy, "greedy-large", n)))
     same("its user may have another group", 0, join(greedy, "greedy-small", 0))
     same("but not any number of them", COORDINATOR_NOT_AVAILABLE, first_error(lambda n: join(greedy, f"greedy{n}", 0)))
+    same("a group that exists still gets a member, and an offset in another partition", [0, 0],
+         [join(greedy, "greedy-small", 1),
+          error(greedy, "OffsetCommit", 8, GroupId="greedy-offsets0", Topics=[{"Name": "t", "Partitions": [{"PartitionIndex": 99}]}])])
+    is_near("group_bytes", "skiff group delete")
     same("its offsets move, but their metadata stops growing", [INVALID_COMMIT_OFFSET_SIZE, 0],
          [first_error(lambda n: commit(n, 4000)), commit(39, 0)])
     same("another user joins and commits", [0, 0],
@@ -128,6 +147,10 @@ def transactional_ids():
     same("a user's transactional ids have a limit", COORDINATOR_NOT_AVAILABLE, first_error(lambda n: start(greedy, f"greedy{n}")))
     same("its old ids and another user's new one work", [0, 0], [start(greedy, "greedy0"), start(modest, "modest")])
     is_reported("transaction_bytes")
+    is_near("transaction_bytes", "skiff cluster config transactional.id.expiration.ms=1d")
+    same("the remedy needs no restart", 0, skiff("cluster", "config", "transactional.id.expiration.ms=100")[0])
+    check("the ids expire, and the user gets new ones",
+          eventually(lambda: used_ratio("transaction_bytes") < 0.1 and not start(greedy, "greedy-new")))
 
 
 def share_sessions(topic_id):
@@ -151,6 +174,7 @@ def group_settings():
     same("a user's settings of groups have a limit", POLICY_VIOLATION, first_error(lambda _: configure(greedy, "greedy")))
     same("another user still configures groups", 0, configure(modest, "modest"))
     is_reported("group_settings_bytes")
+    check("a gauge shows them", 0.4 < used_ratio("group_settings_bytes") < 0.7, get("/metrics"))
 
 
 def tokens():

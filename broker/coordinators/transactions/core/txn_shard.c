@@ -80,6 +80,11 @@ static bool is_verified_at_once(const struct txn_shard *shard, const struct txn_
     return value && shard->event->is_sure && txn_covers(value, request);
 }
 
+static void hasten_txn_sweep(struct txn_shard *shard)
+{
+    shard->sweep_ms = min_i64(shard->sweep_ms, shard->event->now_ms + EXPIRY_PAUSE_MS);
+}
+
 static void take_txn_request(struct txn_shard *shard, struct txn_request *request)
 {
     enum kafka_error error = check_txn_request(shard, request);
@@ -89,6 +94,8 @@ static void take_txn_request(struct txn_shard *shard, struct txn_request *reques
     }
     request->entry = txn_entry_obtain(shard, request->transactional_id);
     if (request->type == TXN_INIT) pool_assign(shard->config.pool, &request->entry->memory, request->user);
+    if (request->entry->value.state == TXN_DEAD && pool_percent_used(shard->config.pool, NULL, request->user, 0) >= TXN_CROWDED_PERCENT)
+        hasten_txn_sweep(shard);
     request->deadline_ms = shard->event->now_ms + TXN_WAIT_MS;
     list_push_back(&request->entry->requests, &request->node);
     list_push_back(&shard->requests, &request->by_age);
@@ -112,20 +119,35 @@ static void take_spare_producer_id(struct txn_shard *shard, int64_t producer_id)
 
 /* ---- time ---- */
 
-static bool is_txn_id_expired(const struct txn_shard *shard, const struct txn_entry *entry)
+/* -1: the id is in use. */
+static int64_t txn_id_idle_ms(const struct txn_shard *shard, const struct txn_entry *entry)
 {
-    if (txn_is_open(entry->value.state) || entry->value.state == TXN_DEAD || entry->append || !list_is_empty(&entry->requests))
-        return false;
-    if (shard->event->now_ms - entry->touched_ms >= shard->config.expiration_ms) return true;
-    return entry->is_loaded &&
-           clock_trust_age_ms(shard->event->trust, entry->value.updated_ms, entry->touched_ms * 1000) >= shard->config.expiration_ms;
+    if (txn_is_open(entry->value.state) || entry->value.state == TXN_DEAD || entry->append || !list_is_empty(&entry->requests)) return -1;
+    int64_t by_record = entry->is_loaded ? clock_trust_age_ms(shard->event->trust, entry->value.updated_ms, entry->touched_ms * 1000) : 0;
+    return max_i64(shard->event->now_ms - entry->touched_ms, by_record);
 }
 
+/* The last tenth of the ages of that user's ids. Ids are spread evenly over the partitions, so these are among the node's oldest, too. */
+static int64_t early_expiration_ms(const struct txn_shard *shard, const struct pool_user *user)
+{
+    int64_t longest_ms = 0;
+    if (pool_percent_of_fullest(shard->config.pool) < TXN_CROWDED_PERCENT) return INT64_MAX;
+    MAP_FOR_EACH (&shard->entries, const struct txn_entry, entry)
+        if (entry->memory.user == user) longest_ms = max_i64(longest_ms, txn_id_idle_ms(shard, entry));
+    return max_i64(longest_ms - longest_ms / 10, TXN_IDLE_LEAST_MS);
+}
+
+/* Some programs, such as Flink, take a new id for each transaction. Theirs make room, so that nobody is refused a new one. */
 static void expire_txn_ids(struct txn_shard *shard)
 {
+    const struct pool_user *largest = pool_largest_user(shard->config.pool);
+    int64_t early_ms = early_expiration_ms(shard, largest);
     size_t count = 0;
     MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) {
-        if (!is_txn_id_expired(shard, entry)) continue;
+        int64_t idle_ms = txn_id_idle_ms(shard, entry);
+        bool is_early = idle_ms < shard->config.expiration_ms;
+        if (is_early && (idle_ms < early_ms || entry->memory.user != largest)) continue;
+        shard->expired_early_count += is_early;
         txn_entry_expire(shard, entry);
         if (++count == EXPIRIES_MAX) break;
     }
@@ -214,6 +236,10 @@ void txn_shard_step(struct txn_shard *shard, const struct txn_event *event, stru
     list_init(&actions->completed);
     shard->event = event;
     shard->actions = actions;
+    if (event->expiration_ms > 0 && event->expiration_ms != shard->config.expiration_ms) {
+        shard->config.expiration_ms = event->expiration_ms;
+        hasten_txn_sweep(shard);
+    }
     take_txn_event(shard, event);
     actions->deadline_ms = next_txn_deadline(shard);
     actions->wants_producer_id = shard->is_serving && !shard->has_asked_for_id && !list_is_empty(&shard->starved);

@@ -15,6 +15,8 @@
 #define TXN_WAIT_MS              5000         /* every request is answered within this time */
 #define TXN_MARKERS_SLOW_MS      1000         /* no request of another broker waits for markers that are older */
 #define TXN_REQUESTS_MAX         10000        /* unanswered in one shard */
+#define TXN_CROWDED_PERCENT      90           /* of the pool, or of a user's share: from there on, ids expire early ... */
+#define TXN_IDLE_LEAST_MS        3600000      /* ... if they have not been used for this long */
 #define TXN_PARTITIONS_BYTES_MAX (512u << 10) /* in one record: 130,000 partitions, and half of max.message.bytes */
 
 struct txn_config {
@@ -97,6 +99,7 @@ struct txn_event {
     /* Not needed with TXN_EVENT_RECORD: */
     int64_t now_ms, wall_ms;
     const struct clock_trust *trust; /* has looked at these two */
+    int64_t expiration_ms;           /* replaces that of the config, unless it is 0 */
     bool is_sure;                    /* no other coordinator can have taken over */
     bool is_flexible;                /* see txn_record_value() */
     bool has_pending_marker;         /* TXN_EVENT_MARKED: that of a deleted partition is only in the metadata */
@@ -137,6 +140,7 @@ struct txn_shard {
     uint64_t last_token;
     int64_t spare_producer_id; /* -1: none */
     int64_t sweep_ms;          /* of the next look for expired ids */
+    uint64_t expired_early_count;
     bool is_serving, has_asked_for_id;
     const struct txn_event *event; /* these two only during a step */
     struct txn_actions *actions;

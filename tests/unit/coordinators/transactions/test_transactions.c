@@ -376,6 +376,42 @@ START_TEST(a_full_shard_serves_the_ids_that_it_has)
 }
 END_TEST
 
+static struct txn_request *start_id(const char *id, uint64_t user)
+{
+    struct txn_request *request = send_request((struct txn_request){
+        .type = TXN_INIT, .transactional_id = slice_str(id), .producer = TXN_NO_PRODUCER, .timeout_ms = TIMEOUT_MS, .user = user});
+    settle();
+    return request;
+}
+
+static bool has_id(const char *id) { return txn_shard_find(&t.shard, slice_str(id)) != NULL; }
+
+/* The fixture takes one append at a time, so the ages lie far apart. _i: a new coordinator has loaded the ids, without their users. */
+START_TEST(the_oldest_ids_of_the_largest_user_make_room)
+{
+    enum { FLINK = 1, SHOP = 3 };
+    static const char *const ids[] = {"sink-0", "sink-1", "sink-2", "sink-3"};
+    if (!_i) start_id("billing", SHOP);
+    for (size_t i = 0; i < COUNT_OF(ids); i++) {
+        pass_time(i == 3 ? HOUR_MS / 4 : 4 * HOUR_MS);
+        start_id(ids[i], FLINK);
+    }
+    if (_i) fail_over();
+    pass_time(HOUR_MS / 4);
+    struct pool_holding rest = {0};
+    pool_assign(&t.pool, &rest, _i ? POOL_NO_USER : FLINK);
+    pool_set(&t.pool, &rest, t.pool.size / 100 * (_i ? 95 : 70));
+    for (size_t round = 0; round < COUNT_OF(ids); round++) {
+        expect_answer(start_id(ARENA_TEXT(&t.arena, "sink-%zu", 4 + round), FLINK), KAFKA_NONE);
+        pass_time(1000);
+        settle();
+        for (size_t i = 0; i < COUNT_OF(ids); i++) ck_assert(has_id(ids[i]) == (i > round || i >= 2)); /* two were used within the hour */
+    }
+    ck_assert(_i || has_id("billing"));
+    pool_release(&t.pool, &rest);
+}
+END_TEST
+
 START_TEST(a_transaction_fits_into_a_record)
 {
     struct txn_request wish = {.type = TXN_ADD, .producer = open_txn(V1), .partition_count = TXN_PARTITIONS_BYTES_MAX / 4};
@@ -444,6 +480,7 @@ int main(void)
         TEST_LOOP(an_idle_id_expires, 0, 2),
         TEST(no_id_expires_by_a_jump_of_the_clock_or_before_its_markers),
         TEST(a_full_shard_serves_the_ids_that_it_has),
+        TEST_LOOP(the_oldest_ids_of_the_largest_user_make_room, 0, 2),
         TEST(a_transaction_fits_into_a_record),
         TEST(records_have_kafkas_format),
         TEST(unreadable_records_are_skipped),

@@ -20,8 +20,8 @@ void request_complete(struct group_shard *shard, struct group_request *request);
 void request_fail(struct group_shard *shard, struct group_request *request, enum kafka_error error);
 /* Fails every request of the list, and returns how many there were. */
 uint32_t request_fail_all(struct group_shard *shard, struct list *requests, enum kafka_error error);
-/* Full: there is no memory for new groups, members or offsets. Exhausted, a quarter later: there is none for what running groups need,
- * either. */
+/* Full: there is no memory for new groups, members or offsets. For a small group that exists, that is an eighth later, so that its
+ * consumers can restart. Exhausted, a quarter later: there is none for what running groups need, either. */
 bool shard_is_full(const struct group_shard *shard);
 bool shard_is_exhausted(const struct group_shard *shard);
 /* The limit is offset.metadata.max.bytes, which Kafka counts in UTF-16 units. */

@@ -3,6 +3,8 @@
 
 #include "common/checked.h"
 
+#define MODEST_GROUP_PARTS 16 /* of the pool: a group with less is not the one that fills it */
+
 void timer_set(struct group_shard *shard, struct group_timer *timer, int64_t delay_ms)
 {
     timer_cancel(shard, timer);
@@ -60,7 +62,13 @@ static bool is_pool_used_up(const struct group_shard *shard, size_t percent)
     return true;
 }
 
-bool shard_is_full(const struct group_shard *shard) { return is_pool_used_up(shard, 100); }
+bool shard_is_full(const struct group_shard *shard)
+{
+    const struct group *group = shard->request ? map_get(&shard->groups, shard->request->group_id) : NULL;
+    bool is_modest = group && group->accounted.used < shard->config->pool->size / MODEST_GROUP_PARTS;
+    return is_pool_used_up(shard, is_modest ? 112 : 100);
+}
+
 bool shard_is_exhausted(const struct group_shard *shard) { return is_pool_used_up(shard, 125); }
 
 void group_account(struct group_shard *shard, struct group *group)
