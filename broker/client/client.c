@@ -218,6 +218,7 @@ void client_destroy(struct client *client)
     client_disconnect_addresses(client);
     io_drop_operations(core->io);
     if (core->dialer.tls) env_tls_destroy(client_env(client), core->dialer.tls);
+    if (core->lent.release) core->lent.release(core->lent.user);
     io_destroy(core->io);
     arena_deinit(&core->arena);
     mem_free(client->nodes);

@@ -57,6 +57,13 @@ struct slice client_rollback(const struct client *client);
 void client_set_timeout(struct client *client, int64_t timeout_ms);
 struct arena *client_arena(struct client *client);
 struct env *client_env(struct client *client);
+/* For a process without credentials. The dialer is made for client_env(), and client_destroy() calls `release` before that ends. */
+struct lent_dialer {
+    struct dialer *dialer;
+    void (*release)(void *user);
+    void *user;
+};
+void client_lend_dialer(struct client *client, struct lent_dialer lent);
 int64_t client_now_us(struct client *client);
 /* For an answer that will change soon: waits a moment. Returns false if the timeout has passed since `began_us`. */
 bool client_may_try_again(struct client *client, int64_t began_us);

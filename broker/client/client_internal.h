@@ -17,6 +17,7 @@ struct client_core {
     struct logger logger;
     struct io *io;
     struct dialer dialer;
+    struct lent_dialer lent;
     struct arena arena;
     struct env_timer pause;
     int64_t timeout_us;

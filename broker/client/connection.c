@@ -65,6 +65,8 @@ static void on_client_answered(struct channel_call *call, enum err err, struct b
     io_stop(question->core->io);
 }
 
+void client_lend_dialer(struct client *client, struct lent_dialer lent) { client->core->lent = lent; }
+
 static enum err open_connection(struct client_core *core, struct client_node *node)
 {
     struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &node->channel};
@@ -78,8 +80,8 @@ static enum err open_connection(struct client_core *core, struct client_node *no
         return ERR_TLS;
     io_catch_up(core->io); /* a token may have taken long */
     if (!node->channel)
-        node->channel = channel_open(dialer->env, credentials ? dialer : NULL, node->host, node->port, CLIENT_NAME, core->timeout_us,
-                                     FRAME_BYTES_MAX, &handler);
+        node->channel = channel_open(dialer->env, credentials ? dialer : core->lent.dialer, node->host, node->port, CLIENT_NAME,
+                                     core->timeout_us, FRAME_BYTES_MAX, &handler);
     return ERR_OK;
 }
 

@@ -469,7 +469,9 @@ struct channel *controller_connect(struct controller_channel *cc, const char *pu
 {
     char client_id[64];
     (void)snprintf(client_id, sizeof client_id, "broker-%d-%s", cc->options.node_id, purpose);
-    return channel_open(cc->env, cc->options.dialer, cc->host, cc->port, client_id, CONNECT_TIMEOUT_US, FRAME_BYTES_MAX, handler);
+    bool is_own = cc->options.own_dialer && cc->leader_id == cc->options.node_id;
+    return channel_open(cc->env, is_own ? cc->options.own_dialer : cc->options.dialer, cc->host, cc->port, client_id, CONNECT_TIMEOUT_US,
+                        FRAME_BYTES_MAX, handler);
 }
 
 void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t term)

@@ -41,6 +41,7 @@ struct controller_channel_disks {
 };
 struct controller_channel_options {
     struct dialer *dialer; /* towards the controllers; NULL: neither TLS nor SASL */
+    struct dialer *own_dialer; /* in its place while the controller of this process is active; NULL: the same */
     int32_t node_id;
     struct uuid incarnation;                             /* a new one for each process */
     const struct controller_channel_listener *listeners; /* the first one is for other brokers; copied */

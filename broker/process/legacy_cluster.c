@@ -174,7 +174,8 @@ static bool may_found_cluster(const struct legacy_start *start, const struct leg
 
 bool legacy_cluster_prepare(const struct legacy_start *start, struct legacy_cluster **out)
 {
-    struct legacy_identity self = {.node_id = config_node_id(start->config), .is_new = !quorum_has_metadata(start->dirs->controller)};
+    struct legacy_identity self = {start->config, start->listeners, .node_id = config_node_id(start->config),
+                                   .is_new = !quorum_has_metadata(start->dirs->controller)};
     char reason[CONFIG_LINE_MAX];
     *out = NULL;
     if (self.is_new) write_version_mark(start->dirs);

@@ -6,7 +6,9 @@
 #include "broker/process/node_dirs.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "controller/security/node_security.h"
 #include "gen/kmsg.h"
+#include "proto/net/dialer.h"
 
 #include <dirent.h>
 #include <fnmatch.h>
@@ -70,12 +72,27 @@ static bool find_conflict_at(struct client *client, const struct voter_config *a
     return true;
 }
 
+static void release_security(void *security) { node_security_destroy(security); }
+
+/* What is wrong with the settings is reported when the controller starts. */
+static void log_in_as_node(struct client *client, const struct legacy_identity *self)
+{
+    char ignored[CONFIG_LINE_MAX];
+    struct node_security_options options = {.config = self->config, .listeners = self->listeners, .is_of_controller = true};
+    struct node_security *security = node_security_create(client_env(client), &options, ignored);
+    if (!security) return;
+    struct dialer *dialer = node_security_to_seeds(security);
+    if (dialer) dialer->may_fall_back = true; /* the question gives nothing away */
+    client_lend_dialer(client, (struct lent_dialer){dialer, release_security, security});
+}
+
 bool legacy_survey_conflict(const struct zookeeper_connect *connect, struct legacy_identity *self, char found[static CONFIG_LINE_MAX])
 {
     bool is_found = false;
     for (uint32_t i = 0; i < connect->count && !is_found; i++) {
         if (!dial_connects(connect->addresses[i].host, connect->addresses[i].port)) continue;
         struct client *client = client_create_unconnected(QUESTION_TIMEOUT_MS);
+        log_in_as_node(client, self);
         is_found = find_conflict_at(client, &connect->addresses[i], self, found);
         client_destroy(client);
     }

@@ -7,6 +7,8 @@
 #include "common/uuid.h"
 
 struct legacy_identity {
+    const struct config *config;
+    const struct listeners *listeners;
     int32_t node_id;
     struct uuid cluster_id; /* zero: none yet */
     bool is_new;            /* it has no metadata */

@@ -648,6 +648,7 @@ static int run_process(struct process *process)
 {
     process->main_io = io_create(&process->logger);
     process->controller_io = io_create(&process->logger);
+    uuid_text(env_random_uuid(io_env(process->main_io)), process->listeners.own_password);
     /* A signal ends other nodes at once while they recover their logs. A throwaway node has none, and must get to remove its data. */
     if (process->options.place.is_throwaway) watch_signals(process);
     /* Ports and directories come first, so that mistakes in them are reported before anything is done. Then comes the controller: its

@@ -194,6 +194,7 @@ static void apply_broker(struct broker_shard *shard, const struct metadata_updat
     bool announce = shard->delta.announce;
     if (shard->delta.broker_configs.count) take_connection_limits(shard);
     if (shard->delta.broker_configs.count) node_security_on_configs(shard->security);
+    if (shard->delta.features_changed || shard->delta.brokers.count) node_security_on_cluster(shard->security);
     if (is_first_shard(shard)) dynamic_config_report(&shard->image, &shard->delta, config_node_id(shard->config), env_logger(shard->env));
     replica_manager_apply(shard->replicas, &shard->delta);
     if (is_first_shard(shard) && shard->delta.partition_count >= MANY_PARTITIONS) env_timer_set(shard->env, &shard->calm, now_us + CALM_US);
@@ -310,6 +311,7 @@ static void open_controller_channel(struct broker_shard *shard)
     struct controller_channel_listener advertised[LISTENERS_MAX];
     struct controller_channel_options options = broker_channel_options(shard->config, &node->listeners, node->ports, advertised);
     options.dialer = node_security_to_controllers(shard->security);
+    options.own_dialer = node_security_to_own_controller(shard->security);
     options.incarnation = is_first_shard(shard) ? env_random_uuid(shard->env) : node->incarnation;
     options.on_active = on_broker_active;
     options.on_refused = on_broker_refused;

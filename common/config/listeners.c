@@ -44,6 +44,18 @@ const struct listener_config *listeners_find(const struct listeners *listeners, 
     return NULL;
 }
 
+const struct listener_config *listeners_implied(const struct listeners *listeners)
+{
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->items[i].is_implied) return &listeners->items[i];
+    return NULL;
+}
+
+const char *listeners_settings_name(const struct listeners *listeners, const struct listener_config *listener)
+{
+    return listener->is_implied ? listeners->of_brokers.name : listener->name;
+}
+
 /* "NAME://HOST:PORT" */
 static bool split_endpoint(struct slice text, struct slice *name, struct slice *host, uint16_t *port)
 {
@@ -374,6 +386,8 @@ static enum err stand_alone(struct listeners *listeners, const struct config *co
     if (!own) {
         own = &listeners->items[listeners->count++];
         *own = (struct listener_config){.name = "CONTROLLER", .host = "127.0.0.1", .advertised_host = "127.0.0.1", .is_controller = true};
+        own->is_implied = true;
+        own->protocol = listeners->of_brokers.protocol;
     }
     struct voter_config *voter = &listeners->voters[listeners->voter_count++];
     voter->id = config_node_id(config);

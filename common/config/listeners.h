@@ -8,6 +8,7 @@
 #include "common/limits.h"
 
 #define LISTENER_NAME_MAX 63
+#define OWN_PASSWORD_SIZE 32
 
 /* Kafka's numbers. */
 enum security_protocol { PROTOCOL_PLAINTEXT, PROTOCOL_SSL, PROTOCOL_SASL_PLAINTEXT, PROTOCOL_SASL_SSL, PROTOCOL_COUNT };
@@ -25,6 +26,7 @@ struct listener_config {
     char advertised_host[HOST_MAX + 1];
     uint16_t advertised_port; /* 0: the port on which the node listens */
     bool is_controller;
+    bool is_implied; /* a controller's that the config does not name: it has the protocol and the settings of the one for brokers */
 };
 struct voter_config {
     int32_t id;
@@ -43,6 +45,8 @@ struct listeners {
     struct remote_listener of_brokers, of_controllers;
     struct voter_config voters[VOTERS_MAX];
     size_t voter_count;
+    /* With it the broker logs in at the controller of its own process, if that has an implied listener. The process draws it. */
+    char own_password[OWN_PASSWORD_SIZE];
 };
 
 /* `local_host` is this machine's name, which clients are told for listeners on all interfaces. On an error `reason` says what is wrong,
@@ -56,6 +60,10 @@ NODISCARD enum err listeners_check_seeds(const struct config *config, char reaso
 /* Says what is wrong with a host name; NULL if a client can look it up. */
 const char *listeners_explain_host(struct slice host);
 const struct listener_config *listeners_find(const struct listeners *listeners, struct slice name);
+/* NULL: the config names its listener for controllers, or the node has none. */
+const struct listener_config *listeners_implied(const struct listeners *listeners);
+/* The name under which the settings of a listener are found. */
+const char *listeners_settings_name(const struct listeners *listeners, const struct listener_config *listener);
 /* Kafka writes the names of listeners in capitals, whatever the config does: INTERNAL and internal are one. Here they stay as they were
  * written, so that nodes which compare them byte by byte go on finding them. */
 bool listener_names_equal(struct slice a, struct slice b);

@@ -27,7 +27,7 @@ static bool demands_login(const struct config *config, const char *listener, enu
 static bool has_logins(const struct config *config, const struct listeners *listeners)
 {
     for (size_t i = 0; i < listeners->count; i++)
-        if (demands_login(config, listeners->items[i].name, listeners->items[i].protocol)) return true;
+        if (demands_login(config, listeners_settings_name(listeners, &listeners->items[i]), listeners->items[i].protocol)) return true;
     return false;
 }
 
@@ -112,8 +112,8 @@ static void review_listener_port(struct config *config, const struct listeners *
     const char *port = ARENA_TEXT(&config->arena, "listener %s (%s) on %s:%u", listener->name, protocol_name(listener->protocol),
                                   listener->host, listener->port);
     if (config->is_legacy && listener->is_controller) port = "the controller's port, and that of zookeeper.connect";
-    if (demands_login(config, listener->name, listener->protocol)) {
-        add_port(config, port, NULL, NULL);
+    if (demands_login(config, listeners_settings_name(listeners, listener), listener->protocol)) {
+        add_port(config, port, config->is_legacy && listener->is_implied ? "nothing is allowed, from skiff.version 9 on" : NULL, NULL);
         return;
     }
     const char *rights = rights_without_login(config, true,

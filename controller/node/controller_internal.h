@@ -15,6 +15,7 @@
  *   controller_demotion.c   brokers that their neighbours report as unhealthy
  *   controller_mover.c      drains, the balancer, cordons
  *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
+ *   controller_recall.c     the metadata as this node last knew it, until it has caught up
  *   controller_news.c       log lines about changes, for people
  *   controller_metrics.c    its part of /metrics */
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
@@ -95,6 +96,7 @@ struct controller_node {
     struct authorizer *authorizer; /* in `security` */
     int64_t applied_term;
     uint16_t port;
+    uint16_t own_port; /* of OWN_LISTENER_NAME; 0: there is none */
     uint64_t last_connection;
     struct raft_node *raft;
     struct prng prng;
@@ -311,5 +313,11 @@ void controller_count_elections(struct controller_node *node);
 
 extern const struct operation_kind REPORT_LOGS;
 void controller_on_log_reports(struct operation *operation);
+
+/* ---- controller_recall.c ---- */
+
+/* After the snapshot is loaded, and before Raft starts. */
+void recall_begin(struct controller_node *node);
+void recall_end(struct controller_node *node);
 
 #endif

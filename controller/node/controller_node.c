@@ -8,6 +8,8 @@
 #include "controller/metadata/snapshot.h"
 #include "controller/node/controller_internal.h"
 
+#define OWN_HOST "127.0.0.1"
+
 /* ---- what the broker of this process is told -------------------------------------------------------------------------- */
 
 static void publish(struct controller_node *node, struct metadata_update *update)
@@ -30,7 +32,12 @@ static void publish_leader(struct controller_node *node)
     const struct raft_node_voter *leader = raft_node_address(node->raft, node->leader.id);
     const char *host = leader ? leader->host : "";
     if (node->config.raft.meeting && node->leader.id == node->config.raft.node_id) host = node->config.raft.meeting->inner_host;
-    publish(node, metadata_update_create_leader(node->leader.id, node->leader.term, host, leader ? leader->port : 0));
+    uint16_t port = leader ? leader->port : 0;
+    if (node->own_port && node->leader.id == node->config.raft.node_id) {
+        host = OWN_HOST;
+        port = node->own_port;
+    }
+    publish(node, metadata_update_create_leader(node->leader.id, node->leader.term, host, port));
 }
 
 /* ---- Raft's callbacks ------------------------------------------------------------------------------------------------ */
@@ -54,6 +61,7 @@ static void note_changes(struct controller_node *node, int64_t now_us)
         node->delta.partition_count || node->delta.brokers.count || node->delta.topics_configured.count || node->delta.broker_configs.count;
     if (is_about_leaders) sessions_balance_soon(node, now_us);
     if (node->delta.broker_configs.count) node_security_on_configs(node->security);
+    if (node->delta.features_changed || node->delta.brokers.count) node_security_on_cluster(node->security);
     if (node->delta.features_changed) follow_feature_level(node);
     image_delta_clear(&node->delta, &node->image);
 }
@@ -64,6 +72,9 @@ void controller_check_caught_up(struct controller_node *node)
     if (node->authorizer->is_loaded || node->leader.id == RAFT_NOBODY || node->applied_term < node->leader.term || !node->raft) return;
     node->authorizer->is_loaded =
         node->image.index >= raft_leader_commit(raft_node_raft(node->raft)) || MUTANT("controller_trusts_old_acls");
+    if (!node->authorizer->is_loaded) return;
+    recall_end(node);
+    node_security_on_cluster(node->security);
 }
 
 static void note_applied_term(struct controller_node *node, int64_t term)
@@ -303,6 +314,7 @@ static enum err open_controller_security(struct controller_node *node)
     }
     node->authorizer = node_security_authorizer(node->security);
     node->config.raft.dialer = node_security_to_controllers(node->security);
+    node->config.raft.seed_dialer = node_security_to_seeds(node->security);
     return ERR_OK;
 }
 
@@ -330,7 +342,8 @@ static enum err open_controller_listener(struct controller_node *node)
     enum err err = server_listen(&node->server, config->listener_name, config->host, config->port, true, &node->port);
     if (err != ERR_OK)
         log_line(env_logger(node->env), LOG_ERROR, "controller", "cannot listen on %s:%u: %s", config->host, config->port, err_text(err));
-    return err;
+    if (err != ERR_OK || !node_security_gate(node->security, OWN_LISTENER_NAME)) return err;
+    return server_listen(&node->server, OWN_LISTENER_NAME, OWN_HOST, 0, true, &node->own_port);
 }
 
 enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out)
@@ -356,6 +369,7 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
         return err;
     }
     follow_feature_level(node);
+    recall_begin(node);
     raft_node_start(node->raft);
     *out = node;
     return ERR_OK;
@@ -372,6 +386,7 @@ void controller_node_destroy(struct controller_node *node)
     deinit_state(node);
     if (node->raft) raft_node_destroy(node->raft);
     server_deinit(&node->server);
+    recall_end(node);
     node_security_destroy(node->security);
     mem_free(node);
 }

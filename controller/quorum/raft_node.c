@@ -604,7 +604,7 @@ enum err raft_node_create(struct env *env, const struct raft_node_config *config
         recovered.raft.witnessed = config->witnessed;
         node->raft = raft_create(&raft_config, &recovered.raft, env_now_us(env), env_random64(env));
         node->addresses = raft_addresses_create(&node->config, node->raft);
-        node->peers = raft_peers_create(env, config->dialer, config->node_id, node->addresses, &handler);
+        node->peers = raft_peers_create(env, &node->config, node->addresses, &handler);
         node->contacts = raft_contacts_create(env, &node->config, node->addresses);
         node->outbox = create_outbox(node);
         log_start(node, &recovered);

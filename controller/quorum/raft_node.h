@@ -48,6 +48,7 @@ struct raft_node_config {
     const char *seeds;                  /* controller.quorum.bootstrap.servers, in place of the voters; must stay; NULL: none */
     struct raft_node_voter advertised;  /* where other controllers reach this one; port 0: see `voters`, or nowhere */
     struct dialer *dialer;              /* towards other controllers; must stay; NULL: neither TLS nor SASL */
+    struct dialer *seed_dialer;         /* in its place towards the seeds; NULL: the same */
     const struct raft_meeting *meeting; /* must stay; NULL: the seeds are ordinary ones */
     bool is_founding;                   /* set by raft_meeting.c, for the card */
     bool only_joins;                    /* founds no cluster, even if it finds itself behind the seeds */

@@ -34,7 +34,7 @@ struct peer {
 
 struct raft_peers {
     struct env *env;
-    struct dialer *dialer;
+    struct dialer *dialer, *seed_dialer;
     struct raft_peers_handler handler;
     char client_id[32];
     int32_t own_id, watched;
@@ -93,7 +93,8 @@ static void open_lane(struct peer_lane *lane)
 {
     struct raft_peers *peers = lane->peer->peers;
     struct channel_handler handler = {.on_closed = on_raft_closed, .user = lane};
-    lane->channel = channel_open(peers->env, peers->dialer, lane->peer->address.host, lane->peer->address.port, peers->client_id,
+    struct dialer *dialer = raft_is_seed_id(lane->peer->address.id) ? peers->seed_dialer : peers->dialer;
+    lane->channel = channel_open(peers->env, dialer, lane->peer->address.host, lane->peer->address.port, peers->client_id,
                                  CONNECT_TIMEOUT_US, RAFT_FRAME_BYTES_MAX, &handler);
 }
 
@@ -162,18 +163,19 @@ static struct peer *locate_peer(struct raft_peers *peers, int32_t node_id)
 
 /* ---- the owner's side ------------------------------------------------------------------------------------------------ */
 
-struct raft_peers *raft_peers_create(struct env *env, struct dialer *dialer, int32_t node_id, const struct raft_addresses *addresses,
+struct raft_peers *raft_peers_create(struct env *env, const struct raft_node_config *config, const struct raft_addresses *addresses,
                                      const struct raft_peers_handler *handler)
 {
     struct raft_peers *peers = mem_alloc(sizeof *peers);
     peers->env = env;
-    peers->dialer = dialer;
+    peers->dialer = config->dialer;
+    peers->seed_dialer = config->seed_dialer ? config->seed_dialer : config->dialer;
     peers->handler = *handler;
     peers->addresses = addresses;
-    peers->own_id = node_id;
+    peers->own_id = config->node_id;
     peers->watched = RAFT_NOBODY;
     list_init(&peers->list);
-    (void)snprintf(peers->client_id, sizeof peers->client_id, "controller-%d", node_id);
+    (void)snprintf(peers->client_id, sizeof peers->client_id, "controller-%d", config->node_id);
     return peers;
 }
 

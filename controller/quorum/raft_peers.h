@@ -24,7 +24,7 @@ struct raft_peers_handler {
     void (*broken)(void *user, int32_t node_id, int64_t now_us);
 };
 
-struct raft_peers *raft_peers_create(struct env *env, struct dialer *dialer, int32_t node_id, const struct raft_addresses *addresses,
+struct raft_peers *raft_peers_create(struct env *env, const struct raft_node_config *config, const struct raft_addresses *addresses,
                                      const struct raft_peers_handler *handler);
 void raft_peers_destroy(struct raft_peers *peers);
 /* Takes over the pieces. A request to a node whose address is not known fails. */

@@ -70,7 +70,9 @@ struct access authorizer_access_of_request(struct authorizer *authorizer, const 
     access.api_key = request->api_key;
     access.has_credential = origin.proof == PROOF_CREDENTIAL;
     bool is_local = request->stand_in && request->stand_in->is_local;
-    access.is_super_user |= is_local;
+    bool is_own_broker = authorizer->own_listener && request->connection && access.has_credential &&
+                         strcmp(connection_listener(request->connection), authorizer->own_listener) == 0;
+    access.is_super_user |= is_local || is_own_broker;
     if (access.note && (origin.is_repeat || is_local)) access.note = ignore_decision;
     return access;
 }
@@ -79,8 +81,11 @@ bool authorizer_admits_node(struct authorizer *authorizer, struct request *reque
 {
     if (!authorizer->is_on) return true;
     struct access access = authorizer_access_of_request(authorizer, request);
+    if (!access.acls && authorizer->recalled) access.acls = &authorizer->recalled->acls;
     if (access_allows_cluster(&access, ACL_CLUSTER_ACTION)) return true;
-    request_close(request, "%s may not act as a node of this cluster: if it is one, add it to super.users", access.principal);
+    bool is_anonymous = strcmp(access.principal, ANONYMOUS_PRINCIPAL) == 0;
+    request_close(request, "%s may not act as a node of this cluster: if it is one, %s", access.principal,
+                  is_anonymous ? "let it log in with SASL or a certificate, and add that user to super.users" : "add it to super.users");
     return false;
 }
 

@@ -8,6 +8,8 @@
 #include "controller/metadata/image.h"
 #include "controller/security/audit.h"
 
+#define ANONYMOUS_PRINCIPAL "User:ANONYMOUS"
+
 struct request;
 
 struct authorizer {
@@ -15,6 +17,8 @@ struct authorizer {
     bool is_on, allows_without_acl;
     /* Set by the owner once the image has caught up. Before that an ACL that is missing means nothing, and only super users get in. */
     bool is_loaded;
+    struct image *recalled;   /* the owner's; may be NULL. Until is_loaded, its ACLs say who else may act as a node. */
+    const char *own_listener; /* may be NULL. Only the broker of this process can log in there. */
     struct map super_users; /* principals; the keys lie in the config */
     struct audit audit;
     uint64_t denied_count;

@@ -10,7 +10,6 @@
 #define KAFKA_JWT_HANDLER   "OAuthBearerValidatorCallbackHandler"
 #define KAFKA_JWT_VALIDATOR "org.apache.kafka.common.security.oauthbearer."
 #define WITHOUT_AUD         ". If they have no aud, also set sasl.oauthbearer.audience.claim.name, for example to client_id"
-#define STRANGER_FRAME_MIN  1024
 
 /* ---- JAAS ---- */
 
@@ -54,15 +53,30 @@ bool listener_sasl_set_login(struct node_security *security, const char *listene
 
 /* ---- SCRAM ---- */
 
+/* The users of SCRAM are in the metadata, on which nodes agree only after they have logged in at each other. */
+static bool stands_in_for_stored(const struct guarded_listener *listener, enum scram_mechanism mechanism, struct slice name)
+{
+    const struct node_security *security = listener->security;
+    const struct sasl_login *own = listener->own_login;
+    if (!own || (int)own->mechanism != (int)mechanism || !slice_equal_str(name, own->user)) return false;
+    return !security->authorizer.is_loaded || !image_scram_user(security->image, (int)mechanism, name);
+}
+
 static enum sasl_verdict find_stored_account(void *user, enum scram_mechanism mechanism, struct slice name, bool is_token,
                                              struct scram_account *account)
 {
-    const struct node_security *security = ((const struct guarded_listener *)user)->security;
-    if (!security->authorizer.is_loaded) return SASL_UNDECIDED;
+    const struct guarded_listener *listener = user;
+    const struct node_security *security = listener->security;
+    if (!is_token && stands_in_for_stored(listener, mechanism, name)) {
+        *account = listener->own_account;
+        return SASL_ACCEPTED;
+    }
+    const struct image *image = security->authorizer.is_loaded ? security->image : security->authorizer.recalled;
+    if (!security->authorizer.is_loaded && (!image || is_token || !image_scram_user(image, (int)mechanism, name))) return SASL_UNDECIDED;
     const Skiff__TokenRecord *token = is_token ? token_find(security->image, security->config, name) : NULL;
     const Skiff__ScramRecord *found = token      ? token->credentials[mechanism - 1]
                                       : is_token ? NULL
-                                                 : image_scram_user(security->image, (int)mechanism, name);
+                                                 : image_scram_user(image, (int)mechanism, name);
     if (found) {
         *account = (struct scram_account){found->iterations,           pb_slice(found->salt),       pb_slice(found->stored_key),
                                           pb_slice(found->server_key), token ? token->owner : NULL, token ? token->expiry_ms : 0};

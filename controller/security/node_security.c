@@ -100,6 +100,7 @@ static struct tls_options options_of_use(const struct tls_use *use, struct setti
         options.client_auth = slice_equal_str(demand->text, "requested") ? TLS_CLIENT_AUTH_REQUESTED : TLS_CLIENT_AUTH_REQUIRED;
     places.listener = use->listener;
     tls_options_fill(&options, find_listener_setting, &places);
+    if (use->takes_any_host) options.checks_host = false;
     return options;
 }
 
@@ -111,13 +112,15 @@ struct tls_options node_security_server_options(const struct config *config, con
 }
 
 /* `host` is what a server advertises, and NULL for a client. Returns NULL: see the reason. */
-static struct env_tls *open_tls_use(struct node_security *security, const char *listener, enum security_protocol protocol, const char *host)
+static struct env_tls *open_tls_use(struct node_security *security, const char *listener, enum security_protocol protocol, const char *host,
+                                    bool takes_any_host)
 {
     bool is_server = host != NULL;
     struct tls_use use = {.listener = security_text(security, "", listener),
                           .label = security_text(security, is_server ? "listener " : "the client of listener ", listener),
                           .is_server = is_server,
-                          .has_sasl = protocol_has_sasl(protocol)};
+                          .has_sasl = protocol_has_sasl(protocol),
+                          .takes_any_host = takes_any_host};
     struct tls_options options = options_of_use(&use, (struct setting_places){.file = security->config});
     char why[TLS_REASON_MAX];
     options.advertised_host = host;
@@ -188,7 +191,7 @@ bool node_security_check_stores(void *user, bool replaces, const struct dynamic_
 static void on_gate_refused(struct gate *gate, const struct connection *connection, struct slice user, const char *reason)
 {
     struct guarded_listener *listener = CONTAINER_OF(gate, struct guarded_listener, gate);
-    audit_stranger(&listener->security->authorizer.audit, connection_peer(connection), listener->name, user, reason);
+    audit_stranger(&listener->security->authorizer.audit, connection_peer(connection), listener->own_name, user, reason);
 }
 
 static bool open_listener_tls(struct guarded_listener *listener, const struct listener_config *config)
@@ -200,25 +203,33 @@ static bool open_listener_tls(struct guarded_listener *listener, const struct li
     if (!listener->gate.principal_rules) return security_refuse(security, listener->name, "%s", why);
     /* --check-config does not know the name that a listener on all interfaces gets, and voters have their own list of addresses. */
     bool has_host = !config->is_controller && (*config->host || config_is_set(security->config, CONFIG_ADVERTISED_LISTENERS));
-    listener->gate.tls = open_tls_use(security, listener->name, config->protocol, has_host ? config->advertised_host : "");
+    listener->gate.tls = open_tls_use(security, listener->name, config->protocol, has_host ? config->advertised_host : "", false);
     return listener->gate.tls != NULL;
 }
 
-static bool open_guarded_listener(struct node_security *security, const struct listener_config *config)
+static struct guarded_listener *add_guarded_listener(struct node_security *security, const char *name, const char *own_name)
 {
     struct guarded_listener *listener = security->listeners[security->listener_count++] = arena_alloc(&security->arena, sizeof *listener);
-    struct gate *gate = &listener->gate;
     listener->security = security;
-    listener->name = security_text(security, "", config->name);
-    gate->on_refused = on_gate_refused;
-    gate->is_tls_optional =
-        protocol_has_tls(config->protocol) && !is_transition_at(security->config, config->name, CONFIG_SSL_TRANSITION, "off");
-    gate->is_sasl_optional =
-        protocol_has_sasl(config->protocol) && !is_transition_at(security->config, config->name, CONFIG_SASL_TRANSITION, "off");
+    listener->name = security_text(security, "", name);
+    listener->own_name = security_text(security, "", own_name);
+    listener->gate.on_refused = on_gate_refused;
+    return listener;
+}
+
+static bool open_guarded_listener(struct node_security *security, const struct listener_config *config, const char *name)
+{
+    struct guarded_listener *listener = add_guarded_listener(security, name, config->name);
+    struct gate *gate = &listener->gate;
+    if (config->is_implied) security->implied = listener;
+    gate->is_tls_optional = listener->has_tls_transition =
+        protocol_has_tls(config->protocol) && !is_transition_at(security->config, name, CONFIG_SSL_TRANSITION, "off");
+    gate->is_sasl_optional = listener->has_sasl_transition =
+        protocol_has_sasl(config->protocol) && !is_transition_at(security->config, name, CONFIG_SASL_TRANSITION, "off");
     if (gate->is_tls_optional || gate->is_sasl_optional)
         log_line(env_logger(security->env), LOG_WARN, "config", "listener %s also lets clients in without %s, until %s.transition is off",
                  config->name, gate->is_sasl_optional ? "SASL" : "TLS", gate->is_sasl_optional ? "sasl" : "ssl");
-    return security_check_class(security, config->name, NULL, CONFIG_PRINCIPAL_BUILDER_CLASS, "DefaultKafkaPrincipalBuilder") &&
+    return security_check_class(security, name, NULL, CONFIG_PRINCIPAL_BUILDER_CLASS, "DefaultKafkaPrincipalBuilder") &&
            (!protocol_has_tls(config->protocol) || open_listener_tls(listener, config)) &&
            (!protocol_has_sasl(config->protocol) || listener_sasl_open(listener));
 }
@@ -226,7 +237,7 @@ static bool open_guarded_listener(struct node_security *security, const struct l
 struct gate *node_security_gate(struct node_security *security, const char *listener)
 {
     for (size_t i = 0; i < security->listener_count; i++)
-        if (strcmp(security->listeners[i]->name, listener) == 0) return &security->listeners[i]->gate;
+        if (strcmp(security->listeners[i]->own_name, listener) == 0) return &security->listeners[i]->gate;
     return NULL;
 }
 
@@ -242,7 +253,7 @@ static bool open_dialer(struct node_security *security, const struct remote_list
     struct dialer *dialer = arena_alloc(&security->arena, sizeof *dialer);
     dialer->env = security->env;
     if (has_sasl && !listener_sasl_set_login(security, remote->name, mechanism_key, dialer)) return false;
-    if (has_tls && !(dialer->tls = open_tls_use(security, remote->name, remote->protocol, NULL))) return false;
+    if (has_tls && !(dialer->tls = open_tls_use(security, remote->name, remote->protocol, NULL, false))) return false;
     *out = dialer;
     return true;
 }
@@ -266,19 +277,36 @@ static bool open_dialers(struct node_security *security, const struct listeners 
 
 struct dialer *node_security_to_brokers(struct node_security *security) { return security->to_brokers; }
 struct dialer *node_security_to_controllers(struct node_security *security) { return security->to_controllers; }
+struct dialer *node_security_to_seeds(struct node_security *security)
+{
+    return security->to_seeds ? security->to_seeds : security->to_controllers;
+}
+struct dialer *node_security_to_own_controller(struct node_security *security) { return security->to_own_controller; }
 
 /* ---- life ---- */
 
-/* A config without a listener for controllers gets one on the loopback interface, where the node's own broker is anonymous. */
-static bool check_own_broker_gets_in(struct node_security *security)
+/* Where the listener for brokers is PLAINTEXT, so is an implied one for controllers, and the nodes are anonymous there. */
+static bool check_own_broker_gets_in(struct node_security *security, const struct listeners *listeners)
 {
-    struct access anonymous = authorizer_access(&security->authorizer, "User:ANONYMOUS", "");
-    bool is_implied = security->is_of_controller && !config_is_set(security->config, CONFIG_CONTROLLER_LISTENER_NAMES);
-    if (!is_implied || access_is_unlimited(&anonymous) || anonymous.allows_without_acl) return true;
+    struct access anonymous = authorizer_access(&security->authorizer, ANONYMOUS_PRINCIPAL, "");
+    const struct listener_config *implied = security->is_of_controller ? listeners_implied(listeners) : NULL;
+    if (!implied || implied->protocol != PROTOCOL_PLAINTEXT || access_is_unlimited(&anonymous) || anonymous.allows_without_acl) return true;
     (void)snprintf(security->reason, CONFIG_LINE_MAX,
-                   "with an authorizer, the broker must log in at its own controller: add a listener with SASL or TLS, such as "
-                   "CONTROLLER://localhost:9093, and name it in controller.listener.names. Or add User:ANONYMOUS to super.users");
+                   "with an authorizer, the broker must log in at its own controller, but the inter-broker listener %s is PLAINTEXT: "
+                   "name one with SASL or client certificates in inter.broker.listener.name, and add the nodes' user to super.users",
+                   listeners->of_brokers.name);
     return false;
+}
+
+static bool open_beside_implied(struct node_security *security, const struct listeners *listeners)
+{
+    const struct remote_listener *remote = &listeners->of_brokers;
+    if (!listeners_implied(listeners) || remote->protocol == PROTOCOL_PLAINTEXT) return true;
+    if (security->is_of_controller && *listeners->own_password)
+        implied_guard_own_listener(add_guarded_listener(security, OWN_LISTENER_NAME, OWN_LISTENER_NAME), listeners->own_password);
+    implied_open_dialers(security, listeners->own_password);
+    struct dialer *to_seeds = security->to_seeds;
+    return !to_seeds || !to_seeds->tls || (to_seeds->tls = open_tls_use(security, remote->name, remote->protocol, NULL, true));
 }
 
 static bool open_node_security(struct node_security *security, const struct listeners *listeners)
@@ -290,9 +318,10 @@ static bool open_node_security(struct node_security *security, const struct list
     }
     for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
         if (each->is_controller != security->is_of_controller) continue;
-        if (each->protocol != PROTOCOL_PLAINTEXT && !open_guarded_listener(security, each)) return false;
+        if (each->protocol != PROTOCOL_PLAINTEXT && !open_guarded_listener(security, each, listeners_settings_name(listeners, each)))
+            return false;
     }
-    return check_own_broker_gets_in(security) && open_dialers(security, listeners);
+    return check_own_broker_gets_in(security, listeners) && open_dialers(security, listeners) && open_beside_implied(security, listeners);
 }
 
 struct node_security *node_security_create(struct env *env, const struct node_security_options *options,
@@ -330,7 +359,7 @@ void node_security_measure(const struct node_security *security, struct metrics 
 {
     for (size_t i = 0; i < security->listener_count; i++) {
         const struct gate *gate = &security->listeners[i]->gate;
-        const char *name = security->listeners[i]->name;
+        const char *name = security->listeners[i]->own_name;
         metrics_put_one(metrics, METRIC_AUTHENTICATIONS, name, (double)gate->accepted_count);
         metrics_put_one(metrics, METRIC_AUTHENTICATIONS_FAILED, name, (double)gate->refused_count);
         metrics_put_one(metrics, METRIC_CONNECTIONS_UNSECURED, name, (double)gate->lenient_count);

@@ -7,6 +7,9 @@
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/security/authorizer.h"
 
+/* Beside an implied listener with TLS or SASL a controller has this one on the loopback interface, for the broker of its process. */
+#define OWN_LISTENER_NAME "OWN_BROKER"
+
 struct node_security;
 struct dialer;
 struct gate;
@@ -27,11 +30,17 @@ struct node_security *node_security_create(struct env *env, const struct node_se
 void node_security_destroy(struct node_security *security);
 
 struct authorizer *node_security_authorizer(struct node_security *security);
-/* These three return NULL where nothing is demanded. */
+/* These return NULL where nothing is demanded. */
 struct gate *node_security_gate(struct node_security *security, const char *listener);
 struct dialer *node_security_to_brokers(struct node_security *security);
 struct dialer *node_security_to_controllers(struct node_security *security);
+/* Towards the addresses of zookeeper.connect. */
+struct dialer *node_security_to_seeds(struct node_security *security);
+/* Towards OWN_LISTENER_NAME; NULL: there is no such listener. */
+struct dialer *node_security_to_own_controller(struct node_security *security);
 
+/* The brokers or the features in the image have changed, or the image has caught up. */
+void node_security_on_cluster(struct node_security *security);
 /* The settings of brokers in the image have changed. */
 void node_security_on_configs(struct node_security *security);
 /* The check_stores() of struct asked_node; `user` is the node_security. */

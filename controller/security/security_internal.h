@@ -1,4 +1,4 @@
-/* Shared by node_security.c, which has the life and TLS, and listener_sasl.c. */
+/* Shared by node_security.c, which has the life and TLS, listener_sasl.c and implied_listener.c. */
 #ifndef SKIFF_CONTROLLER_SECURITY_SECURITY_INTERNAL_H
 #define SKIFF_CONTROLLER_SECURITY_SECURITY_INTERNAL_H
 
@@ -7,19 +7,25 @@
 #include "proto/net/dialer.h"
 #include "proto/net/gate.h"
 
+#define STRANGER_FRAME_MIN 1024
+
 struct guarded_listener {
     struct node_security *security;
-    const char *name;
+    const char *name;     /* of its settings */
+    const char *own_name; /* differs from that for an implied listener */
     struct gate gate;
     struct sasl_rules sasl;
     struct issuer_keys issuer;
+    bool has_tls_transition, has_sasl_transition; /* by its settings */
+    const struct sasl_login *own_login;           /* of an implied listener with SCRAM between brokers: this node's; otherwise NULL */
+    struct scram_account own_account;
 };
 
 /* An env_tls, and what is needed to make its options again. */
 struct tls_use {
     struct env_tls *tls;
     const char *listener, *label;
-    bool is_server, has_sasl;
+    bool is_server, has_sasl, takes_any_host;
 };
 
 struct node_security {
@@ -33,7 +39,10 @@ struct node_security {
     size_t listener_count;
     struct tls_use uses[LISTENERS_MAX + 2];
     size_t use_count;
-    struct dialer *to_brokers, *to_controllers;
+    struct dialer *to_brokers, *to_controllers, *to_seeds, *to_own_controller;
+    struct guarded_listener *implied; /* NULL: there is none, or it demands nothing */
+    bool meets_others;                /* other nodes connect to an implied listener that has TLS or SASL */
+    const char *obstacle;             /* what must happen before that listener demands them; NULL: it does */
     char *reason; /* while it is created */
 };
 
@@ -42,6 +51,11 @@ bool security_refuse(struct node_security *security, const char *listener, const
 /* Refuses a listener for which the setting names a Java class other than `own`, which may be NULL: it would let other people in. */
 bool security_check_class(struct node_security *security, const char *listener, const char *mechanism, enum config_key key,
                           const char *own);
+
+/* Makes `listener` the one for the node's own broker. */
+void implied_guard_own_listener(struct guarded_listener *listener, const char *password);
+/* After the dialer towards brokers is made. That towards the seeds gets the same TLS. */
+void implied_open_dialers(struct node_security *security, const char *own_password);
 
 NODISCARD bool listener_sasl_open(struct guarded_listener *listener);
 /* `key` is the setting that names the mechanism. */

@@ -29,6 +29,8 @@ struct channel {
     struct channel_call step;     /* the login's request; only its header fields are used */
     struct env_timer login_timer; /* the deadline of the login, or the time for the next one */
     char *peer;                   /* "HOST:PORT", only with a dialer */
+    uint16_t port;
+    int64_t connect_timeout_us;
     char *client_id;
     struct assembler assembler;
     struct list calls;       /* unanswered, oldest first */
@@ -84,9 +86,31 @@ void channel_clear_pointer(void *user, struct channel *channel, enum err err, in
     *(struct channel **)user = NULL;
 }
 
+static void on_channel_event(void *user, struct env_stream *stream, const struct env_stream_event *event);
+
+/* No call has left yet, so they all wait for the new stream. A peer without TLS may answer a handshake by closing. */
+static bool fall_back(struct channel *channel, enum err err)
+{
+    if (!channel->dialer || !channel->dialer->may_fall_back || channel->is_connected) return false;
+    if (err != ERR_TLS && err != ERR_LOGIN && err != ERR_RESET) return false;
+    char *host = mem_strndup(channel->peer, (size_t)(strrchr(channel->peer, ':') - channel->peer));
+    int32_t frame_bytes_max = channel->assembler.frame_bytes_max;
+    env_timer_clear(channel->env, &channel->login_timer);
+    login_destroy(channel->login);
+    channel->login = NULL;
+    channel->dialer = NULL;
+    assembler_deinit(&channel->assembler);
+    assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
+    channel->assembler.whole_max = WHOLE_BYTES_MAX;
+    channel->stream = env_connect(channel->env, host, channel->port, channel->connect_timeout_us, on_channel_event, channel);
+    mem_free(host);
+    return true;
+}
+
 /* The stream is gone. Ends all calls, then reports on_closed(). */
 static void break_off(struct channel *channel, enum err err, int64_t now_us)
 {
+    if (fall_back(channel, err)) return;
     enum err told = err == ERR_TIMEOUT ? ERR_RESET : err; /* to a call, ERR_TIMEOUT means an open channel */
     channel->stream = NULL;
     channel->is_connected = false;
@@ -288,6 +312,8 @@ struct channel *channel_open(struct env *env, struct dialer *dialer, const char 
     (void)snprintf(peer, sizeof peer, "%s:%u", host, port);
     channel->dialer = dialer;
     channel->peer = mem_strdup(peer);
+    channel->port = port;
+    channel->connect_timeout_us = connect_timeout_us;
     if (dialer->tls) env_stream_start_tls(channel->stream, dialer->tls, dialer->tls_name ? dialer->tls_name : host, false);
     return channel;
 }

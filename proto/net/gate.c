@@ -434,10 +434,19 @@ enum request_progress request_serve_sasl(struct request *request)
 
 /* ---- which requests pass ---- */
 
+/* A gate may stop being optional while connections are open. */
+static bool has_outlived_transition(const struct passage *passage)
+{
+    const struct gate *gate = passage->gate;
+    if (gate->tls && !gate->is_tls_optional && !env_stream_is_encrypted(passage->connection->stream)) return true;
+    return gate->sasl && !gate->is_sasl_optional && passage->phase == PASSAGE_THROUGH && !passage->has_logged_in;
+}
+
 /* Returns why the request may not come now, or NULL. */
 static const char *check_passage_request(struct passage *passage, const struct request *request)
 {
     bool is_handshake = request->api_key == API_SASL_HANDSHAKE;
+    if (passage->gate->was_optional && has_outlived_transition(passage)) return "it was let in without TLS or SASL, and that has ended";
     if (passage->phase == PASSAGE_THROUGH)
         return request->received_us >= passage->session_end_us && !is_handshake && !MUTANT("session_never_ends")
                    ? "its session has ended (connections.max.reauth.ms), and it has not authenticated again"

@@ -14,6 +14,7 @@ struct gate {
     struct principal_rules *principal_rules;  /* with TLS */
     const struct sasl_rules *sasl;            /* NULL: no SASL */
     bool is_tls_optional, is_sasl_optional;   /* ssl.transition, sasl.transition */
+    bool was_optional;                        /* one of them has been, so some connections may lack TLS or SASL */
     int32_t stranger_frame_bytes_max;         /* sasl.server.max.receive.size */
     int64_t failure_delay_ms;                 /* connection.failed.authentication.delay.ms */
     int64_t session_ms[SASL_MECHANISM_COUNT]; /* connections.max.reauth.ms; 0: no end */

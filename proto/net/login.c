@@ -47,7 +47,8 @@ void dialer_complain(struct dialer *dialer, const char *format, ...)
     (void)vsnprintf(dialer->failure, sizeof dialer->failure, format, arguments);
     va_end(arguments);
     log_line_limited(env_logger(dialer->env), &dialer->log_limit, env_now_us(dialer->env), "connections to other nodes that failed",
-                     "channel", "%s", dialer->failure);
+                     "channel", "%s%s", dialer->failure,
+                     dialer->may_fall_back ? "; trying without TLS and SASL, which a node needs until it is upgraded" : "");
 }
 
 struct login *login_create(struct dialer *dialer)

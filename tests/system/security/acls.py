@@ -138,7 +138,9 @@ def controllers():
 
 def without_controller_listener():
     settings = {"listeners": "SASL://" + node.address("SASL"), "controller.listener.names": None, "controller.quorum.voters": None}
-    matches("a node that would shut out its own broker says so", "log in at its own controller", tool("server", "--check-config", node.config(**settings))[1])
+    same("an implied listener has the login of the brokers' own", 0, tool("server", "--check-config", node.config(**settings))[0])
+    settings["listener.security.protocol.map"] = "SASL:PLAINTEXT"
+    matches("a node that would shut out its own broker says so", "log in at its own controller(?!.*ANONYMOUS)", tool("server", "--check-config", node.config(**settings))[1])
 
 
 def auditing():

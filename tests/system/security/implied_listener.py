@@ -1,0 +1,71 @@
+"""See implied_listener.sh."""
+
+import subprocess
+
+from legacy_nodes import OPEN_ACLS, PLAIN, TLS, Cluster, answers_stranger
+from rig import AUTHORIZER, SERVER, certificate, check, eventually, finish, jaas, matches, same
+
+
+def new_cluster_with_passwords() -> None:
+    cluster = Cluster("sasl", "SASL_SSL", {**TLS, **PLAIN, **AUTHORIZER, "super.users": "User:ops"})
+    cluster.listener = "INNER"
+    cluster.login = {**TLS, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": PLAIN["sasl.jaas.config"]}
+    check("three nodes with TLS, SASL and an authorizer that allows nothing form a cluster", cluster.start())
+    same("no port of a controller serves a stranger", 0, cluster.open_ports())
+    check("they come back after a full stop", cluster.restart())
+    same("and no port was open meanwhile", [], [node.name for node in cluster.nodes if "let anybody in" in node.log()[node.log_start :]])
+    twin = cluster.nodes[1].config(**{"log.dirs": "twin.data", "listeners": "INNER://127.0.0.1:0"})
+    said = subprocess.run([SERVER, "server", "--config", twin], capture_output=True, text=True, timeout=60, check=False).stderr
+    matches("a new node logs in to find that its id is taken", "the id 1 runs in this cluster already", said)
+    for node in cluster.nodes:
+        node.stop()
+
+
+def nodes_that_are_no_super_users() -> None:
+    cluster = Cluster("anonymous", "PLAINTEXT", OPEN_ACLS)
+    check("anonymous nodes come back after a full stop, if the authorizer allows everyone", cluster.start() and cluster.restart())
+    for node in cluster.nodes:
+        node.stop()
+        node.settings |= {**TLS, "ssl.client.auth": "required", "listener.security.protocol.map": "INNER:SSL,OUTER:PLAINTEXT"}
+        node.settings["ssl.keystore.location"] = certificate(node.name, f"/CN={node.name}", "ca")
+        check(f"{node.name} rejoins with TLS between brokers, before the others have it", node.start())
+    check("the ports close when the last one has it", eventually(lambda: cluster.open_ports() == 0))
+    users = [word for node in cluster.nodes for word in ("--allow-principal", f"User:CN={node.name}")]
+    same("an ACL makes them nodes", 0, cluster.ask("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
+    check("they come back by the ACLs that they last knew", cluster.restart())
+    cluster.stop()
+
+
+def upgraded_cluster() -> None:
+    scram = {
+        "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+        "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
+        "sasl.jaas.config": jaas("Scram", username="ops", password="pw"),
+    }
+    cluster = Cluster("scram", "SASL_PLAINTEXT", {**scram, **OPEN_ACLS, "super.users": "User:ops", "initial.features": "skiff.version=8"})
+    check("nodes with SCRAM form a cluster before their user is stored, and come back", cluster.start() and cluster.restart())
+    strangers = cluster.connect()
+    check("at level 8 the ports serve nodes without a login", all(map(answers_stranger, strangers)))
+    matches("the log says until when", "WARN.*let anybody in .*skiff cluster upgrade", cluster.nodes[1].log())
+    same("the level is raised", 0, cluster.ask("cluster", "upgrade", "--yes")[0])
+    check("the ports close without a restart", eventually(lambda: cluster.open_ports() == 0))
+    check("also for connections that were open", not any(map(answers_stranger, strangers)))
+    check("the nodes come back after a full stop", cluster.restart())
+    cluster.stop()
+
+
+def single_node() -> None:
+    wrong_login = {**PLAIN, "sasl.jaas.config": jaas("Plain", username="nobody", password="x", user_ops="pw")}
+    cluster = Cluster("single", "SASL_SSL", {**TLS, **wrong_login, **OPEN_ACLS}, 1)
+    check("a single node runs, though it could not log in at another one", cluster.start() and cluster.open_ports() == 0)
+    cluster.nodes[0].stop()
+    cluster.nodes[0].settings["zookeeper.connect"] = None
+    check("also without zookeeper.connect", cluster.start())
+    cluster.nodes[0].stop()
+
+
+new_cluster_with_passwords()
+nodes_that_are_no_super_users()
+upgraded_cluster()
+single_node()
+finish()
