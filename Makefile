@@ -171,7 +171,7 @@ $(call folder, broker/coordinators/share/core,        pure,         proto/record
 $(call folder, broker/coordinators/share,             pure,         broker/coordinators/groups broker/coordinators/share/core)
 $(call folder, broker/faults,                         pure small,   controller/metadata)
 $(call folder, broker/link/core,                      pure small,   proto/records controller/metadata)
-$(call folder, broker/link,                           pure small,   broker/replication broker/link/core)
+$(call folder, broker/link,                           pure small,   broker/replication broker/link/core controller/security)
 $(call folder, broker/history,                        pure small,   proto)
 $(call folder, broker/handlers,                       pure,         broker/faults broker/history broker/link $(addprefix broker/coordinators/,transactions share))
 $(call folder, broker/server,                         pure,         broker/handlers)

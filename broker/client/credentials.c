@@ -10,10 +10,13 @@
 #include "common/map.h"
 #include "common/str.h"
 
+#include <ctype.h>
+#include <stdlib.h>
 #include <time.h>
 
 struct identity {
     struct arena *texts;
+    const struct provider_reader *reader;
     struct credentials now;
     struct bearer_source token_source;
     int64_t token_renewal_s;
@@ -21,7 +24,7 @@ struct identity {
 };
 
 static struct arena own_texts = {.cap = SIZE_MAX}; /* lives as long as the process */
-static struct identity own = {.texts = &own_texts};
+static struct identity own = {.texts = &own_texts, .reader = &system_reader};
 
 struct client_settings {
     const char *(*find)(const void *user, const char *name);
@@ -69,7 +72,7 @@ static const char *take_client_tls(const struct client_settings *settings, struc
         const char *path = find_client_text(settings, FILES[i].name);
         struct slice text;
         if (!path || tls->texts[FILES[i].text]) continue;
-        const char *wrong = system_reader.read(path, settings->identity->texts, &text);
+        const char *wrong = settings->identity->reader->read(path, settings->identity->texts, &text);
         if (wrong) return ARENA_TEXT(settings->identity->texts, "%s=%s: %s", FILES[i].name, path, wrong);
         tls->texts[FILES[i].text] = arena_text(settings->identity->texts, text);
     }
@@ -97,6 +100,13 @@ static const char *read_client_jaas_file(struct identity *identity, enum sasl_me
     return wrong ? ARENA_TEXT(identity->texts, "the JAAS file of KAFKA_OPTS: %s", wrong) : NULL;
 }
 
+/* For the files that a library opens. `path` may be NULL. */
+static const char *check_named_file(const struct identity *identity, const char *path)
+{
+    const char *wrong = path && identity->reader == &regular_file_reader ? check_regular_file(path) : NULL;
+    return wrong ? ARENA_TEXT(identity->texts, "%s cannot be read: %s", path, wrong) : NULL;
+}
+
 static const char *renew_bearer_token(struct identity *identity)
 {
     struct bearer_token token;
@@ -120,6 +130,19 @@ static const char *setting_or_option(const struct client_settings *settings, enu
     return value ? value : jaas_option(entry, option);
 }
 
+static const char *path_of_url(const char *url, struct arena *arena)
+{
+    const char *rest = url + strlen("file:");
+    if (str_begins_with(slice_str(rest), "//")) rest += 2 + strcspn(rest + 2, "/");
+    char *path = arena_alloc(arena, strlen(rest) + 1);
+    for (char *end = path; *rest; end++) {
+        bool is_escape = rest[0] == '%' && isxdigit((uint8_t)rest[1]) && isxdigit((uint8_t)rest[2]);
+        *end = (char)(is_escape ? strtol((char[]){rest[1], rest[2], '\0'}, NULL, 16) : *rest);
+        rest += is_escape ? 3 : 1;
+    }
+    return path;
+}
+
 static const char *take_bearer_login(const struct client_settings *settings, const struct jaas_entry *entry)
 {
     struct identity *identity = settings->identity;
@@ -133,7 +156,9 @@ static const char *take_bearer_login(const struct client_settings *settings, con
     const char *client_id = identity->token_source.client_id;
     identity->now.login = (struct sasl_login){.mechanism = SASL_OAUTHBEARER, .user = client_id ? client_id : "the token's subject"};
     identity->token_renewal_s = 0;
-    return renew_bearer_token(identity);
+    const char *url = identity->token_source.url;
+    const char *wrong = check_named_file(identity, str_begins_with(slice_str(url), "file:/") ? path_of_url(url, identity->texts) : NULL);
+    return wrong ? wrong : renew_bearer_token(identity);
 }
 
 static const char *check_kerberos_library(struct arena *arena)
@@ -164,6 +189,7 @@ static const char *take_client_login(const struct client_settings *settings)
     if (!wrong)
         wrong = mechanism == SASL_GSSAPI ? dialer_set_kerberos(&dialer, entries, service) : dialer_set_login(&dialer, mechanism, entries);
     identity->now.login = dialer.login;
+    if (!wrong) wrong = check_named_file(identity, dialer.login.kerberos.keytab);
     return wrong || mechanism != SASL_GSSAPI ? wrong : check_kerberos_library(identity->texts);
 }
 
@@ -199,13 +225,15 @@ static const char *find_in_link_file(const void *values, const char *name)
     return value ? (const char *)value->p : NULL;
 }
 
-const char *credentials_read_file(const char *path, struct arena *arena, struct credentials *out)
+const char *credentials_read_file(const char *path, struct slice folders, struct arena *arena, struct credentials *out)
 {
-    struct identity identity = {.texts = arena};
+    struct identity identity = {.texts = arena, .reader = &regular_file_reader};
     struct properties reader;
     struct slice text;
     struct map values;
-    const char *wrong = system_reader.read(path, arena, &text);
+    if (folders.n > 0) path = providers_resolve_below(identity.reader, folders, path, arena);
+    if (!path) return "there is no such file below link.allowed.paths";
+    const char *wrong = identity.reader->read(path, arena, &text);
     /* cppcheck-suppress returnDanglingLifetime ; The message is in the arena, not in `text`. */
     if (wrong) return wrong;
     map_init(&values, 0);
@@ -217,7 +245,7 @@ const char *credentials_read_file(const char *path, struct arena *arena, struct 
         map_put(&values, line.key, value);
     }
     MAP_FOR_EACH (&values, struct slice, value)
-        if (!wrong) wrong = providers_fill(&(struct providers){&system_reader, find_in_link_file, .user = &values}, arena, value);
+        if (!wrong) wrong = providers_fill(&(struct providers){identity.reader, find_in_link_file, .user = &values}, arena, value);
     if (!wrong) wrong = take_client_settings(&(struct client_settings){find_in_link_file, &values, &identity}, "a link");
     map_deinit(&values);
     *out = identity.now;

@@ -14,7 +14,7 @@ void credentials_pin(const struct credentials *credentials);
 /* Gets a new token for OAUTHBEARER when half of its lifetime is over. Returns NULL, or why the old one stays. */
 const char *credentials_renew(void);
 /* A credentials_reader, for links. It leaves the identity of the process alone. */
-const char *credentials_read_file(const char *path, struct arena *arena, struct credentials *out);
+const char *credentials_read_file(const char *path, struct slice folders, struct arena *arena, struct credentials *out);
 /* NULL: the protocol is PLAINTEXT. */
 const struct credentials *credentials_get(void);
 

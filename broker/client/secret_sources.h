@@ -5,6 +5,10 @@
 #include "common/config/providers.h"
 
 extern const struct provider_reader system_reader;
+/* For paths that a client has given to a node: a pipe or a device would hold the reading thread for good. */
+extern const struct provider_reader regular_file_reader;
+/* Returns NULL, or why the path is not that of a regular file. */
+const char *check_regular_file(const char *path);
 
 /* May be null. */
 struct slice java_options_of_process(void);

@@ -73,7 +73,8 @@ static enum request_progress relay_to_source(struct call *call, const Skiff__Lin
     /* Each command begins with this request, and must see the file as it is now. */
     if (wanted->api_key == API_API_VERSIONS) source_client_forget_login(relay->client);
     relay->call = call;
-    relay->source = (struct source_call){(int16_t)wanted->api_key, (int16_t)wanted->api_version, .done = on_link_relayed};
+    relay->source =
+        (struct source_call){(int16_t)wanted->api_key, (int16_t)wanted->api_version, .done = on_link_relayed, .asker = &call->access};
     call->request->user = relay;
     call->request->on_abandoned = on_link_relay_abandoned;
     source_send_encoded(relay->client, &relay->source, host, port, buf_copy(pb_slice(wanted->body)));

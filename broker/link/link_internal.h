@@ -12,6 +12,7 @@
 
 struct links {
     struct links_options options;
+    struct source_rules source_rules;
     struct env *env;
     int32_t node_id;
     struct peers *peers;

@@ -73,12 +73,11 @@ static struct link *find_or_add_link(struct links *links, const char *name)
     link->options = options;
     map_init(&link->topics, image_seed(links->options.image));
     map_init(&link->fetchers, image_seed(links->options.image));
-    link->source =
-        (struct source_metadata){.env = links->env,
-                                 .client = source_client_create(links->env, options->config_path, links->options.read_credentials),
-                                 .bootstrap = options->source,
-                                 .cluster_id = options->cluster_id,
-                                 .on_refreshed = on_source_refreshed};
+    link->source = (struct source_metadata){.env = links->env,
+                                            .client = source_client_create(links->env, &links->source_rules, name, options->config_path),
+                                            .bootstrap = options->source,
+                                            .cluster_id = options->cluster_id,
+                                            .on_refreshed = on_source_refreshed};
     source_metadata_init(&link->source);
     map_put(&links->by_name, slice_str(options->name), link);
     return link;
@@ -208,7 +207,7 @@ struct source_client *links_relay_client(struct links *links, const char *config
     if (!relay) {
         relay = mem_alloc(sizeof *relay);
         relay->env = links->env;
-        relay->client = source_client_create(links->env, config_path, links->options.read_credentials);
+        relay->client = source_client_create(links->env, &links->source_rules, "", config_path);
         env_timer_init(&relay->idle, destroy_relay_client);
         list_push_back(&links->relays, &relay->node);
     }
@@ -222,6 +221,7 @@ struct links *links_create(const struct links_options *options)
 {
     struct links *links = mem_alloc(sizeof *links);
     *links = (struct links){.options = *options, .env = options->env, .node_id = config_node_id(options->config), .tick_at_us = INT64_MAX};
+    links->source_rules = (struct source_rules){options->config, options->read_credentials, options->audit};
     links->peers = peers_create(replica_manager_network(options->replicas), (struct peer_options){.purpose = "link"});
     map_init(&links->by_name, image_seed(options->image));
     list_init(&links->relays);

@@ -13,6 +13,7 @@ struct links_options {
     const struct image *image;
     struct replica_manager *replicas;
     credentials_reader *read_credentials; /* may be NULL */
+    struct audit *audit;
 };
 
 struct links *links_create(const struct links_options *options);

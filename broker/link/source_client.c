@@ -1,7 +1,9 @@
 #include "broker/link/source_client.h"
 
+#include "broker/link/core/allowed.h"
 #include "common/checked.h"
 #include "common/limits.h"
+#include "common/map.h"
 #include "common/mem.h"
 #include "proto/api.h"
 #include "proto/codec.h"
@@ -12,6 +14,7 @@
 #define SOURCE_CALL_US         15000000
 #define SOURCE_FRAME_BYTES_MAX (256 << 20)
 #define RELOAD_US              1000000 /* at least, between two readings of the file */
+#define AUDITED_MAX            256     /* uses that a client remembers, so that its retries do not fill the audit log */
 
 struct source_connection {
     struct list_node node;
@@ -31,13 +34,16 @@ struct source_login {
     credentials_reader *read;
     struct arena arena;
     const char *path, *wrong;
+    struct slice folders;
     struct credentials credentials;
 };
 
 struct source_client {
     struct env *env;
-    char *config_path;
-    credentials_reader *read;
+    const struct source_rules *rules;
+    char *link, *config_path;
+    uint64_t audited[AUDITED_MAX]; /* hashes; the oldest is overwritten */
+    size_t audited_count;
     struct source_login *login, *loading;
     int64_t reload_at_us;
     struct dialer dialer;
@@ -50,6 +56,17 @@ struct source_client {
 
 const char *source_client_problem(const struct source_client *client) { return client->problem; }
 const char *source_client_config_path(const struct source_client *client) { return client->config_path; }
+
+/* ---- the audit log ---- */
+
+static void audit_source_use(struct source_client *client, const struct access *asker, const char *address, const char *refusal)
+{
+    uint64_t hash = map_hash(map_hash(map_hash(0, slice_str(address)), slice_str(refusal)), slice_str(asker ? asker->principal : ""));
+    for (size_t i = 0; i < min_size(client->audited_count, AUDITED_MAX); i++)
+        if (client->audited[i] == hash) return;
+    client->audited[client->audited_count++ % AUDITED_MAX] = hash;
+    audit_link(client->rules->audit, &(struct audit_link_use){asker, client->link, address, client->config_path, refusal});
+}
 
 /* ---- failures ---- */
 
@@ -185,6 +202,7 @@ static void on_source_login(struct env_op *op, enum err err, int64_t now_us)
     const char *wrong = take_source_login(client, login, now_us);
     if (wrong) {
         (void)snprintf(client->problem, sizeof client->problem, "%.200s: %.300s", client->config_path, wrong);
+        audit_source_use(client, NULL, "", wrong);
         free_source_login(op);
     }
     LIST_FOR_EACH (&client->connections, node) {
@@ -199,20 +217,24 @@ static void on_source_login(struct env_op *op, enum err err, int64_t now_us)
 static void read_source_login(void *arg)
 {
     struct source_login *login = arg;
-    login->wrong = login->read ? login->read(login->path, &login->arena, &login->credentials) : "this node reads no such files";
+    login->wrong =
+        login->read ? login->read(login->path, login->folders, &login->arena, &login->credentials) : "this node reads no such files";
 }
 
 static void load_source_login(struct source_client *client)
 {
     struct source_login *login = client->loading = mem_alloc(sizeof *login);
-    *login = (struct source_login){.op = {.done = on_source_login, .dropped = free_source_login}, .client = client, .read = client->read};
+    *login =
+        (struct source_login){.op = {.done = on_source_login, .dropped = free_source_login}, .client = client, .read = client->rules->read};
     arena_init(&login->arena, SIZE_MAX);
     login->path = arena_text(&login->arena, slice_str(client->config_path));
+    login->folders = arena_copy(&login->arena, client->rules->config->values[CONFIG_LINK_ALLOWED_PATHS].text);
     client->env->ops->network_work(client->env, &login->op, read_source_login, login);
 }
 
 void source_client_forget_login(struct source_client *client)
 {
+    client->audited_count = 0;
     LIST_FOR_EACH (&client->connections, node)
         if (!list_is_empty(&CONTAINER_OF(node, struct source_connection, node)->calls)) return;
     if (client->login) drop_source_login(client);
@@ -235,11 +257,31 @@ static struct source_connection *connection_to_source(struct source_client *clie
     return connection;
 }
 
+/* This also covers the brokers that a source advertises. */
+static bool may_use_connection(const struct source_connection *connection, const struct access *asker)
+{
+    struct source_client *client = connection->client;
+    const struct config_value *values = client->rules->config->values;
+    char address[HOST_MAX + sizeof "[]:65535"];
+    (void)snprintf(address, sizeof address, strchr(connection->host, ':') ? "[%s]:%u" : "%s:%u", connection->host, connection->port);
+    bool has_path = link_allows_path(values[CONFIG_LINK_ALLOWED_PATHS].text, client->config_path);
+    bool has_address = link_allows_address(values[CONFIG_LINK_ALLOWED_ADDRESSES].text, address);
+    if (!has_path || !has_address)
+        (void)snprintf(client->problem, sizeof client->problem, "%.300s is not allowed by link.allowed.%s in the config of broker %d",
+                       has_path ? address : client->config_path, has_path ? "addresses" : "paths", config_node_id(client->rules->config));
+    audit_source_use(client, asker, address, has_path && has_address ? NULL : client->problem);
+    return has_path && has_address;
+}
+
 void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body)
 {
     struct source_connection *connection = connection_to_source(client, host, (uint16_t)port, call->is_fetcher);
     call->unsent = body;
     list_push_back(&connection->calls, &call->node);
+    if ((!connection->channel || call->asker) && !may_use_connection(connection, call->asker)) {
+        close_source_connection(connection);
+        return;
+    }
     if (*client->config_path && !client->loading && (!client->login || env_now_us(client->env) >= client->reload_at_us))
         load_source_login(client);
     if (connection->channel || !client->loading) transmit_source_call(connection, call);
@@ -259,12 +301,13 @@ void source_send(struct source_client *client, struct source_call *call, struct 
     fail_source_call(client, call);
 }
 
-struct source_client *source_client_create(struct env *env, const char *config_path, credentials_reader *read)
+struct source_client *source_client_create(struct env *env, const struct source_rules *rules, const char *link, const char *config_path)
 {
     struct source_client *client = mem_alloc(sizeof *client);
     client->env = client->dialer.env = env;
     client->config_path = mem_strdup(config_path);
-    client->read = read;
+    client->link = mem_strdup(link);
+    client->rules = rules;
     list_init(&client->connections);
     list_init(&client->failed);
     env_timer_init(&client->timer, on_source_failures);
@@ -279,5 +322,6 @@ void source_client_destroy(struct source_client *client)
     if (client->loading) client->loading->client = NULL;
     env_timer_clear(client->env, &client->timer);
     mem_free(client->config_path);
+    mem_free(client->link);
     mem_free(client);
 }

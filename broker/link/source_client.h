@@ -3,6 +3,8 @@
 #ifndef SKIFF_BROKER_LINK_SOURCE_CLIENT_H
 #define SKIFF_BROKER_LINK_SOURCE_CLIENT_H
 
+#include "common/config/config.h"
+#include "controller/security/audit.h"
 #include "proto/net/channel.h"
 #include "proto/net/login_settings.h"
 
@@ -17,6 +19,7 @@ struct source_call {
     /* `body` lies in `frame`. Null: there is no response, and source_client_problem() says why. Never called inside source_send(). */
     void (*done)(struct source_call *call, struct buf *frame, struct slice body);
     void *user;
+    const struct access *asker; /* of a relayed request, for the audit log; otherwise NULL */
     uint64_t connection_serial; /* out */
     /* For the client. */
     struct list_node node;
@@ -24,8 +27,15 @@ struct source_call {
     struct buf *unsent;
 };
 
-/* `config_path` is empty for PLAINTEXT. `read` may be NULL where there are no files. */
-struct source_client *source_client_create(struct env *env, const char *config_path, credentials_reader *read);
+/* What a broker gives all its clients of sources. It must outlive them. */
+struct source_rules {
+    const struct config *config; /* has link.allowed.paths and link.allowed.addresses */
+    credentials_reader *read;    /* may be NULL where there are no files */
+    struct audit *audit;
+};
+
+/* `link` is a name, or empty for relayed requests. `config_path` is empty for PLAINTEXT. */
+struct source_client *source_client_create(struct env *env, const struct source_rules *rules, const char *link, const char *config_path);
 /* Calls that are left fail. Not from inside a done(). */
 void source_client_destroy(struct source_client *client);
 const char *source_client_problem(const struct source_client *client);

@@ -467,8 +467,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
                                                config_node_id(shard->config), replicas_of_shard, create_topic_of_queues, shard});
     shard->catalog = catalog_create(
         &(struct catalog_sources){shard->env, shard->config, &shard->image, shard->replicas, shard->controller, shard->groups});
-    shard->links =
-        links_create(&(struct links_options){shard->env, shard->config, &shard->image, shard->replicas, node->options.read_credentials});
+    shard->links = links_create(&(struct links_options){shard->env, shard->config, &shard->image, shard->replicas,
+                                                        node->options.read_credentials, &node_security_authorizer(shard->security)->audit});
     open_dispatch(shard);
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
     /* The first shard is created before the default of num.shards is known. */

@@ -408,9 +408,22 @@ static bool is_known_authorizer(const char *name)
            strcmp(name, "kafka.security.auth.SimpleAclAuthorizer") == 0;
 }
 
+static enum err check_link_lists(struct config *config)
+{
+    struct slice entry;
+    for (struct slice rest = config->values[CONFIG_LINK_ALLOWED_PATHS].text; rest.n > 0 && str_split(&rest, ',', &entry);)
+        if (!str_begins_with(str_trim(entry), "/"))
+            return fail_config(config, "link.allowed.paths: '%.*s' is not an absolute path", SLICE_ARG(entry));
+    for (struct slice rest = config->values[CONFIG_LINK_ALLOWED_ADDRESSES].text; rest.n > 0 && str_split(&rest, ',', &entry);)
+        if (!memchr(entry.p, ':', entry.n))
+            return fail_config(config, "link.allowed.addresses: '%.*s' has no port: write HOST:PORT, or HOST:* for any", SLICE_ARG(entry));
+    return ERR_OK;
+}
+
 enum err config_finish(struct config *config)
 {
     enum err err = finish_node_id(config);
+    if (!err) err = check_link_lists(config);
     if (err) return err;
     finish_old_listeners(config);
     finish_zookeeper(config);

@@ -60,15 +60,21 @@ static bool is_path_below(const char *path, const char *directory)
     return strncmp(path, directory, size) == 0 && (size == 1 || path[size] == '/' || path[size] == '\0');
 }
 
+const char *providers_resolve_below(const struct provider_reader *reader, struct slice folders, const char *path, struct arena *arena)
+{
+    const char *real = reader->real_path(path, arena);
+    for (struct slice folder; str_split(&folders, ',', &folder);)
+        if (is_path_below(real, reader->real_path(ARENA_TEXT(arena, "%.*s", SLICE_ARG(str_trim(folder))), arena))) return real;
+    return NULL;
+}
+
 static const char *read_allowed_file(struct provider_call *call, const char *path)
 {
     const struct provider_reader *reader = call->providers->reader;
-    struct slice allowed = provider_setting(call, "param.allowed.paths"), directory;
+    struct slice allowed = provider_setting(call, "param.allowed.paths");
     if (allowed.n == 0 && !call->providers->needs_allowlist) return reader->read(path, call->arena, &call->value);
-    const char *real = reader->real_path(path, call->arena);
-    while (str_split(&allowed, ',', &directory))
-        if (is_path_below(real, reader->real_path(ARENA_TEXT(call->arena, "%.*s", SLICE_ARG(str_trim(directory))), call->arena)))
-            return reader->read(real, call->arena, &call->value);
+    const char *real = providers_resolve_below(reader, allowed, path, call->arena);
+    if (real) return reader->read(real, call->arena, &call->value);
     return "there is no such file below the provider's param.allowed.paths";
 }
 

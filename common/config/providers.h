@@ -25,6 +25,8 @@ struct providers {
     bool needs_allowlist; /* the value is a client's, who must not read every file and variable */
 };
 
+/* The path without links, if it lies below one of these folders, which commas separate; otherwise NULL. */
+const char *providers_resolve_below(const struct provider_reader *reader, struct slice folders, const char *path, struct arena *arena);
 /* Whether `text` has something of a placeholder's form. */
 bool providers_may_apply(struct slice text);
 /* These two return NULL, or what is wrong, without a provided value. Results are in the arena. */

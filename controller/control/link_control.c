@@ -313,6 +313,27 @@ static bool is_change_well_formed(const struct control *control, const Skiff__Li
     return is_sound && change->action >= LINK_CREATE && change->action <= LINK_REPORT && !pb_has_unknown(&change->base);
 }
 
+static struct slice add_link_words(struct arena *arena, struct slice text, const char *option, char *const *values, size_t count)
+{
+    struct writer words = {0};
+    writer_bytes(&words, text);
+    for (size_t i = 0; i < count; i++) writer_bytes(&words, arena_printf(arena, " %s %s", option, values[i]));
+    text = arena_copy(arena, writer_slice(&words));
+    writer_deinit(&words);
+    return text;
+}
+
+/* In the words of `skiff link create`. */
+static struct slice describe_link_options(struct arena *arena, struct slice text, const Skiff__Link *link)
+{
+    text = arena_printf(arena, "%.*s: --source %s%s%s%s%s%s", SLICE_ARG(text), link->source, *link->config_path ? " --source-config " : "",
+                        link->config_path, link->copies_acls ? " --acls" : "", link->copies_quotas ? " --quotas" : "",
+                        link->follows_start ? " --follow-start" : "");
+    text = add_link_words(arena, text, "--topic", link->topics, link->n_topics);
+    text = add_link_words(arena, text, "--exclude-topic", link->excluded_topics, link->n_excluded_topics);
+    return add_link_words(arena, text, "--group", link->groups, link->n_groups);
+}
+
 static struct slice summarize_link_change(struct arena *arena, const Skiff__LinkChange *change)
 {
     static const char *const verbs[] = {[LINK_CREATE] = "created",
@@ -325,7 +346,10 @@ static struct slice summarize_link_change(struct arena *arena, const Skiff__Link
                                         [LINK_MAKE_READ_ONLY] = "made topics read-only for",
                                         [LINK_MAKE_WRITABLE] = "made topics writable after",
                                         [LINK_SYNC_TOPICS] = "updated the topics of"};
-    return arena_printf(arena, "%s link %s%s", verbs[change->action], change->name, change->n_patterns ? ", for some topics" : "");
+    struct slice text =
+        arena_printf(arena, "%s link %s%s", verbs[change->action], change->name, change->n_patterns ? ", for some topics:" : "");
+    if (change->link && change->action <= LINK_ALTER) return describe_link_options(arena, text, change->link);
+    return add_link_words(arena, text, "--topic", change->patterns, change->n_patterns);
 }
 
 struct refusal link_change(struct control *control, struct slice bytes, struct slice *summary)

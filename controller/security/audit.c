@@ -76,6 +76,37 @@ void audit_change(struct audit *audit, const struct access *access, struct slice
     end_audit_line(audit, &line);
 }
 
+static void put_audit_node(struct json *line, int32_t node_id, const char *cause)
+{
+    char principal[32];
+    (void)snprintf(principal, sizeof principal, "Node:%d", node_id);
+    put_audit_client(line, &(struct access){.principal = principal, .address = "", .api = cause});
+}
+
+void audit_own_change(struct audit *audit, int32_t node_id, const char *cause, struct slice change)
+{
+    struct json line = json_members(&(struct writer){0});
+    if (!begin_audit_line(audit, &line, "change", NULL, 0)) return;
+    put_audit_node(&line, node_id, cause);
+    json_put_text(&line, "change", change);
+    end_audit_line(audit, &line);
+}
+
+void audit_link(struct audit *audit, const struct audit_link_use *use)
+{
+    struct json line = json_members(&(struct writer){0});
+    if (!begin_audit_line(audit, &line, "link", use->refusal ? &audit->refusals : NULL, env_now_us(audit->env))) return;
+    if (use->asker)
+        put_audit_client(&line, use->asker);
+    else
+        put_audit_node(&line, audit->node_id, "copy");
+    put_audit_text(&line, "link", slice_str(use->link));
+    put_audit_text(&line, "source", slice_str(use->source));
+    put_audit_text(&line, "file", slice_str(use->file));
+    if (use->refusal) put_audit_text(&line, "reason", slice_str(use->refusal));
+    end_audit_line(audit, &line);
+}
+
 void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason)
 {
     struct json line = json_members(&(struct writer){0});

@@ -24,6 +24,15 @@ struct audit {
 void audit_decision(struct audit *audit, const struct access *access, const struct acl_question *question, bool is_allowed);
 /* A change is committed, and `change` says it in words. */
 void audit_change(struct audit *audit, const struct access *access, struct slice change);
+/* The same for a change that a node has made by itself. `cause` names the request or the controller's task. */
+void audit_own_change(struct audit *audit, int32_t node_id, const char *cause, struct slice change);
+struct audit_link_use {
+    const struct access *asker; /* of a command that is relayed; NULL: the link itself */
+    const char *link, *source, *file;
+    const char *refusal; /* NULL: it is allowed */
+};
+/* A broker is to connect to a link's source, with the login in a file. */
+void audit_link(struct audit *audit, const struct audit_link_use *use);
 /* A client has failed to authenticate. */
 void audit_stranger(struct audit *audit, const char *address, const char *listener, struct slice user, const char *reason);
 struct audit_http_request {

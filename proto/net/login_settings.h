@@ -13,7 +13,8 @@ struct credentials {
     int64_t token_expiry_s;  /* of OAUTHBEARER, by the wall clock */
 };
 
-/* May wait for the disk and for a token's issuer. Returns NULL, or what is wrong, without a secret. Texts are in the arena. Any thread. */
-typedef const char *credentials_reader(const char *path, struct arena *arena, struct credentials *out);
+/* May wait for the disk and for a token's issuer. Returns NULL, or what is wrong, without a secret. Texts are in the arena. Any thread.
+ * The file must be a regular one, and below one of `folders` unless that list is empty. */
+typedef const char *credentials_reader(const char *path, struct slice folders, struct arena *arena, struct credentials *out);
 
 #endif
