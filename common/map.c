@@ -31,6 +31,7 @@ static inline void sip_word(struct sip *s, uint64_t word)
     s->v0 ^= word;
 }
 
+/* The metadata stores results of this function (link_acl_hash()), so they must never change. */
 uint64_t map_hash(uint64_t seed, struct slice key)
 {
     uint64_t k0 = seed, k1 = rotate_left(seed, 32) ^ 0x9e3779b97f4a7c15u;

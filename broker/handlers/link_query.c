@@ -47,9 +47,9 @@ static void on_link_relay_abandoned(struct request *request)
 /* Only reads, and what a promotion or a reversal changes. A private key is judged like Kafka's API with the same messages. */
 static bool may_be_relayed(const Skiff__LinkRelay *relay, struct arena *arena)
 {
-    static const int16_t allowed[] = {API_API_VERSIONS,     API_METADATA,     API_LIST_OFFSETS,     API_FETCH,
-                                      API_DESCRIBE_CONFIGS, API_LIST_GROUPS,  API_DESCRIBE_CLUSTER, API_DESCRIBE_USER_SCRAM_CREDENTIALS,
-                                      API_OFFSET_FETCH,     API_OFFSET_COMMIT};
+    static const int16_t allowed[] = {API_API_VERSIONS,     API_METADATA,      API_LIST_OFFSETS,     API_FETCH,
+                                      API_DESCRIBE_CONFIGS, API_LIST_GROUPS,   API_DESCRIBE_CLUSTER, API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+                                      API_OFFSET_FETCH,     API_OFFSET_COMMIT, API_DESCRIBE_ACLS,    API_DESCRIBE_CLIENT_QUOTAS};
     struct update_features_request update;
     int16_t key = (int16_t)relay->api_key;
     if (key != relay->api_key || relay->api_version < 0 || relay->api_version > api_version_max(key)) return false;

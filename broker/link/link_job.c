@@ -52,6 +52,11 @@ void link_job_note(struct link_job *job, struct slice text)
     if (job->findings.n_notes < JOB_NOTES_MAX) PB_ADD(&job->arena, &job->findings, notes, arena_text(&job->arena, text));
 }
 
+void link_job_note_error(struct link_job *job, const char *what, int16_t error, struct slice message)
+{
+    if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), QUOTE_ARG(message)));
+}
+
 void link_job_publish(struct link_job *job)
 {
     *job->problem = '\0';

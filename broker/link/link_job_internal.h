@@ -46,6 +46,8 @@ void link_job_fail(struct link_job *job, const char *format, ...) PRINTF_LIKE(2,
 bool link_job_check(struct link_job *job, int16_t error, const char *what, struct slice name);
 /* A remark for the status. The round goes on. */
 void link_job_note(struct link_job *job, struct slice text);
+/* The same, unless `error` is 0. */
+void link_job_note_error(struct link_job *job, const char *what, int16_t error, struct slice message);
 /* Runs this step again after a moment. */
 void link_job_repeat(struct link_job *job);
 
@@ -60,6 +62,8 @@ int32_t link_job_any_broker(const struct link_job *job);
 void link_job_publish(struct link_job *job);
 /* A step: waits for metadata of the source that is newer than the steps before. */
 void link_job_await_metadata(struct link_job *job);
+/* A step: makes the link's ACLs follow the source's. */
+void link_job_copy_acls(struct link_job *job);
 /* Sends ListOffsets for all partitions of the source's topics that `is_wanted` selects. */
 void link_job_list_offsets(struct link_job *job, bool (*is_wanted)(const struct link_topic *topic), int64_t timestamp,
                            link_response_fn *handle);

@@ -1,4 +1,5 @@
-/* Copies new topics, partitions, settings, ACLs and quotas, and watches the source of topics whose link has ended. */
+/* Copies new topics, partitions, settings and quotas, and watches the source of topics whose link has ended. */
+#include "broker/link/core/acl_scope.h"
 #include "broker/link/core/settings.h"
 #include "broker/link/link_job_internal.h"
 #include "common/checked.h"
@@ -8,9 +9,6 @@
 
 #define TOPICS_INTERVAL_US 2000000
 #define TOPICS_PER_REQUEST 200
-#define ACLS_PER_REQUEST   1000
-#define ACLS_VERSION       1
-#define FILTER_ANY         1
 
 struct topics_job {
     struct link_job job;
@@ -165,43 +163,7 @@ static void on_watched_ends(struct link_job *job, void *context, const void *mes
 
 static void watch_ended_topics(struct link_job *job) { link_job_list_offsets(job, is_watched, LIST_OFFSETS_LATEST, on_watched_ends); }
 
-/* ---- ACLs and quotas: nothing is removed ---- */
-
-static void note_copy_error(struct link_job *job, const char *what, int16_t error, struct slice message)
-{
-    if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), QUOTE_ARG(message)));
-}
-
-static void on_acls_created(struct link_job *job, void *context, const void *message)
-{
-    const struct create_acls_response *response = message;
-    (void)context;
-    CODEC_EACH (result, response, results) note_copy_error(job, "an ACL is not copied", result->error_code, result->error_message);
-}
-
-/* Rights on the source cluster itself are none on this one. */
-static void on_source_acls(struct link_job *job, void *context, const void *message)
-{
-    const struct describe_acls_response *response = message;
-    struct create_acls_request all = {0};
-    note_copy_error(job, "the source's ACLs cannot be read", response->error_code, response->error_message);
-    CODEC_EACH (resource, response, resources)
-        CODEC_EACH (acl, resource, acls)
-            if (resource->resource_type != ACL_CLUSTER)
-                *CODEC_ADD(&job->arena, &all, creations, create_acls_request_creations) =
-                    (struct create_acls_request_creations){.resource_type = resource->resource_type,
-                                                           .resource_name = resource->resource_name,
-                                                           .resource_pattern_type = resource->pattern_type,
-                                                           .principal = acl->principal,
-                                                           .host = acl->host,
-                                                           .operation = acl->operation,
-                                                           .permission_type = acl->permission_type};
-    for (int32_t at = 0; at < all.creations_count; at += ACLS_PER_REQUEST) {
-        struct create_acls_request some = {.creations = all.creations + at,
-                                           .creations_count = min_i32(all.creations_count - at, ACLS_PER_REQUEST)};
-        link_job_call_own(job, job->link->links->node_id, API_CREATE_ACLS, ACLS_VERSION, &some, on_acls_created, context);
-    }
-}
+/* ---- quotas: none is removed ---- */
 
 static void on_quotas_altered(struct link_job *job, void *context, const void *message)
 {
@@ -209,7 +171,7 @@ static void on_quotas_altered(struct link_job *job, void *context, const void *m
     struct topics_job *topics = context;
     topics->copied_quotas = topics->quotas;
     CODEC_EACH (entry, response, entries) {
-        note_copy_error(job, "a quota is not copied", entry->error_code, entry->error_message);
+        link_job_note_error(job, "a quota is not copied", entry->error_code, entry->error_message);
         if (entry->error_code) topics->copied_quotas = 0;
     }
 }
@@ -231,10 +193,11 @@ static void on_source_quotas(struct link_job *job, void *context, const void *me
     const struct describe_client_quotas_response *response = message;
     struct alter_client_quotas_request request = {0};
     struct topics_job *topics = context;
-    note_copy_error(job, "the source's quotas cannot be read", response->error_code, response->error_message);
+    link_job_note_error(job, "the source's quotas cannot be read", response->error_code, response->error_message);
     topics->quotas = hash_quotas(response);
     if (topics->quotas == topics->copied_quotas) return;
     CODEC_EACH (theirs, response, entries) {
+        if (!link_copies_quota(job->link->options, theirs)) continue;
         struct alter_client_quotas_request_entries *entry = CODEC_ADD(&job->arena, &request, entries, alter_client_quotas_request_entries);
         CODEC_EACH (part, theirs, entity)
             *CODEC_ADD(&job->arena, entry, entity, alter_client_quotas_request_entity) =
@@ -247,16 +210,10 @@ static void on_source_quotas(struct link_job *job, void *context, const void *me
         link_job_call_own(job, job->link->links->node_id, API_ALTER_CLIENT_QUOTAS, 0, &request, on_quotas_altered, context);
 }
 
-static void copy_acls_and_quotas(struct link_job *job)
+static void copy_quotas(struct link_job *job)
 {
-    const Skiff__Link *options = job->link->options;
-    struct describe_acls_request acls = {
-        .resource_type_filter = FILTER_ANY, .pattern_type_filter = FILTER_ANY, .operation = FILTER_ANY, .permission_type = FILTER_ANY};
     struct describe_client_quotas_request quotas = {0};
-    if (link_has_ended(options)) return;
-    if (options->copies_acls)
-        link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_ACLS, ACLS_VERSION, &acls, on_source_acls, NULL);
-    if (options->copies_quotas)
+    if (job->link->options->copies_quotas && !link_has_ended(job->link->options))
         link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_CLIENT_QUOTAS, 0, &quotas, on_source_quotas,
                              CONTAINER_OF(job, struct topics_job, job));
 }
@@ -265,8 +222,15 @@ static void copy_acls_and_quotas(struct link_job *job)
 
 struct topics_job *topics_job_create(struct link *link)
 {
-    static link_step_fn *const steps[] = {link_job_await_metadata, describe_source_topics, link_job_await_metadata, sync_topics,
-                                          copy_acls_and_quotas,    watch_ended_topics,     link_job_publish,        NULL};
+    static link_step_fn *const steps[] = {link_job_await_metadata,
+                                          describe_source_topics,
+                                          link_job_await_metadata,
+                                          sync_topics,
+                                          link_job_copy_acls,
+                                          copy_quotas,
+                                          watch_ended_topics,
+                                          link_job_publish,
+                                          NULL};
     struct topics_job *topics = mem_alloc(sizeof *topics);
     topics->job = (struct link_job){.link = link, .subject = "topics", .steps = steps, .interval_us = TOPICS_INTERVAL_US};
     link_job_start(&topics->job);

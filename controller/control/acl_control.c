@@ -18,7 +18,7 @@ struct acl acl_of_deletion(const struct delete_acls_response_matching_acls *d)
 
 /* ---- CreateAcls ---- */
 
-static struct refusal create_one_acl(struct control *control, const struct acl *acl, struct acl_set *created)
+struct refusal acl_create_one(struct control *control, const struct acl *acl, struct acl_set *created)
 {
     const struct acl_set *stored = &control->image->acls;
     const char *wrong = acl_check(acl);
@@ -47,7 +47,7 @@ void acl_create(struct control *control, const struct create_acls_request *reque
     response->results = arena_calloc(control->arena, (size_t)request->creations_count, sizeof *response->results);
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct acl acl = acl_of_creation(&request->creations[i]);
-        struct refusal refusal = is_refused(of_all) ? of_all : create_one_acl(control, &acl, created);
+        struct refusal refusal = is_refused(of_all) ? of_all : acl_create_one(control, &acl, created);
         response->results[i].error_code = (int16_t)refusal.error;
         response->results[i].error_message = is_refused(refusal) ? refusal.message : SLICE_LITERAL("");
     }

@@ -42,6 +42,38 @@ Skiff__LinkedTopic *linked_topic_read(const struct image_topic *topic, struct ar
     return read_link_note(image_configs_get(&topic->configs, NOTE_LINKED), &skiff__linked_topic__descriptor, arena);
 }
 
+Skiff__LinkAcls *link_acls_read(const struct image *image, const char *link, struct arena *arena)
+{
+    const char *text = note_of_broker(image, NO_BROKER, ARENA_TEXT(arena, NOTE_LINK_ACLS "%s", link));
+    Skiff__LinkAcls *acls = read_link_note(text, &skiff__link_acls__descriptor, arena);
+    return acls ? acls : PB_NEW(arena, link_acls);
+}
+
+uint64_t link_acl_hash(const struct acl *acl)
+{
+    const int8_t numbers[] = {acl->resource, acl->pattern, acl->operation, acl->permission};
+    return map_hash(map_hash(map_hash(map_hash(0, slice_make(numbers, sizeof numbers)), acl->name), acl->principal), acl->host);
+}
+
+Skiff__LinkAcl *link_acl_message(const struct acl *acl, struct arena *arena)
+{
+    Skiff__LinkAcl *message = PB_NEW(arena, link_acl);
+    message->resource = (uint32_t)acl->resource;
+    message->pattern = (uint32_t)acl->pattern;
+    message->operation = (uint32_t)acl->operation;
+    message->permission = (uint32_t)acl->permission;
+    message->name = pb_lend_bytes(acl->name);
+    message->principal = pb_lend_bytes(acl->principal);
+    message->host = pb_lend_bytes(acl->host);
+    return message;
+}
+
+struct acl link_acl_of(const Skiff__LinkAcl *message)
+{
+    return (struct acl){(int8_t)message->resource, (int8_t)message->pattern,     (int8_t)message->operation, (int8_t)message->permission,
+                        pb_slice(message->name),   pb_slice(message->principal), pb_slice(message->host)};
+}
+
 enum link_state linked_state(const Skiff__LinkedTopic *linked, int32_t partition)
 {
     if (!linked) return LINK_OWN;
@@ -76,10 +108,15 @@ bool link_patterns_match(char *const *patterns, size_t count, struct slice name)
     return false;
 }
 
-bool link_wants_topic(const Skiff__Link *link, struct slice name)
+bool link_is_internal_topic(struct slice name)
 {
     static const char internal[] = "__consumer_offsets,__transaction_state,__share_group_state,__remote_log_metadata,__cluster_metadata";
-    return !str_list_has(slice_str(internal), name) && link_patterns_match(link->topics, link->n_topics, name) &&
+    return str_list_has(slice_str(internal), name);
+}
+
+bool link_wants_topic(const Skiff__Link *link, struct slice name)
+{
+    return !link_is_internal_topic(name) && link_patterns_match(link->topics, link->n_topics, name) &&
            !link_patterns_match(link->excluded_topics, link->n_excluded_topics, name) &&
            !link_patterns_match(link->ended_topics, link->n_ended_topics, name);
 }

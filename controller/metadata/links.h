@@ -8,6 +8,7 @@
 #include "gen/link.pb-c.h"
 
 #define NOTE_LINK      NOTE_PREFIX "link."     /* of the cluster, followed by the link's name */
+#define NOTE_LINK_ACLS NOTE_PREFIX "link-acls." /* the same, for the ACLs that it has copied */
 #define NOTE_LINKED    NOTE_PREFIX "linked"    /* of a topic */
 #define NOTE_READ_ONLY NOTE_PREFIX "read.only" /* of a topic whose copy in another cluster is promoted: the name of that link */
 
@@ -47,8 +48,9 @@ enum link_action {
     LINK_RESYNC,
     LINK_MAKE_READ_ONLY, /* these two go to the source */
     LINK_MAKE_WRITABLE,
-    LINK_SYNC_TOPICS, /* these two come from brokers */
+    LINK_SYNC_TOPICS, /* these three come from brokers */
     LINK_REPORT,
+    LINK_SYNC_ACLS,
 };
 
 #define LINK_NAME_RULE "the name of a link has 1 to 64 letters, digits, dots, underscores or hyphens"
@@ -60,6 +62,13 @@ Skiff__Link *link_find(const struct image *image, const char *name, struct arena
 Skiff__LinkedTopic *linked_topic_read(const struct image_topic *topic, struct arena *arena);
 /* The value of a note. */
 const char *link_note_text(const ProtobufCMessage *message, struct arena *arena);
+
+/* Empty if there is none. */
+Skiff__LinkAcls *link_acls_read(const struct image *image, const char *link, struct arena *arena);
+uint64_t link_acl_hash(const struct acl *acl);
+/* Both borrow the texts. */
+Skiff__LinkAcl *link_acl_message(const struct acl *acl, struct arena *arena);
+struct acl link_acl_of(const Skiff__LinkAcl *message);
 
 /* `linked` may be NULL. */
 enum link_state linked_state(const Skiff__LinkedTopic *linked, int32_t partition);
@@ -75,6 +84,8 @@ static inline bool link_has_ended(const Skiff__Link *link)
 {
     return link_patterns_match(link->ended_topics, link->n_ended_topics, SLICE_LITERAL(""));
 }
+/* Whether it is one of those that no link copies. */
+bool link_is_internal_topic(struct slice name);
 /* Whether the link would begin to copy this topic. */
 bool link_wants_topic(const Skiff__Link *link, struct slice name);
 /* NULL: the list lacks it. */

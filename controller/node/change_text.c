@@ -9,6 +9,9 @@
 #include "common/writer.h"
 #include "controller/control/acl_control.h"
 #include "controller/control/config_control.h"
+#include "controller/metadata/image_deleted.h"
+#include "controller/metadata/links.h"
+#include "proto/pb_build.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -272,9 +275,9 @@ struct change_text change_features(struct arena *arena, const struct update_feat
 
 /* ---- security -------------------------------------------------------------------------------------------------------- */
 
-static void add_acl_item(struct change_list *list, struct acl acl)
+static void add_acl_item(struct change_list *list, const char *verb, struct acl acl)
 {
-    add_item(list, "%s %.*s from %.*s %s on %s %s%.*s", acl.permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl.principal),
+    add_item(list, "%s%s %.*s from %.*s %s on %s %s%.*s", verb, acl.permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl.principal),
              SLICE_ARG(acl.host), acl_operation_name((enum acl_operation)acl.operation), acl_resource_name((enum acl_resource)acl.resource),
              acl.pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl.name));
 }
@@ -284,7 +287,7 @@ struct change_text change_created_acls(struct arena *arena, const struct create_
 {
     struct change_list list = {0};
     for (int32_t i = 0; i < response->results_count; i++)
-        if (!response->results[i].error_code) add_acl_item(&list, acl_of_creation(&request->creations[i]));
+        if (!response->results[i].error_code) add_acl_item(&list, "", acl_of_creation(&request->creations[i]));
     return finish_list(arena, &list, "created", "ACL", "ACLs");
 }
 
@@ -293,7 +296,7 @@ struct change_text change_deleted_acls(struct arena *arena, const struct delete_
     struct change_list list = {0};
     for (int32_t i = 0; i < response->filter_results_count; i++)
         for (int32_t k = 0; k < response->filter_results[i].matching_acls_count; k++)
-            add_acl_item(&list, acl_of_deletion(&response->filter_results[i].matching_acls[k]));
+            add_acl_item(&list, "", acl_of_deletion(&response->filter_results[i].matching_acls[k]));
     return finish_list(arena, &list, "deleted", "ACL", "ACLs");
 }
 
@@ -316,4 +319,108 @@ struct change_text change_users(struct arena *arena, const struct alter_user_scr
         add_credential(&list, &changed, request->upsertions[i].name, request->upsertions[i].mechanism, "set");
     map_deinit(&changed);
     return finish_list(arena, &list, "changed the SCRAM credentials of", "user", "users");
+}
+
+/* ---- records ---------------------------------------------------------------------------------------------------------- */
+
+struct record_words {
+    struct change_list list;
+    const struct image *image;
+    uint32_t new_partitions, new_leaders;
+};
+
+static const struct image_topic *topic_of_record(const struct record_words *words, ProtobufCBinaryData topic_id)
+{
+    struct uuid id;
+    return pb_uuid(topic_id, &id) ? image_topic_by_id(words->image, id) : NULL;
+}
+
+static void add_partition_record(struct record_words *words, const Skiff__PartitionChangeRecord *record)
+{
+    const struct image_topic *topic = topic_of_record(words, record->topic_id);
+    if (!topic || record->partition >= topic->partition_count) return;
+    const struct image_partition *before = &topic->partitions[record->partition];
+    words->new_leaders += record->state->leader != before->leader;
+    if (record->state->recovering && !before->recovering)
+        add_item(&words->list, "%s-%d: unclean election of broker %d", topic->name, record->partition, record->state->leader);
+    if (record->n_replicas > 0) add_item(&words->list, "%s-%d: replicas", topic->name, record->partition);
+    for (size_t i = 0; i < record->n_replicas; i++) add_words(&words->list, " %d", record->replicas[i]);
+}
+
+static void add_deletion_record(struct record_words *words, const Skiff__DeletedTopicRecord *record)
+{
+    struct uuid id;
+    const struct image_deleted_topic *deleted = pb_uuid(record->topic_id, &id) ? image_deleted_get(words->image, id) : NULL;
+    const struct image_topic *topic = topic_of_record(words, record->topic_id);
+    if (deleted && record->step == SKIFF__DELETION_STEP__DELETION_STEP_PURGE) add_item(&words->list, "purged topic %s", deleted->name);
+    if (topic && record->step == SKIFF__DELETION_STEP__DELETION_STEP_KEEP) add_item(&words->list, "deleted topic %s", topic->name);
+}
+
+/* Most notes are bookkeeping. Those of a single broker say that it is cordoned, demoted or removed. */
+static void add_config_record(struct record_words *words, const Skiff__ConfigRecord *record)
+{
+    bool is_of_broker = record->resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_BROKER && *record->resource_name;
+    if (!note_is_name(record->name))
+        add_setting(&words->list, (int8_t)record->resource, slice_str(record->resource_name), slice_str(record->name),
+                    record->removed ? OPERATION_DELETE : OPERATION_SET, slice_str(record->value));
+    else if (is_of_broker)
+        add_item(&words->list, "broker %s: %s %s", record->resource_name, record->name + strlen(NOTE_PREFIX),
+                 record->removed ? "removed" : record->value);
+    else if (strcmp(record->name, NOTE_LINKED) == 0)
+        add_item(&words->list, "topic %s: the state of its link", record->resource_name);
+    else if (strcmp(record->name, NOTE_READ_ONLY) == 0)
+        add_item(&words->list, "topic %s: %s", record->resource_name, record->removed ? "writable" : "read-only");
+}
+
+static void add_acl_record(struct change_list *list, const Skiff__AclRecord *record)
+{
+    add_acl_item(list, record->removed ? "deleted ACL " : "created ACL ",
+                 (struct acl){(int8_t)record->resource_type, (int8_t)record->pattern_type, (int8_t)record->operation,
+                              (int8_t)record->permission, slice_str(record->name), slice_str(record->principal), slice_str(record->host)});
+}
+
+static void add_broker_record(struct change_list *list, const Skiff__BrokerChangeRecord *record)
+{
+    add_item(list, "broker %d %s", record->broker_id, record->fenced ? "fenced" : record->in_controlled_shutdown ? "stopping" : "unfenced");
+}
+
+static void add_record(struct record_words *words, const Skiff__MetadataRecord *record)
+{
+    struct change_list *list = &words->list;
+    switch ((int)record->body_case) {
+    case SKIFF__METADATA_RECORD__BODY_PARTITION: words->new_partitions++; break;
+    case SKIFF__METADATA_RECORD__BODY_PARTITION_CHANGE: add_partition_record(words, record->partition_change); break;
+    case SKIFF__METADATA_RECORD__BODY_DELETED_TOPIC: add_deletion_record(words, record->deleted_topic); break;
+    case SKIFF__METADATA_RECORD__BODY_CONFIG: add_config_record(words, record->config); break;
+    case SKIFF__METADATA_RECORD__BODY_ACL: add_acl_record(list, record->acl); break;
+    case SKIFF__METADATA_RECORD__BODY_BROKER_CHANGE: add_broker_record(list, record->broker_change); break;
+    case SKIFF__METADATA_RECORD__BODY_TOPIC: add_item(list, "created topic %s", record->topic->name); break;
+    case SKIFF__METADATA_RECORD__BODY_CLUSTER: add_item(list, "created cluster %s", record->cluster->cluster_id); break;
+    case SKIFF__METADATA_RECORD__BODY_FEATURE: add_item(list, "%s=%u", record->feature->name, record->feature->level); break;
+    case SKIFF__METADATA_RECORD__BODY_REGISTER_BROKER: add_item(list, "registered broker %d", record->register_broker->broker_id); break;
+    case SKIFF__METADATA_RECORD__BODY_UNREGISTER_BROKER: add_item(list, "removed broker %d", record->unregister_broker->broker_id); break;
+    case SKIFF__METADATA_RECORD__BODY_SCRAM: add_item(list, "the password of user %s", record->scram->name); break;
+    case SKIFF__METADATA_RECORD__BODY_PRODUCER_IDS:
+    case SKIFF__METADATA_RECORD__BODY_TIER:
+    case SKIFF__METADATA_RECORD__BODY_LEFTOVERS:
+    case SKIFF__METADATA_RECORD__BODY_DELETION_CLOCK:
+    case SKIFF__METADATA_RECORD__BODY_PENDING_MARKER: break;
+    default: add_item(list, "a record %s", protobuf_c_message_descriptor_get_field(record->base.descriptor, record->body_case)->name);
+    }
+}
+
+struct change_text change_of_records(struct arena *arena, const struct image *image, const char *verb, struct buf *const *batches,
+                                     uint32_t count)
+{
+    struct record_words words = {.image = image};
+    for (uint32_t i = 0; i < count; i++) {
+        struct arena_mark mark = arena_mark(arena);
+        const Skiff__MetadataBatch *batch = pb_unpack(&skiff__metadata_batch__descriptor, buf_slice(batches[i]), arena);
+        for (size_t k = 0; batch && k < batch->n_records; k++) add_record(&words, batch->records[k]);
+        words.list.last_resource = NULL;
+        arena_rewind(arena, mark);
+    }
+    if (words.new_partitions) add_item(&words.list, "new partitions: %u", words.new_partitions);
+    if (words.new_leaders) add_item(&words.list, "partitions with another leader: %u", words.new_leaders);
+    return finish_list(arena, &words.list, verb, "change", "changes");
 }

@@ -39,4 +39,10 @@ struct change_text change_users(struct arena *arena, const struct alter_user_scr
                                 const struct alter_user_scram_credentials_response *response);
 struct change_text change_features(struct arena *arena, const struct update_features_request *request);
 
+/* What these batches would change in `image`, without the bookkeeping of ISRs, producer ids and tiering. "VERB 3 changes: ..." */
+struct image;
+struct buf;
+struct change_text change_of_records(struct arena *arena, const struct image *image, const char *verb, struct buf *const *batches,
+                                     uint32_t count);
+
 #endif

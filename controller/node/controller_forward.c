@@ -353,11 +353,18 @@ static void decide_update_features(struct operation *operation)
     forward_answer(operation, &response);
 }
 
+static void lock_for_link(struct operation *operation)
+{
+    operation_lock_all_brokers(operation);
+    security_lock(operation);
+}
+
 static void decide_link_change(struct operation *operation)
 {
     const struct update_features_request *request = forward_request(operation);
     struct control control = operation_control(operation);
     struct refusal refusal = link_change(&control, request->skiff_link, &operation->change.summary);
+    operation->is_told_by_records = true;
     forward_answer(operation, &(struct update_features_response){.error_code = (int16_t)refusal.error, .error_message = refusal.message});
 }
 
@@ -428,7 +435,7 @@ static const struct forward_api APIS[] = {
     {API_ALTER_PARTITION_REASSIGNMENTS, ACL_ALTER, {"reassign partitions", lock_reassigned, decide_reassign, tell_change, true}, NULL},
     {API_ALTER_CLIENT_QUOTAS, ACL_ALTER_CONFIGS, {"alter client quotas", lock_quotas, decide_alter_quotas, tell_change, true}, NULL},
     {API_UPDATE_FEATURES, ACL_ALTER, {"update features", operation_lock_all_brokers, decide_update_features, tell_change, true}, NULL},
-    {PRIVATE_API_CHANGE_LINK, ACL_ALTER, {"change link", operation_lock_all_brokers, decide_link_change, tell_change, true}, NULL},
+    {PRIVATE_API_CHANGE_LINK, ACL_ALTER, {"change link", lock_for_link, decide_link_change, tell_change, true}, NULL},
     {API_UNREGISTER_BROKER, ACL_ALTER, {"unregister broker", operation_lock_all_brokers, decide_unregister, tell_change, true}, NULL},
     {API_CREATE_ACLS, ACL_ALTER, {"create ACLs", security_lock, security_decide_create_acls, tell_change, true}, NULL},
     {API_DELETE_ACLS, ACL_ALTER, {"delete ACLs", security_lock, security_decide_delete_acls, tell_change, true}, NULL},

@@ -15,6 +15,7 @@
  *   controller_demotion.c   brokers that their neighbours report as unhealthy
  *   controller_mover.c      drains, the balancer, cordons
  *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
+ *   controller_audit.c      audit lines for changes that no client has asked for
  *   controller_recall.c     the metadata as this node last knew it, until it has caught up
  *   controller_news.c       log lines about changes, for people
  *   controller_metrics.c    its part of /metrics */
@@ -65,6 +66,8 @@ struct operation {
     struct request *request; /* NULL: the controller's own */
     struct access *access;   /* of the client that has asked; NULL: a node has */
     struct change_text change; /* what a client's request changes, in words (change_text.h); in the arena */
+    struct change_part *unaudited; /* the same for the records that are on their way, if no client's words cover them */
+    int32_t sender_id;             /* the node that has asked, or this one */
     void *message;             /* the decoded request, or what decide() leaves for committed(); in the arena */
     struct arena arena;
     struct records records;
@@ -81,6 +84,7 @@ struct operation {
     int64_t forgotten_epoch; /* of a registration: cluster_forgotten_epoch() */
     bool is_shutdown;     /* a heartbeat that starts a controlled shutdown */
     bool has_more_steps;  /* set by decide(): it keeps its locks, and decides again when these records are replayed */
+    bool is_told_by_records; /* a client's request whose summary does not name all that it changes */
     bool has_evidence;    /* a fence that did not wait for the session timeout */
 };
 
@@ -120,6 +124,7 @@ struct controller_node {
     struct deletion_clock *deletions;    /* NULL outside the office */
     struct voter_request *voter_request; /* the one under way, or NULL */
     struct env_timer voter_timer;
+    uint64_t voters_hash; /* as the audit log last saw them; 0: not yet */
     struct locks locks;
     struct quotas quotas;                     /* for partitions that clients create and delete */
     struct list waiting, proposed, committed; /* struct operation */
@@ -313,6 +318,14 @@ void controller_count_elections(struct controller_node *node);
 
 extern const struct operation_kind REPORT_LOGS;
 void controller_on_log_reports(struct operation *operation);
+
+/* ---- controller_audit.c ---- */
+
+/* When the operation has its batches, and when those are committed. */
+void own_change_on_decided(struct operation *operation);
+void own_change_on_committed(struct operation *operation);
+/* After an entry of Raft's own. */
+void own_change_of_voters(struct controller_node *node);
 
 /* ---- controller_recall.c ---- */
 

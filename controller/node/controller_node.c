@@ -99,6 +99,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     mover_on_committed(node, now_us);
     deletions_on_committed(node, now_us);
     news_on_committed(node, now_us);
+    if (!bytes) own_change_of_voters(node);
     note_changes(node, now_us);
     publish_bytes(node, METADATA_UPDATE_RECORDS, bytes, index);
     if (controller_is_active(node)) operations_on_committed(node, index, term, now_us);

@@ -29,6 +29,7 @@ struct operation *operation_create(struct controller_node *node, const struct op
     operation->kind = kind;
     operation->request = request;
     operation->broker_id = NO_BROKER;
+    operation->sender_id = node->config.raft.node_id;
     operation->locks_index = -1;
     if (request) operation->connection = controller_connection_id(node, request);
     arena_init(&operation->arena, memory_max);
@@ -139,6 +140,7 @@ static void decide(struct operation *operation)
     operation->batch_next = 0;
     operation->batches = records_take(&operation->records, &operation->batch_count);
     if (operation->batch_count && !is_too_large(operation)) {
+        own_change_on_decided(operation);
         move_to(operation, &operation->controller->proposed, OPERATION_PROPOSED);
         propose_operation(operation);
         return;
@@ -240,6 +242,7 @@ void operations_on_committed(struct controller_node *node, int64_t index, int64_
         if (operation->index != index) continue;
         /* Another leader has overwritten the entry: Raft is about to say that this office is over. */
         if (operation->term != term) break;
+        if (operation->batch_next == operation->batch_count) own_change_on_committed(operation);
         if (operation->batch_next < operation->batch_count)
             propose_operation(operation);
         else if (operation->has_more_steps)

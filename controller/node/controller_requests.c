@@ -397,6 +397,7 @@ static void start(struct controller_node *node, const struct rpc *rpc, struct re
     /* The limit was for decoding. What follows may need more. */
     operation->arena.cap = SIZE_MAX;
     operation->message = message;
+    operation->sender_id = message->sender->node_id;
     rpc->start(operation);
 }
 

@@ -71,8 +71,8 @@ static bool take_link_options(struct link_run *run, Skiff__Link *link)
     replace_patterns(&link->groups, &link->n_groups, link_texts_of(run->arena, &run->groups), run->groups.count);
     if (cli_count(run->command, "--rate --no-rate")) link->rate = run->rate;
     if (run->replication_factor) link->replication_factor = (int32_t)run->replication_factor;
-    link->copies_acls |= cli_has(run->command, "--acls");
-    link->copies_quotas |= cli_has(run->command, "--quotas");
+    if (cli_count(run->command, "--acls --no-acls")) link->copies_acls = cli_has(run->command, "--acls");
+    if (cli_count(run->command, "--quotas --no-quotas")) link->copies_quotas = cli_has(run->command, "--quotas");
     link->follows_start |= cli_has(run->command, "--follow-start");
     if (run->settings.count > 0) link->n_settings = 0;
     for (size_t i = 0; i < run->settings.count; i++)

@@ -1,6 +1,7 @@
 /* What a new link would copy, and what it cannot. */
 #include "broker/cli/command/table.h"
 #include "broker/cli/link/link_run_internal.h"
+#include "broker/link/core/acl_scope.h"
 #include "broker/link/core/copy.h"
 #include "broker/link/core/settings.h"
 #include "common/os/terminal.h"
@@ -122,6 +123,58 @@ static void print_planned_groups(struct link_run *run, const Skiff__Link *link)
     }
 }
 
+static void print_planned_acl(const struct link_run *run, const struct acl *acl, const char *fate)
+{
+    link_print(run, "ACL %s %.*s from %.*s %s on %s %s%.*s: %s", acl->permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl->principal),
+               SLICE_ARG(acl->host), acl_operation_name((enum acl_operation)acl->operation),
+               acl_resource_name((enum acl_resource)acl->resource), acl->pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl->name),
+               fate);
+}
+
+static void print_planned_acls(struct link_run *run, const Skiff__Link *link)
+{
+    struct acl_scope scope = {.arena = run->arena, .link = link};
+    struct acl all = {ACL_ANY, ACL_ANY, ACL_ANY, .permission = ACL_ANY}, *theirs = NULL;
+    size_t count = 0, known_count = 0;
+    if (admin_describe_acls(run->source.client, link_cluster_node(&run->source, ANY_BROKER), &all, &theirs, &count)) {
+        link_print(run, "the source's ACLs could not be listed: %s", client_reason(run->source.client));
+        return;
+    }
+    for (size_t i = 0; i < count; i++)
+        if (!acl_check(&theirs[i])) theirs[known_count++] = theirs[i];
+    if (known_count < count) link_print(run, "%zu ACLs are of a kind that Skiff does not have, and are left out", count - known_count);
+    MAP_FOR_EACH (&run->source.view.by_name, const struct metadata_response_topics, topic)
+        if (link_wants_topic(link, topic->name)) acl_scope_add_topic(&scope, topic->name, true);
+    MAP_FOR_EACH (&run->own.view.by_name, const struct metadata_response_topics, topic)
+        if (!link_wants_topic(link, topic->name) || !source_topic(&run->source.view, topic->name))
+            acl_scope_add_topic(&scope, topic->name, false);
+    if (!acl_scope_choose(&scope, theirs, known_count)) {
+        link_print(run, "ACLs are not copied: narrowed to the link's topics, they are more than %d", LINK_ACLS_MAX);
+        return;
+    }
+    for (size_t i = 0; i < scope.copied_count; i++) print_planned_acl(run, &scope.copied[i], "is copied");
+    for (size_t i = 0; i < scope.left_out_count; i++) print_planned_acl(run, &scope.left_out[i], "is left out");
+}
+
+static void print_planned_quotas(struct link_run *run, const Skiff__Link *link)
+{
+    struct describe_client_quotas_response *response;
+    if (admin_describe_quotas(run->source.client, link_cluster_node(&run->source, ANY_BROKER), NULL, 0, false, &response)) {
+        link_print(run, "the source's quotas could not be listed: %s", client_reason(run->source.client));
+        return;
+    }
+    CODEC_EACH (entry, response, entries) {
+        const char *whose = "";
+        CODEC_EACH (part, entry, entity) {
+            struct slice name = slice_is_null(part->entity_name) ? SLICE_LITERAL("(default)") : part->entity_name;
+            whose = ARENA_TEXT(run->arena, "%s %.*s %.*s", whose, SLICE_ARG(part->entity_type), SLICE_ARG(name));
+        }
+        CODEC_EACH (value, entry, values)
+            link_print(run, "quota %.*s=%.15g of%s: %s", SLICE_ARG(value->key), value->value, whose,
+                       link_copies_quota(link, entry) ? "is copied" : "is left out");
+    }
+}
+
 static void print_what_stays_behind(struct link_run *run, const Skiff__Link *link)
 {
     struct describe_user_scram_credentials_response *users;
@@ -143,6 +196,8 @@ bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_co
     if (!plan.own_ends) return link_run_fail(run, "nothing was changed");
     print_planned_topics(&plan);
     if (cli_has(run->command, "--dry-run")) print_planned_groups(run, change->link);
+    if (cli_has(run->command, "--dry-run") && change->link->copies_acls) print_planned_acls(run, change->link);
+    if (cli_has(run->command, "--dry-run") && change->link->copies_quotas) print_planned_quotas(run, change->link);
     print_what_stays_behind(run, change->link);
     if (change->link->replication_factor > brokers)
         link_lines_add(&plan.obstacles, ARENA_TEXT(run->arena, "--replication-factor is above the number of brokers here, %d", brokers));

@@ -11,6 +11,7 @@ def new_cluster_with_passwords() -> None:
     cluster.listener = "INNER"
     cluster.login = {**TLS, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": PLAIN["sasl.jaas.config"]}
     check("three nodes with TLS, SASL and an authorizer that allows nothing form a cluster", cluster.start())
+    check("the votes that they take are audited", any("the voters are 0, 1, 2" in str(node.audit()) for node in cluster.nodes))
     same("no port of a controller serves a stranger", 0, cluster.open_ports())
     check("they come back after a full stop", cluster.restart())
     same("and no port was open meanwhile", [], [node.name for node in cluster.nodes if "let anybody in" in node.log()[node.log_start :]])

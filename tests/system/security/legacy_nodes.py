@@ -53,6 +53,7 @@ class Cluster:
                 "zookeeper.connect": f"localhost:{self.meeting_port}",  # not the name in the certificate
                 "listeners": f"INNER://{node.address('INNER')},OUTER://{node.address('OUTER')}",
                 "listener.security.protocol.map": f"INNER:{protocol},OUTER:PLAINTEXT",
+                "audit.log.file": f"{node.name}.audit",
                 **settings,
             }
         self.login: dict[str, object] = {}

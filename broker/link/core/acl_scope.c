@@ -1,0 +1,185 @@
+#include "broker/link/core/acl_scope.h"
+
+#include "common/array.h"
+#include "common/checked.h"
+#include "common/wildcard.h"
+
+#include <stdlib.h>
+
+/* ---- regions ---- */
+
+static bool has_name_prefix(struct slice name, struct slice prefix)
+{
+    return name.n >= prefix.n && (prefix.n == 0 || memcmp(name.p, prefix.p, prefix.n) == 0);
+}
+
+static bool region_covers(struct acl_region outer, struct acl_region inner)
+{
+    return outer.is_prefix ? has_name_prefix(inner.name, outer.name) : !inner.is_prefix && slice_equal(outer.name, inner.name);
+}
+
+/* A prefix comes right before all that it covers. */
+static int compare_regions(const void *left, const void *right)
+{
+    const struct acl_region *a = left, *b = right;
+    size_t size = min_size(a->name.n, b->name.n);
+    int order = size > 0 ? memcmp(a->name.p, b->name.p, size) : 0;
+    if (order != 0) return order;
+    if (a->name.n != b->name.n) return a->name.n < b->name.n ? -1 : 1;
+    return (int)b->is_prefix - (int)a->is_prefix;
+}
+
+static void sort_regions(struct acl_regions *regions)
+{
+    if (regions->count > 0) qsort(regions->items, regions->count, sizeof *regions->items, compare_regions);
+}
+
+/* The place of the first region that `outer` covers, if there is one. */
+static size_t find_region_place(const struct acl_regions *regions, struct acl_region outer)
+{
+    size_t low = 0, high = regions->count;
+    while (low < high) {
+        size_t middle = low + ((high - low) / 2);
+        if (compare_regions(&regions->items[middle], &outer) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool covers_any_region(const struct acl_regions *regions, struct acl_region outer)
+{
+    size_t at = find_region_place(regions, outer);
+    return at < regions->count && region_covers(outer, regions->items[at]);
+}
+
+static void add_region(struct arena *arena, struct acl_regions *regions, struct acl_region region)
+{
+    ARRAY_GROW_IN(arena, regions->items, regions->count, regions->capacity, 8);
+    regions->items[regions->count++] = region;
+}
+
+static struct acl_region region_of_acl(const struct acl *acl)
+{
+    bool is_wildcard = acl->pattern == ACL_LITERAL && slice_equal_str(acl->name, "*");
+    return (struct acl_region){is_wildcard ? SLICE_LITERAL("") : acl->name, is_wildcard || acl->pattern == ACL_PREFIXED};
+}
+
+/* The smallest one that has all names of a link's pattern. */
+static struct acl_region region_of_pattern(const char *pattern)
+{
+    size_t size = strcspn(pattern, "*");
+    return (struct acl_region){slice_make(pattern, size), pattern[size] != '\0'};
+}
+
+/* ---- what lies within the link ---- */
+
+static bool patterns_select_all(char *const *patterns, size_t count, struct acl_region region)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t size = strlen(patterns[i]);
+        bool is_open_ended = size > 0 && patterns[i][size - 1] == '*';
+        if ((is_open_ended || !region.is_prefix) && wildcard_matches(patterns[i], region.name)) return true;
+    }
+    return false;
+}
+
+static bool takes_all_topics(const Skiff__Link *link) { return patterns_select_all(link->topics, link->n_topics, region_of_pattern("*")); }
+
+static bool is_within_topics(const struct acl_scope *scope, struct acl_region region)
+{
+    const Skiff__Link *link = scope->link;
+    if (covers_any_region(&scope->own, region)) return false;
+    if (!region.is_prefix) return covers_any_region(&scope->linked, region) || link_wants_topic(link, region.name);
+    for (size_t i = 0; i < link->n_excluded_topics; i++) {
+        struct acl_region excluded = region_of_pattern(link->excluded_topics[i]);
+        if (region_covers(region, excluded) || region_covers(excluded, region)) return false;
+    }
+    return patterns_select_all(link->topics, link->n_topics, region);
+}
+
+/* A link selects no transactional ids, so they belong to it only if all topics do. */
+static bool is_within_link(const struct acl_scope *scope, int8_t resource, struct acl_region region)
+{
+    if (resource == ACL_TOPIC) return is_within_topics(scope, region);
+    if (resource == ACL_GROUP) return patterns_select_all(scope->link->groups, scope->link->n_groups, region);
+    return resource == ACL_TRANSACTIONAL_ID && takes_all_topics(scope->link);
+}
+
+static struct acl_regions *regions_of_resource(struct acl_scope *scope, int8_t resource)
+{
+    if (resource == ACL_TOPIC) return &scope->topics;
+    return resource == ACL_GROUP ? &scope->groups : NULL;
+}
+
+static void offer_region(struct acl_scope *scope, int8_t resource, struct acl_region region)
+{
+    struct acl_regions *regions = regions_of_resource(scope, resource);
+    if (regions && is_within_link(scope, resource, region)) add_region(scope->arena, regions, region);
+}
+
+static void find_regions(struct acl_scope *scope, const struct acl *theirs, size_t count)
+{
+    const Skiff__Link *link = scope->link;
+    sort_regions(&scope->linked);
+    sort_regions(&scope->own);
+    for (size_t i = 0; i < scope->linked.count; i++) add_region(scope->arena, &scope->topics, scope->linked.items[i]);
+    for (size_t i = 0; i < link->n_topics; i++) offer_region(scope, ACL_TOPIC, region_of_pattern(link->topics[i]));
+    for (size_t i = 0; i < link->n_groups; i++) offer_region(scope, ACL_GROUP, region_of_pattern(link->groups[i]));
+    for (size_t i = 0; i < count; i++) offer_region(scope, theirs[i].resource, region_of_acl(&theirs[i]));
+    sort_regions(&scope->topics);
+    sort_regions(&scope->groups);
+}
+
+/* ---- ACLs ---- */
+
+static void add_copied_acl(struct acl_scope *scope, struct acl acl)
+{
+    ARRAY_GROW_IN(scope->arena, scope->copied, scope->copied_count, scope->copied_capacity, 8);
+    scope->copied[scope->copied_count++] = acl;
+}
+
+static void narrow_acl(struct acl_scope *scope, struct acl acl)
+{
+    const struct acl_regions *regions = regions_of_resource(scope, acl.resource);
+    const struct acl_region outer = region_of_acl(&acl), *last = NULL;
+    if (!regions) return;
+    for (size_t at = find_region_place(regions, outer); at < regions->count && region_covers(outer, regions->items[at]); at++) {
+        if (last && region_covers(*last, regions->items[at])) continue;
+        last = &regions->items[at];
+        acl.name = last->name;
+        acl.pattern = last->is_prefix ? ACL_PREFIXED : ACL_LITERAL;
+        add_copied_acl(scope, acl);
+    }
+}
+
+void acl_scope_add_topic(struct acl_scope *scope, struct slice name, bool is_linked)
+{
+    if (!link_is_internal_topic(name)) add_region(scope->arena, is_linked ? &scope->linked : &scope->own, (struct acl_region){name, false});
+}
+
+bool acl_scope_choose(struct acl_scope *scope, const struct acl *theirs, size_t count)
+{
+    find_regions(scope, theirs, count);
+    for (const struct acl *acl = theirs; acl < theirs + count && scope->copied_count <= LINK_ACLS_MAX; acl++) {
+        size_t before = scope->copied_count;
+        if (is_within_link(scope, acl->resource, region_of_acl(acl)))
+            add_copied_acl(scope, *acl);
+        else
+            narrow_acl(scope, *acl);
+        if (scope->copied_count > before) continue;
+        ARRAY_GROW_IN(scope->arena, scope->left_out, scope->left_out_count, scope->left_out_capacity, 8);
+        scope->left_out[scope->left_out_count++] = *acl;
+    }
+    return scope->copied_count <= LINK_ACLS_MAX;
+}
+
+/* ---- quotas ---- */
+
+bool link_copies_quota(const Skiff__Link *link, const struct describe_client_quotas_response_entries *entry)
+{
+    for (int32_t i = 0; i < entry->entity_count; i++)
+        if (!slice_is_null(entry->entity[i].entity_name) && !slice_equal_str(entry->entity[i].entity_type, "ip")) return true;
+    return takes_all_topics(link);
+}

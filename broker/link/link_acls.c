@@ -1,0 +1,118 @@
+/* Copies the source's ACLs, as a step of the topics' job. */
+#include "broker/link/core/acl_scope.h"
+#include "broker/link/link_job_internal.h"
+#include "common/checked.h"
+#include "controller/metadata/features.h"
+#include "proto/private_api.h"
+
+#define ACLS_PER_REQUEST 1000
+
+static void on_acls_created(struct link_job *job, void *context, const void *message)
+{
+    const struct create_acls_response *response = message;
+    (void)context;
+    CODEC_EACH (result, response, results) link_job_note_error(job, "an ACL is not copied", result->error_code, result->error_message);
+}
+
+/* An older controller cannot remember what a link has made, so nothing is ever removed. */
+static void add_acls_for_good(struct link_job *job, const struct acl_scope *scope)
+{
+    for (size_t at = 0; at < scope->copied_count; at += ACLS_PER_REQUEST) {
+        struct create_acls_request request = {0};
+        for (const struct acl *acl = scope->copied + at; acl < scope->copied + min_size(at + ACLS_PER_REQUEST, scope->copied_count); acl++)
+            *CODEC_ADD(&job->arena, &request, creations, create_acls_request_creations) =
+                (struct create_acls_request_creations){.resource_type = acl->resource,
+                                                       .resource_name = acl->name,
+                                                       .resource_pattern_type = acl->pattern,
+                                                       .principal = acl->principal,
+                                                       .host = acl->host,
+                                                       .operation = acl->operation,
+                                                       .permission_type = acl->permission};
+        link_job_call_own(job, job->link->links->node_id, API_CREATE_ACLS, LINK_ACLS_VERSION, &request, on_acls_created, NULL);
+    }
+}
+
+static void on_acls_synced(struct link_job *job, void *context, const void *message)
+{
+    const struct update_features_response *response = message;
+    (void)context;
+    link_job_note_error(job, "ACLs are not copied", response->error_code, response->error_message);
+}
+
+static uint64_t sum_of_hashes(const uint64_t *hashes, size_t count)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < count; i++) sum += hashes[i];
+    return sum;
+}
+
+/* Sends the whole list, and only if it is not the one that the controller has noted. */
+static void sync_acls(struct link_job *job, const struct acl_scope *scope)
+{
+    const struct image *image = job->link->links->options.image;
+    const Skiff__LinkAcls *noted = link_acls_read(image, job->link->options->name, &job->arena);
+    uint64_t *hashes = arena_calloc(&job->arena, scope->copied_count, sizeof *hashes);
+    Skiff__LinkChange *change = PB_NEW(&job->arena, link_change);
+    struct map seen;
+    map_init(&seen, image_seed(image));
+    for (const struct acl *acl = scope->copied; acl < scope->copied + scope->copied_count; acl++) {
+        const char *wrong = acl_check(acl);
+        uint64_t *hash = &hashes[change->n_acls];
+        *hash = link_acl_hash(acl);
+        if (wrong) link_job_note_error(job, "an ACL is not copied", KAFKA_INVALID_REQUEST, slice_str(wrong));
+        if (wrong || map_get(&seen, MAP_KEY(hash))) continue;
+        map_put(&seen, MAP_KEY(hash), hash);
+        PB_ADD(&job->arena, change, acls, link_acl_message(acl, &job->arena));
+    }
+    map_deinit(&seen);
+    if (sum_of_hashes(hashes, change->n_acls) == sum_of_hashes(noted->made, noted->n_made) + sum_of_hashes(noted->found, noted->n_found))
+        return;
+    change->action = LINK_SYNC_ACLS;
+    change->name = job->link->options->name;
+    struct update_features_request request = {.timeout_ms = LINK_OWN_CALL_MS, .skiff_link = pb_pack_in(&job->arena, &change->base)};
+    link_job_call_own(job, job->link->links->node_id, PRIVATE_API_CHANGE_LINK, 0, &request, on_acls_synced, NULL);
+}
+
+static struct acl *list_described_acls(struct arena *arena, const struct describe_acls_response *response, size_t *count)
+{
+    CODEC_EACH (resource, response, resources) *count += (size_t)max_i32(resource->acls_count, 0);
+    struct acl *acls = arena_calloc(arena, *count, sizeof *acls), *next = acls;
+    CODEC_EACH (resource, response, resources)
+        CODEC_EACH (acl, resource, acls)
+            *next++ = (struct acl){resource->resource_type, resource->pattern_type, acl->operation, acl->permission_type,
+                                   resource->resource_name, acl->principal,         acl->host};
+    return acls;
+}
+
+/* After an error the list is empty, which must not withdraw anything. */
+static void on_source_acls(struct link_job *job, void *context, const void *message)
+{
+    const struct describe_acls_response *response = message;
+    const struct image *image = job->link->links->options.image;
+    const struct image_topic *topic = NULL;
+    struct acl_scope scope = {.arena = &job->arena, .link = job->link->options};
+    size_t count = 0;
+    (void)context;
+    link_job_note_error(job, "the source's ACLs cannot be read", response->error_code, response->error_message);
+    if (response->error_code) return;
+    for (uint32_t at = 0; (topic = image_next_topic(image, &at));) {
+        const struct link_topic *linked = map_get(&job->link->topics, slice_str(topic->name));
+        if (!linked || !linked->linked->has_ended) acl_scope_add_topic(&scope, slice_str(topic->name), linked != NULL);
+    }
+    const struct acl *theirs = list_described_acls(&job->arena, response, &count);
+    if (!acl_scope_choose(&scope, theirs, count))
+        link_job_note(
+            job, arena_printf(&job->arena, "ACLs are not copied: narrowed to the link's topics, they are more than %d", LINK_ACLS_MAX));
+    else if (image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_LINK_ACLS)
+        sync_acls(job, &scope);
+    else
+        add_acls_for_good(job, &scope);
+}
+
+void link_job_copy_acls(struct link_job *job)
+{
+    struct describe_acls_request all = {
+        .resource_type_filter = ACL_ANY, .pattern_type_filter = ACL_ANY, .operation = ACL_ANY, .permission_type = ACL_ANY};
+    if (job->link->options->copies_acls && !link_has_ended(job->link->options))
+        link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_ACLS, LINK_ACLS_VERSION, &all, on_source_acls, NULL);
+}

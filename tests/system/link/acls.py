@@ -1,0 +1,102 @@
+"""See acls.sh."""
+
+import os
+import re
+
+from clusters import Cluster
+from rig import AUTHORIZER, check, eventually, finish, matches, same
+
+SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}
+east = Cluster("east", settings=SETTINGS).start()
+west = Cluster("west", settings={**SETTINGS, "audit.log.file": os.path.abspath("audit.log"), "log.segment.delete.delay.ms": 1}).start()
+
+
+def edit(cluster: Cluster, verb: str, *acls: str) -> None:
+    """An ACL is written as "allow USER TYPE NAME", where a name like "a*" is a prefix. All are about Describe."""
+    for permission, user, kind, name in map(str.split, acls):
+        is_prefix = name.endswith("*") and name != "*"
+        resource = [f"--{kind}", name[:-1], "--resource-pattern-type", "prefixed"] if is_prefix else [f"--{kind}", name]
+        cluster.run("acls", verb, "--force", f"--{permission}-principal", f"User:{user}", "--operation", "Describe", *resource)
+
+
+def acls_of(cluster: Cluster) -> set[str]:
+    found = set()
+    for part in cluster.run("acls", "--list").split("Current ACLs")[1:]:
+        ((kind, name, pattern),) = re.findall(r"resourceType=(\w+), name=(.*?), patternType=(\w+)", part)
+        resource = f"{kind.lower().replace('_', '-')} {name}{'*' if pattern == 'PREFIXED' else ''}"
+        found |= {f"{how.lower()} {user} {resource}" for user, how in re.findall(r"principal=User:(\w+).*permissionType=(\w+)", part)}
+    return found
+
+
+def becomes(name: str, expected: set[str], cluster: Cluster = west) -> None:
+    eventually(lambda: acls_of(cluster) == expected, 30)
+    same(name, sorted(expected), sorted(acls_of(cluster)))
+
+
+def is_audited(pattern: str, principal: str = "Node:0") -> bool:
+    changes = (line for line in west.nodes[0].audit() if line["event"] == "change" and line["principal"] == principal)
+    return any(re.search(pattern, line["change"]) for line in changes)
+
+
+for topic in ("orders", "shop.carts", "private"):
+    east.create(topic)
+west.create("payroll")
+OWN = {"allow old topic orders", "allow local topic payroll"}
+edit(west, "--add", *OWN)
+edit(east, "--add", "allow eve topic *", "allow old topic orders", "allow ann topic p*", "allow ann topic shop.c*", "deny bob topic s*")
+edit(east, "--add", "allow eve group *", "allow ann group a-prod", "deny ann group a*", "allow eve transactional-id *")
+east.run("configs", "--alter", "--user", "ann", "--add-config", "producer_byte_rate=12345")
+east.run("configs", "--alter", "--user-defaults", "--add-config", "producer_byte_rate=777")
+OPTIONS = "--topic orders --topic shop.* --group *-prod --acls --quotas"
+
+plan = west.link(f"create old --source {east.address} {OPTIONS} --dry-run")
+matches("a dry run lists a narrowed ACL", r"allow User:eve from \* Describe on Topic orders: is copied", plan)
+matches("and those that are left out", r"Topic prefix p: is left out", plan)
+matches("and quotas", r"=12345 of user ann: is copied.*=777 of user \(default\): is left out", plan)
+
+west.create_link("old", east, OPTIONS)
+GROUPS = {"allow eve group a-prod", "allow ann group a-prod", "deny ann group a-prod"}
+SHOP = {"allow ann topic shop.c*", "deny bob topic shop.*", "allow eve topic shop.*"}
+becomes("ACLs are narrowed to the link's topics and groups", OWN | GROUPS | SHOP | {"allow eve topic orders"})
+check("a user's quota is copied, and audited", eventually(lambda: is_audited("user ann: producer_byte_rate=12345")))
+check("the default quota is not", "777" not in west.run("configs", "--describe", "--entity-type", "users"))
+check("a copied ACL is audited", is_audited(r"ACLs of link old.*created ACL allow User:eve from \* Describe on Topic orders"))
+check("so is a copied topic", is_audited("topics of link old.*created topic shop.carts"))
+check("and the broker's own start", is_audited("registered broker 0") and is_audited("broker 0 unfenced"))
+
+edit(west, "--remove", "allow ann group a-prod")
+west.create("shop.local")
+GROUPS.remove("allow ann group a-prod")
+SHOP = {"allow ann topic shop.c*", "deny bob topic shop.c*", "allow eve topic shop.c*"}
+becomes("a topic of this cluster narrows them further, and a removed one stays away", OWN | GROUPS | SHOP | {"allow eve topic orders"})
+
+west.stop()
+west.start()
+edit(east, "--remove", "allow old topic orders", "deny bob topic s*", "allow eve group *")
+GROUPS.remove("allow eve group a-prod")
+SHOP.remove("deny bob topic shop.c*")
+becomes("after a restart, what the source withdraws goes, unless it was here before", OWN | GROUPS | SHOP | {"allow eve topic orders"})
+check("which is audited", is_audited("deleted ACL deny User:bob"))
+
+matches("one topic is failed over", "^0: ", west.link("failover old --topic shop.carts --yes"))
+edit(east, "--remove", "allow eve topic *", "allow ann topic shop.c*")
+KEPT = OWN | GROUPS | {"allow ann topic shop.carts", "allow eve topic shop.carts"}
+becomes("it keeps its rights when the source withdraws them", KEPT)
+
+matches("--no-acls", "^0: altered", west.link("alter old --no-acls"))
+edit(east, "--remove", "deny ann group a*")
+for topic in ("shop.first", "shop.second"):  # the round that copies the first has ended when the second is here
+    east.create(topic)
+    assert eventually(lambda t=topic: t in west.run("topics", "--list"))  # type: ignore[misc]
+same("keeps what was copied", KEPT, acls_of(west))
+
+west.run("topics", "--delete", "--topic", "payroll")
+check("the controller's purge of a deleted topic is audited", eventually(lambda: is_audited("purged topic payroll")))
+
+edit(east, "--add", "allow eve topic *")
+north = Cluster("north", settings={**SETTINGS, "initial.features": "skiff.version=8"}).start()
+north.create_link("all", east, "--topic * --acls")
+becomes("a link of all topics copies them as they are, also at level 8", acls_of(east), north)
+for cluster in (east, west, north):
+    cluster.stop()
+finish()
