@@ -116,9 +116,11 @@ static void continue_initiating(struct kerberos_exchange *exchange, struct slice
 static void request_service_ticket(struct kerberos_exchange *exchange, bool is_host_based)
 {
     OM_uint32 minor = 0;
-    const char *name = ARENA_TEXT(&exchange->arena, "%s%c%s", exchange->options.service, is_host_based ? '@' : '/', exchange->host);
+    char *principal = is_host_based ? NULL : kerberos_service_principal(exchange->options.service, exchange->host);
+    const char *name = principal ? principal : ARENA_TEXT(&exchange->arena, "%s@%s", exchange->options.service, exchange->host);
     (void)gssapi()->gss_release_name(&minor, &exchange->peer);
     if (gssapi_import(name, is_host_based, &exchange->peer, exchange->reason)) continue_initiating(exchange, SLICE_LITERAL(""));
+    mem_free(principal);
 }
 
 /* First takes the host as it is written, as Java does. The library would replace it by its name in reverse DNS. */

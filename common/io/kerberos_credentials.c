@@ -5,6 +5,7 @@
 #include "common/mem.h"
 #include "common/os/os.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -132,6 +133,33 @@ bool kerberos_check(const struct kerberos_options *options, char reason[static K
     return is_good;
 }
 
+static bool may_ask_dns(void)
+{
+    krb5_context context = NULL;
+    profile_t profile = NULL;
+    int is_on = 1;
+    if (gssapi()->krb5_init_context(&context) != 0) return false;
+    if (gssapi()->krb5_get_profile(context, &profile) == 0) {
+        (void)gssapi()->profile_get_boolean(profile, "libdefaults", "dns_canonicalize_hostname", NULL, 1, &is_on);
+        gssapi()->profile_release(profile);
+    }
+    gssapi()->krb5_free_context(context);
+    return is_on;
+}
+
+/* Another client in this process gives the library a host, which that would replace by its name in DNS. With these settings in front of
+ * the user's, it first tries the host as it is written, as initiate_with_ticket() does. The file lives as long as the process. */
+static void export_naming_rule(void)
+{
+    static const char settings[] = "[libdefaults]\ndns_canonicalize_hostname = fallback\nqualify_shortname = \"\"\n";
+    const char *files = getenv("KRB5_CONFIG");
+    char list[2 * PATH_BYTES_MAX];
+    int fd = may_ask_dns() && access("/proc/self/fd", X_OK) == 0 ? os_anonymous_file("krb5.conf") : -1;
+    if (fd < 0 || write(fd, settings, strlen(settings)) != (ssize_t)strlen(settings)) return;
+    if (snprintf(list, sizeof list, "/proc/self/fd/%d:%s", fd, files ? files : "/etc/krb5.conf") < (int)sizeof list)
+        (void)setenv("KRB5_CONFIG", list, 1);
+}
+
 bool io_kerberos_export(const struct kerberos_options *options, char reason[static KERBEROS_REASON_MAX])
 {
     char name[PATH_BYTES_MAX];
@@ -142,6 +170,7 @@ bool io_kerberos_export(const struct kerberos_options *options, char reason[stat
     const char *cache = ticket_cache_of(options, name);
     if (cache) (void)setenv("KRB5CCNAME", cache, 1);
     if (options->keytab) (void)setenv("KRB5_CLIENT_KTNAME", options->keytab, 1);
+    export_naming_rule();
     return true;
 }
 
@@ -154,4 +183,18 @@ char *kerberos_default_realm(void)
     gssapi()->krb5_free_default_realm(context, realm);
     gssapi()->krb5_free_context(context);
     return copy;
+}
+
+char *kerberos_service_principal(const char *service, const char *host)
+{
+    char name[HOST_MAX + 1], principal[4 * HOST_MAX], **realms = NULL;
+    krb5_context context = NULL;
+    (void)snprintf(name, sizeof name, "%s", host);
+    for (char *c = name; *c; c++) *c = (char)tolower((uint8_t)*c);
+    bool has_realm =
+        gssapi()->krb5_init_context(&context) == 0 && gssapi()->krb5_get_host_realm(context, name, &realms) == 0 && realms[0] && *realms[0];
+    (void)snprintf(principal, sizeof principal, "%s/%s%s%s", service, name, has_realm ? "@" : "", has_realm ? realms[0] : "");
+    if (realms) (void)gssapi()->krb5_free_host_realm(context, realms);
+    if (context) gssapi()->krb5_free_context(context);
+    return mem_strdup(principal);
 }

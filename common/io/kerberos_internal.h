@@ -7,12 +7,14 @@
 
 #include <gssapi/gssapi_ext.h>
 #include <krb5.h>
+#include <profile.h>
 
 /* clang-format off */
 #define GSSAPI_FUNCTIONS(F) \
     F(gss_accept_sec_context) F(gss_acquire_cred_from) F(gss_delete_sec_context) F(gss_display_name) F(gss_display_status) \
     F(gss_import_name) F(gss_init_sec_context) F(gss_release_buffer) F(gss_release_cred) F(gss_release_name) F(gss_unwrap) F(gss_wrap) \
-    F(krb5_free_context) F(krb5_free_default_realm) F(krb5_get_default_realm) F(krb5_init_context)
+    F(krb5_free_context) F(krb5_free_default_realm) F(krb5_get_default_realm) F(krb5_init_context) \
+    F(krb5_free_host_realm) F(krb5_get_host_realm) F(krb5_get_profile) F(profile_get_boolean) F(profile_release)
 /* clang-format on */
 struct gssapi {
     GSSAPI_FUNCTIONS(LIBRARY_POINTER)
@@ -34,5 +36,7 @@ NODISCARD bool kerberos_acquire_ticket(const struct kerberos_options *options, g
                                        char reason[static KERBEROS_REASON_MAX]);
 /* On the heap; empty if krb5.conf names none. */
 char *kerberos_default_realm(void);
+/* SERVICE/host, with the realm that krb5.conf gives that host, if any. On the heap. */
+char *kerberos_service_principal(const char *service, const char *host);
 
 #endif

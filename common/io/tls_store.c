@@ -1,5 +1,6 @@
 /* Keystores and truststores. The content tells the format, whatever ssl.keystore.type says: Java's keytool has written PKCS12 into files
  * named .jks for years. No message quotes a file's content or a password. */
+#include "common/array.h"
 #include "common/crypto/crypto.h"
 #include "common/crypto/jks.h"
 #include "common/crypto/pem.h"
@@ -40,11 +41,36 @@ struct store_reading {
     const char *kind; /* "keystore" or "truststore" */
     const char *password, *key_password;
     bool wants_key;
+    bool borrows_password;        /* `password` is ssl.key.password, because the store's own is not set */
+    const char *lacked_algorithm; /* OpenSSL's words, if it has failed for that reason */
     char *reason;
     char where[TLS_REASON_MAX / 2]; /* the setting that is being read */
 };
 
 /* ---- formats ---- */
+
+static bool refuse_store_password(const struct store_reading *reading)
+{
+    return tls_refuse(reading->reason, "%s: ssl.%s.password %s", reading->where, reading->kind,
+                      reading->password && !reading->borrows_password ? "does not open it" : "is not set");
+}
+
+/* OpenSSL's functions fail alike for a wrong password and for an algorithm that it lacks. Only its errors tell them apart. */
+static void note_lacked_algorithm(struct store_reading *reading)
+{
+    static const char *const words[] = {"unsupported", "unknown cipher", "unknown digest", "unknown pbe"};
+    const char *error = openssl_take_error();
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (strstr(error, words[i])) reading->lacked_algorithm = error;
+}
+
+static bool refuse_lacked_algorithm(const struct store_reading *reading)
+{
+    return tls_refuse(reading->reason,
+                      "%s is protected by an algorithm that OpenSSL lacks here (%s). RC2 and DES need its legacy provider: install that, "
+                      "or write the file again with AES and HmacSHA256",
+                      reading->where, reading->lacked_algorithm);
+}
 
 static int give_key_password(char *into, int size, int is_writing, void *user)
 {
@@ -93,23 +119,29 @@ static bool read_pem_text(struct store_reading *reading, struct slice text, bool
     return is_read;
 }
 
-/* PKCS12_parse() would refuse two kinds of files that Java loads: one without a MAC if a password is set, and one whose key has a password
- * of its own. */
+/* PKCS12_parse() would refuse three kinds of files that Java loads: one without a MAC if a password is set, one whose key has a password
+ * of its own, and a truststore with a MAC if no password is set. */
 struct pkcs12_reading {
     struct store_reading *reading;
     const char *password; /* OpenSSL tells an empty one from none */
-    bool has_key;
+    bool has_key, is_key_open;
     OPENSSL_STACK *issuers; /* the certificates that are neither a key's own nor marked as trusted */
 };
 
-static void take_pkcs12_key(struct store_reading *reading, const char *store_password, const PKCS12_SAFEBAG *bag)
+/* Returns whether the key could be decrypted. */
+static bool take_pkcs12_key(struct store_reading *reading, const char *store_password, const PKCS12_SAFEBAG *bag)
 {
     const struct openssl *ssl = reading->ssl;
     const PKCS8_PRIV_KEY_INFO *plain = ssl->PKCS12_SAFEBAG_get0_p8inf(bag);
     PKCS8_PRIV_KEY_INFO *opened = plain ? NULL : ssl->PKCS12_decrypt_skey(bag, store_password, -1);
     if (!plain && !opened && reading->key_password) opened = ssl->PKCS12_decrypt_skey(bag, reading->key_password, -1);
-    if (plain || opened) reading->store->key = ssl->EVP_PKCS82PKEY(plain ? plain : opened);
+    bool is_open = plain || opened;
+    if (is_open)
+        reading->store->key = ssl->EVP_PKCS82PKEY(plain ? plain : opened);
+    else
+        note_lacked_algorithm(reading);
     ssl->PKCS8_PRIV_KEY_INFO_free(opened);
+    return is_open;
 }
 
 static void take_pkcs12_certificate(struct pkcs12_reading *file, const PKCS12_SAFEBAG *bag)
@@ -135,7 +167,7 @@ static void take_pkcs12_bags(struct pkcs12_reading *file, const OPENSSL_STACK *b
         if (type == NID_safeContentsBag) take_pkcs12_bags(file, (const OPENSSL_STACK *)ssl->PKCS12_SAFEBAG_get0_safes(bag));
         if (file->has_key || (type != NID_keyBag && type != NID_pkcs8ShroudedKeyBag)) continue;
         file->has_key = true;
-        if (reading->wants_key) take_pkcs12_key(reading, file->password, bag);
+        if (reading->wants_key) file->is_key_open = take_pkcs12_key(reading, file->password, bag);
     }
 }
 
@@ -151,6 +183,7 @@ static bool take_pkcs12_safes(struct pkcs12_reading *file, const PKCS12 *whole)
         OPENSSL_STACK *bags = (OPENSSL_STACK *)(type == NID_pkcs7_data ? ssl->PKCS12_unpack_p7data(safe)
                                                                        : ssl->PKCS12_unpack_p7encdata(safe, file->password, -1));
         is_read &= bags != NULL;
+        if (!bags) note_lacked_algorithm(file->reading);
         take_pkcs12_bags(file, bags);
         for (PKCS12_SAFEBAG *bag; (bag = ssl->OPENSSL_sk_delete(bags, 0));) ssl->PKCS12_SAFEBAG_free(bag);
         ssl->OPENSSL_sk_free(bags);
@@ -168,22 +201,36 @@ static bool check_pkcs12_mac(struct pkcs12_reading *file, PKCS12 *whole)
     return ssl->PKCS12_verify_mac(whole, file->password, -1) == 1;
 }
 
+/* Without a password, Java takes the certificates of a truststore that are not encrypted, and does not check the MAC. */
+static bool open_pkcs12(struct pkcs12_reading *file, PKCS12 *whole)
+{
+    struct store_reading *reading = file->reading;
+    const struct openssl *ssl = reading->ssl;
+    bool is_lenient = !reading->password && !reading->wants_key, has_right_mac = check_pkcs12_mac(file, whole);
+    note_lacked_algorithm(reading);
+    if ((has_right_mac || is_lenient) && take_pkcs12_safes(file, whole)) return true;
+    if (reading->lacked_algorithm && (has_right_mac || !is_lenient)) return refuse_lacked_algorithm(reading);
+    if (is_lenient && ssl->OPENSSL_sk_num(reading->store->certificates) > 0) return true;
+    if (!has_right_mac || !ssl->PKCS12_mac_present(whole)) return refuse_store_password(reading);
+    return tls_refuse(reading->reason, "%s: the password is right, but a part of the file is damaged or has another one", reading->where);
+}
+
 /* Java trusts the certificate of each key, and those that were imported as trusted. The issuers of a key's certificate are not trusted, or
  * every other customer of those authorities would get in. */
 static bool read_pkcs12(struct store_reading *reading, PKCS12 *whole)
 {
     const struct openssl *ssl = reading->ssl;
     struct pkcs12_reading file = {.reading = reading, .password = reading->password, .issuers = ssl->OPENSSL_sk_new_null()};
-    bool is_open = check_pkcs12_mac(&file, whole) && take_pkcs12_safes(&file, whole);
+    bool is_open = open_pkcs12(&file, whole);
     bool takes_issuers = reading->wants_key || !file.has_key;
     for (X509 *one; (one = ssl->OPENSSL_sk_delete(file.issuers, 0));)
         if (!takes_issuers || !ssl->OPENSSL_sk_push(reading->store->certificates, one)) ssl->X509_free(one);
     ssl->OPENSSL_sk_free(file.issuers);
-    if (!is_open)
-        return tls_refuse(reading->reason, "%s: ssl.%s.password %s", reading->where, reading->kind,
-                          reading->password ? "does not open it" : "is not set");
-    if (!reading->wants_key || reading->store->key) return true;
+    if (!is_open || !reading->wants_key || reading->store->key) return is_open;
     if (!file.has_key) return tls_refuse(reading->reason, "%s has no private key: is it the truststore?", reading->where);
+    if (file.is_key_open) return tls_refuse(reading->reason, "%s has a kind of key that OpenSSL does not know", reading->where);
+    if (reading->lacked_algorithm) return refuse_lacked_algorithm(reading);
+    if (!reading->password) return refuse_store_password(reading);
     return tls_refuse(reading->reason, "%s: its private key has another password: correct ssl.key.password", reading->where);
 }
 
@@ -219,12 +266,18 @@ static bool read_jks(struct store_reading *reading, struct slice file)
     arena_init(&arena, SIZE_MAX);
     bool is_read = jks_parse(file, &arena, &entry) ||
                    tls_refuse(reading->reason, "%s is a damaged JKS file: was it cut short, or copied as text?", reading->where);
-    if (is_read && reading->password && !jks_has_password(file, reading->password))
-        is_read = tls_refuse(reading->reason, "%s: ssl.%s.password does not open it", reading->where, reading->kind);
+    if (is_read && reading->password && !jks_has_password(file, reading->password)) is_read = refuse_store_password(reading);
     if (is_read && reading->wants_key) is_read = take_jks_key(reading, entry, &arena);
     for (; is_read && !reading->wants_key && entry; entry = entry->next) is_read = take_jks_certificates(reading, entry, 1);
     arena_deinit(&arena);
     return is_read;
+}
+
+/* A PKCS12 file is a sequence whose first member is the version, 3. */
+static bool begins_like_pkcs12(struct slice bytes)
+{
+    size_t at = bytes.n > 1 && bytes.p[0] == 0x30 && bytes.p[1] >= 0x80 ? 2u + (bytes.p[1] & 0x7fu) : bytes.n;
+    return at + 3 <= bytes.n && memcmp(bytes.p + at, "\x02\x01\x03", 3) == 0;
 }
 
 static bool read_store_bytes(struct store_reading *reading, const char *path, struct slice bytes)
@@ -243,6 +296,8 @@ static bool read_store_bytes(struct store_reading *reading, const char *path, st
         ssl->PKCS12_free(file);
         return is_read;
     }
+    if (begins_like_pkcs12(bytes))
+        return tls_refuse(reading->reason, "%s is a damaged PKCS12 file: was it cut short, or copied as text?", reading->where);
     at = bytes.p;
     X509 *der = reading->wants_key ? NULL : ssl->d2i_X509(NULL, &at, (long)bytes.n);
     return der ? ssl->OPENSSL_sk_push(reading->store->certificates, der) > 0 : read_pem_text(reading, bytes, reading->wants_key, true);
@@ -344,6 +399,8 @@ static bool read_trusted_store(struct store_reading *reading, const char *const 
 static bool read_store_once(struct store_reading *reading, const struct tls_options *options)
 {
     reading->store->certificates = reading->ssl->OPENSSL_sk_new_null();
+    reading->lacked_algorithm = NULL;
+    reading->ssl->ERR_clear_error();
     bool is_read = reading->wants_key ? read_own_store(reading, options->texts) : read_trusted_store(reading, options->texts);
     reading->ssl->ERR_clear_error();
     return is_read;
@@ -357,7 +414,7 @@ static bool read_any_store(struct store_reading *reading, const struct tls_optio
     reading->ssl = crypto_load() ? openssl() : NULL; /* libcrypto first, so that it starts with our options */
     if (!reading->ssl) return tls_refuse(reading->reason, CRYPTO_MISSING);
     if (read_store_once(reading, options)) return true;
-    if (!reading->password && !reading->key_password) return false;
+    if (!reading->password && !reading->key_password && !reading->lacked_algorithm) return false;
     tls_store_deinit(reading->store);
     (void)reading->ssl->OSSL_PROVIDER_try_load(NULL, "legacy", 1);
     return read_store_once(reading, options);
@@ -370,6 +427,7 @@ bool tls_store_read_own(const struct tls_options *options, struct tls_store *sto
                                     .kind = "keystore",
                                     .password = password ? password : key_password,
                                     .key_password = key_password ? key_password : password,
+                                    .borrows_password = !password,
                                     .wants_key = true};
     return read_any_store(&reading, options, reason);
 }

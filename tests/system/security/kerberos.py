@@ -196,6 +196,23 @@ def check_mistakes(node):
     check("and is accepted when the keytab has been replaced", with_tools(node, "Alice"))
 
 
+def check_names():
+    """Reverse DNS makes localhost of the address that this node advertises, and the KDC has a principal for both."""
+    kdc.add("named/localhost")
+    kdc.add("named/127.0.0.1")
+    usual = write("usual.conf", "".join(line for line in read(kdc.profile).splitlines(True) if not line.startswith(("dns_can", "rdns"))))
+    for host, how in (("127.0.0.1", "as it is dialed"), ("localhost", "by DNS, if the KDC lacks the other")):
+        entry = {"listener.name.sasl.gssapi.sasl.jaas.config": login(f"named/{host}"), "sasl.kerberos.service.name": "named"}
+        node = Node("named-" + host, {"PLAINTEXT": "PLAINTEXT", "SASL": "SASL_PLAINTEXT"}, entry).start()
+        os.environ["KRB5_CONFIG"] = usual
+        options = (*at(node, login("Alice"), "named"), "--topic", "names")
+        statuses = [tool("topics", *options, "--create")[0], tool("console-producer", *options, text="x\n")[0]]
+        same(f"every tool names a broker {how}", [0, 0], statuses)
+        os.environ["KRB5_CONFIG"] = kdc.profile
+        node.stop()
+        kdc.run("kadmin.local", "delprinc", "-force", f"named/{host}")
+
+
 def check_cluster():
     """Tickets last 4 s, and sessions 2 s. The nodes take their entry from a JAAS file, and start before the KDC."""
     nodes = [new_node(f"node{i}", "brief", node_id=i) for i in range(3)]
@@ -237,5 +254,6 @@ skiff = new_node("skiff", server=SERVER).start()
 check_logins(skiff)
 check_mistakes(skiff)
 skiff.stop()
+check_names()
 check_cluster()
 finish()

@@ -39,6 +39,29 @@ def encrypted(path, *command):
     return pem(path, key + read("node.crt"), **{"ssl.key.password": PASSWORD})
 
 
+def pkcs12_causes(node):
+    def says(**settings):
+        return "%d: %s" % tool("server", "--check-config", node.config(**{"ssl.keystore.location": "node.pem", **settings}))
+
+    def truststore(password, *more):
+        openssl("pkcs12", "-export", "-nokeys", "-in", "ca.crt", "-out", "trust.p12", "-passout", "pass:" + password, *more)
+        return says(**{"ssl.truststore.location": "trust.p12"})
+
+    matches("without a password, a truststore's MAC is not checked", "^0: ", truststore(PASSWORD, "-certpbe", "NONE"))
+    matches("but encrypted certificates need it", r"^1: .*ssl\.truststore\.password is not set", truststore(PASSWORD))
+    matches("an old truststore with an empty password", "^0: ", truststore("", "-legacy"))
+    whole = pkcs12("cut.p12")
+    matches("ssl.key.password is not blamed for the store's", r"^1: .*ssl\.keystore\.password is not set",
+            says(**{**whole, "ssl.keystore.password": None, "ssl.key.password": "other"}))
+    os.truncate("cut.p12", 500)
+    matches("a PKCS12 file that is cut short", "^1: .*damaged PKCS12", says(**whole))
+    old = [pkcs12("rc2.p12", "-legacy"), pkcs12("rc2-key.p12", "-legacy", "-certpbe", "NONE", "-keypbe", "PBE-SHA1-RC2-128")]
+    os.environ["OPENSSL_MODULES"] = os.getcwd()
+    for settings in old:
+        matches("a missing legacy provider is not called a wrong password", "^0: |^1: .*algorithm that OpenSSL lacks", says(**settings))
+    del os.environ["OPENSSL_MODULES"]
+
+
 def stores():
     node = Node("stores", {"SSL": "SSL"}, TRUST)
     both = read("node.pem")
@@ -65,6 +88,7 @@ def stores():
     for name, (settings, words) in bad.items():
         status, text = tool("server", "--check-config", node.config(**settings))
         matches(f"refused with its cause: {name}", words, text if status == 1 and PASSWORD not in text else f"status {status}")
+    pkcs12_causes(node)
 
 
 def is_served(port, context):
