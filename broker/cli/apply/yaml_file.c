@@ -72,7 +72,11 @@ static bool add_yaml_item(struct yaml_reader *reader, struct yaml *node, struct 
         return fail_yaml_at(reader, item.line, ARENA_TEXT(reader->arena, "a mapping has more than %d keys", YAML_KEYS_MAX));
     ARRAY_GROW_IN(reader->arena, node->items, node->count, node->capacity, 4);
     node->items[node->count++] = item;
-    return true;
+    node->bytes += 1 + (item.key ? strlen(item.key) : 0) + item.value->bytes;
+    return node->bytes <= TEXT_FILE_BYTES_MAX ||
+           fail_yaml_at(reader, item.line,
+                        ARENA_TEXT(reader->arena, "with its aliases written out, the file is larger than %d MiB: split it",
+                                   TEXT_FILE_BYTES_MAX >> 20));
 }
 
 static bool merge_yaml_map(struct yaml_reader *reader, struct yaml *map, const struct yaml *merged)
@@ -127,6 +131,7 @@ static bool read_yaml_scalar(struct yaml_reader *reader, struct yaml *node)
     bool is_null = event->data.scalar.plain_implicit && (!*text || strcmp(text, "~") == 0 || strcasecmp(text, "null") == 0);
     node->type = is_null ? YAML_NULL : YAML_TEXT;
     node->text = is_null ? NULL : text;
+    node->bytes = event->data.scalar.length;
     return strlen(text) == event->data.scalar.length || fail_yaml_at(reader, node->line, "a text has a NUL character");
 }
 

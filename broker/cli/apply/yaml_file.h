@@ -25,6 +25,7 @@ struct yaml {
         const struct yaml *value;
     } *items;
     size_t count, capacity;
+    size_t bytes; /* the least that it would take in a file without aliases */
 };
 
 /* Reads one document, which may be empty. The tree lives in the arena. */

@@ -104,6 +104,7 @@ def test_mistakes():
         (new + "keep: {topic: a}", r":3: .*did you mean topics\?"),
         (r'{"users": [{"name": "\ud83d"}]}', "invalid Unicode"),
         ("topics: " + "[" * 100_000, "more than 16 deep"),
+        ("topics: [&t {name: t, config: {k: [&w " + "x" * 19 + ", *w" * 199 + "]}}" + ", *t" * 5000 + "]", ":1: with its aliases.*16 MiB"),
         ("topics: &a [*a]", r"\*a has no &a above it"),
     ):
         matches(f"refused: {said}", "^1 .*" + said, run("apply", text, "--prune", "--yes"))
