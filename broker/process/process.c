@@ -11,7 +11,6 @@
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
 #include "broker/process/process.h"
-#include "broker/client/credentials.h"
 #include "broker/client/local_brokers.h"
 #include "broker/http/admin.h"
 #include "broker/http/outlook.h"
@@ -415,7 +414,7 @@ static int listen_for_clients(struct process *process)
                                           .count_descriptors = process_count_descriptors,
                                           .keeps_history = true,
                                           .busy_percent = io_busy_percent,
-                                          .read_credentials = credentials_read_file,
+                                          .read_credentials = secrets_read_link_file,
                                           .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,

@@ -1,5 +1,6 @@
 #include "broker/process/secrets.h"
 
+#include "broker/client/credentials.h"
 #include "broker/client/secret_sources.h"
 #include "broker/process/refuse.h"
 #include "common/limits.h"
@@ -38,13 +39,23 @@ static bool has_secrets(const struct config *config, const struct listeners *lis
            str_begins_with(config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text, "s3:");
 }
 
-void secrets_keep_out_of_dumps(const struct config *config, const struct listeners *listeners)
+static void forbid_dumps(void)
 {
-    if (!has_secrets(config, listeners)) return;
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     /* The kernel ignores that limit if it pipes dumps to a program. PR_SET_DUMPABLE would also hide the node from `skiff doctor`. */
     int fd = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
     if (fd < 0) return;
     if (write(fd, "0", 1) != 1) (void)fputs("skiff: a core dump of this node may hold its secrets\n", stderr);
     (void)close(fd);
+}
+
+void secrets_keep_out_of_dumps(const struct config *config, const struct listeners *listeners)
+{
+    if (has_secrets(config, listeners)) forbid_dumps();
+}
+
+const char *secrets_read_link_file(const char *path, struct slice folders, struct arena *arena, struct credentials *out)
+{
+    forbid_dumps();
+    return credentials_read_file(path, folders, arena, out);
 }

@@ -11,5 +11,8 @@
 NODISCARD bool secrets_read(struct config *config);
 /* If the node has keys or passwords, a crash leaves no memory of it behind. */
 void secrets_keep_out_of_dumps(const struct config *config, const struct listeners *listeners);
+/* A credentials_reader, for any thread and at any time. From then on the node counts as having secrets. */
+struct credentials;
+const char *secrets_read_link_file(const char *path, struct slice folders, struct arena *arena, struct credentials *out);
 
 #endif

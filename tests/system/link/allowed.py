@@ -3,7 +3,7 @@
 import os
 
 from clusters import Cluster, batch
-from rig import check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
+from rig import check, eventually, finish, jaas, matches, properties, read, reserve_port, same, tool
 
 HERE = os.getcwd()
 LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas("Plain", username="u", password="pw")}
@@ -75,7 +75,10 @@ def check_link() -> None:
     check("which is audited", eventually(lambda: audited(allowed=False, link="old")))
 
 
+DUMPED = f"/proc/{node.process.pid}/coredump_filter"
+same("a node without secrets keeps its core dumps", read("/proc/self/coredump_filter"), read(DUMPED))
 check_paths()
+same("once it has read a link's file, a crash would dump no memory", "00000000\n", read(DUMPED))
 check_pipes()
 check_addresses()
 check_link()
