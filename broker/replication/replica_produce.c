@@ -587,7 +587,8 @@ static void explain_failed_schemas(struct produce_partition *part)
     struct replica_manager *m = part->request->manager;
     struct arena *arena = part->request->arena;
     log_line_limited(env_logger(m->env), &m->produces->schema_refusals, env_now_us(m->env), "batches that schema checks refused", "schemas",
-                     "%s", check->message);
+                     "%s%s%s", check->message, check->hidden_reason ? " The reason: " : "",
+                     check->hidden_reason ? check->hidden_reason : "");
     if (!arena) return;
     struct record_fault *faults = arena_calloc(arena, (size_t)check->fault_count, sizeof *faults);
     for (int32_t i = 0; i < check->fault_count; i++) {

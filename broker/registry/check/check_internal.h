@@ -60,6 +60,8 @@ struct schema_lookup *schema_lookup_create(void);
 void schema_lookup_destroy(struct schema_lookup *lookup);
 /* Copies the key. */
 void schema_lookup_add(struct schema_lookup *lookup, const struct schema_key *key);
+/* Any thread. Whether ACLs may hide a subject from a producer. */
+bool schema_finder_has_authorizer(const struct schema_finder *finder);
 /* Any thread. Takes the lookup over. */
 void schema_finder_send(struct schema_finder *finder, struct schema_lookup *lookup);
 
@@ -91,6 +93,8 @@ int64_t schema_set_find(const struct schema_set *set, const struct schema_key *k
 
 /* Counts the memory of the entry's codec. Destroys the codec if the cache has no room for it. */
 void schema_cache_count_codec(struct schema_cache *cache, struct schema_entry *entry);
+/* Any thread. */
+const struct schema_finder *schema_cache_finder(const struct schema_cache *cache);
 /* A reference to the schemas that the topic's records have used lately. */
 struct schema_set *schema_cache_get(struct schema_cache *cache, const char *topic);
 /* Takes the lookup over. Its done() must call schema_cache_take(). */

@@ -33,6 +33,13 @@ struct check_run {
 
 static const char *const record_side_names[RECORD_SIDES] = {"key", "value"};
 
+/* A subject that is named after a record's type has ACLs of its own, so the right to write to the topic does not reveal it. */
+static bool may_show_reason(const struct check_run *run)
+{
+    return run->check->rules.sides[run->side].strategy == SUBJECT_BY_TOPIC ||
+           !schema_finder_has_authorizer(schema_cache_finder(run->check->cache));
+}
+
 /* Returns false. */
 static PRINTF_LIKE(2, 3) bool refuse_checked_record(struct check_run *run, const char *format, ...)
 {
@@ -46,6 +53,10 @@ static PRINTF_LIKE(2, 3) bool refuse_checked_record(struct check_run *run, const
     charset_mend_utf8((uint8_t *)reason, strlen(reason));
     charset_make_printable((uint8_t *)reason, strlen(reason));
     if (!check->faults) check->faults = arena_calloc(&check->arena, RECORD_CHECK_FAULTS_MAX, sizeof *check->faults);
+    if (!may_show_reason(run)) {
+        if (check->fault_count == 0) check->hidden_reason = arena_text(&check->arena, slice_str(reason));
+        (void)snprintf(reason, sizeof reason, "only the broker's log says why, because the schema's subject has ACLs of its own");
+    }
     check->faults[check->fault_count++] =
         (struct record_fault){run->index, KAFKA_INVALID_RECORD,
                               ARENA_TEXT(&check->arena, "The %s of record %d in the batch fails the schema check of topic %s: %s.",

@@ -36,6 +36,7 @@ struct record_check {
     enum record_check_state state;
     /* With REFUSED and UNAVAILABLE. The texts live as long as the check. */
     const char *message;
+    const char *hidden_reason; /* what `message` keeps from the producer, for the log; otherwise NULL */
     struct record_fault *faults;
     int32_t fault_count;
     /* The rest is its own. */

@@ -23,6 +23,8 @@ struct schema_cache {
     size_t references; /* the owner's, and those of entries with a codec, which a check on another thread may keep for longer */
 };
 
+const struct schema_finder *schema_cache_finder(const struct schema_cache *cache) { return cache->finder; }
+
 /* ---- entries and sets ---- */
 
 static struct schema_entry *create_schema_entry(const struct schema_query *query)

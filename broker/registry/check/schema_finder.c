@@ -443,6 +443,11 @@ void schema_finder_destroy(struct schema_finder *finder)
     mem_free(finder);
 }
 
+bool schema_finder_has_authorizer(const struct schema_finder *finder)
+{
+    return finder->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0;
+}
+
 void schema_finder_on_image(struct schema_finder *finder)
 {
     if (finder->state) schemas_topic_on_image(&finder->state->topic);

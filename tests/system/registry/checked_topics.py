@@ -2,8 +2,10 @@
 
 import subprocess
 
-from rig import check, eventually, finish, matches, same, tool
+import wire_cases
+from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
 from visitor import RegistryNode, Visitor
+from wire_peer import Peer
 
 AVRO = '{"type":"record","name":"Order","fields":[{"name":"items","type":{"type":"array","items":"shop.Item"}}]}'
 ITEM = '{"type":"record","name":"shop.Item","fields":[{"name":"paid","type":"boolean"}]}'
@@ -78,4 +80,15 @@ registry.ask("DELETE", "/subjects/protobuf-value")
 check("a deleted schema is soon refused", eventually(lambda: produce("protobuf", [prefixes["protobuf"] + TOPICS["protobuf"][1]])))
 for each in nodes:
     each.stop()
+
+guarded = RegistryNode("guarded", {"PLAINTEXT": "PLAINTEXT"}, {**AUTHORIZER, "super.users": "User:ANONYMOUS"}).start()
+registry, BROKER = Visitor(guarded), guarded.address("PLAINTEXT")
+for topic, strategy, words in (("own", "TopicName", "field paid"), ("shared", "RecordName", "^(?!.*paid).*only the broker's log says why")):
+    setting = f"confluent.value.subject.name.strategy=io.confluent.kafka.serializers.subject.{strategy}Strategy"
+    tool("topics", "-b", BROKER, "--create", "--topic", topic, "--config", "schema.check=content", "--config", setting)
+    records = wire_cases.batch([register("own-value" if topic == "own" else "shop.Item", {"schema": ITEM}) + b"\x07"])
+    response = Peer(BROKER).must("Produce", 9, wire_cases.produce(None, 9, records, topic))
+    matches(f"with an authorizer and {strategy}Strategy, a refusal names only the topic's own fields", words, str(response))
+matches("the log has the reason", "topic shared: .*The reason: .*field paid", guarded.log())
+guarded.stop()
 finish()
