@@ -4,7 +4,7 @@ import os
 import re
 
 from clusters import Cluster
-from rig import AUTHORIZER, check, eventually, finish, matches, same
+from rig import AUTHORIZER, check, eventually, finish, matches, same, write
 
 SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}
 east = Cluster("east", settings=SETTINGS).start()
@@ -97,6 +97,15 @@ edit(east, "--add", "allow eve topic *")
 north = Cluster("north", settings={**SETTINGS, "initial.features": "skiff.version=8"}).start()
 north.create_link("all", east, "--topic * --acls")
 becomes("a link of all topics copies them as they are, also at level 8", acls_of(east), north)
-for cluster in (east, west, north):
+
+south = Cluster("south", settings=SETTINGS).start()
+south.create_link("all", east, "--topic * --acls")
+MANY = "".join(f"- {{principal: 'User:u', topic: t{i}, operations: [Describe], deny: {i % 2 == 0}}}\n" for i in range(11000))
+north.stop()
+east.run("apply", write("many.yaml", "acls:\n" + MANY))
+check("more ACLs than one change may have arrive in rounds", eventually(lambda: acls_of(south) == acls_of(east)))
+east.run("apply", write("none.yaml", "acls: []\n"), "--prune", "--yes")
+becomes("and go in rounds", set(), south)
+for cluster in (east, west, south):
     cluster.stop()
 finish()
