@@ -209,6 +209,9 @@ static void on_epochs_written(struct file_replace *replace, enum err err, int64_
     log->epochs_write = NULL;
     mem_free(write);
     if (!log->is_deleted && err != ERR_NO_SPACE && err != ERR_LIMIT && err) plog_fail(log, err);
+    /* A quiet log has no further flush, and the limit would hide damage to its records. */
+    bool is_at_rest = !log->is_deleted && !log->is_failed && !plog_is_busy(log) && log->flushed_end == plog_end(log);
+    if (is_at_rest && plog_size(log) > 0) drop_limit(log);
     /* Before segments are removed, epochs that changed during this write are written, too. But not after an error: on a full disk, the
      * removal of segments is what gives space. */
     if (!err && !list_is_empty(&log->removals)) plog_write_epochs(log);

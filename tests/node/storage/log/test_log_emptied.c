@@ -253,6 +253,27 @@ START_TEST(l_torn_a_log_whose_first_batch_begins_below_its_start_is_not_called_d
 }
 END_TEST
 
+/* A checkpoint has claimed the log's start, and the first flush comes before the epochs are written. */
+START_TEST(a_quiet_log_does_not_keep_its_recovery_limit)
+{
+    struct bench bench;
+    struct bench_op wait = bench_op_make();
+    struct plog_follower_append out;
+    struct buf *batch = batch_make(&(struct batch_wish){.base_offset = 16, .records = 10, .value_bytes = 5});
+    bench_begin(&bench, 1);
+    bench_start_with_log(&bench);
+    plog_truncate_fully(bench.log, 19, &wait.op);
+    ck_assert(bench_wait(&bench, &wait) && bench_claims(&bench).recovery_point == 19);
+    ck_assert_int_eq(plog_append_follower(bench.log, batch, 0, batch->size, 0, &out), ERR_OK);
+    ck_assert(bench_flush(&bench) && bench.log->has_limit);
+    plog_write_epochs(bench.log);
+    sim_run_for(bench.sim, SIM_SECOND);
+    ck_assert(!bench.log->has_limit);
+    buf_unref(batch);
+    bench_end(&bench);
+}
+END_TEST
+
 /* ---- three nodes --------------------------------------------------------------------------------------------------- */
 
 /* Nodes 0 and 1 have two records. Then node 1 dies, and node 0 leads alone. */
@@ -469,6 +490,7 @@ int main(void)
         TEST_LOOP(l_torn_a_log_that_could_not_start_over_is_not_called_damaged, 0, 2),
         TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged),
         TEST_LOOP(l_torn_a_log_whose_first_batch_begins_below_its_start_is_not_called_damaged, 0, 8),
+        TEST(a_quiet_log_does_not_keep_its_recovery_limit),
         TEST_LOOP(a_log_that_starts_above_another_history_begins_anew, 0, COUNT_OF(HISTORIES)),
         TEST_LOOP(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch, 0, 3),
         TEST_LOOP(a_follower_cuts_a_last_epoch_that_a_flipped_bit_has_raised, 0, 2),
