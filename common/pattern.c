@@ -48,6 +48,13 @@ void pattern_destroy(struct pattern *pattern)
 }
 
 uint32_t pattern_size(const struct pattern *pattern) { return pattern->size + pattern->range_count; }
+size_t pattern_bytes(const struct pattern *pattern)
+{
+    size_t of_instruction = sizeof *pattern->program + sizeof *pattern->pending + sizeof *pattern->waiting + sizeof *pattern->seen;
+    return 2 * (pattern->written * of_instruction + pattern->class_count * sizeof *pattern->classes +
+                pattern->range_count * sizeof *pattern->ranges);
+}
+uint32_t pattern_written(const struct pattern *pattern) { return pattern->written; }
 uint64_t pattern_steps(const struct pattern *pattern) { return pattern->steps; }
 
 int32_t pattern_take_character(struct slice *text)
@@ -128,11 +135,15 @@ static uint32_t run_pattern_round(struct pattern *pattern, uint32_t count, int32
     return waiting;
 }
 
-bool pattern_matches(struct pattern *pattern, struct slice text)
+bool pattern_matches(struct pattern *pattern, struct slice text) { return pattern_matches_within(pattern, text, UINT64_MAX); }
+
+bool pattern_matches_within(struct pattern *pattern, struct slice text, uint64_t steps_max)
 {
+    uint64_t steps_before = pattern->steps;
     int32_t c = NO_CHARACTER;
     pattern->waiting[0] = 0;
     for (uint32_t waiting = 1; waiting > 0;) {
+        if (pattern->steps - steps_before > steps_max) return false;
         int32_t before = c;
         c = pattern_take_character(&text);
         waiting = run_pattern_round(pattern, waiting, position_between(before, c), c);

@@ -21,7 +21,13 @@ const char *pattern_syntax_error(struct slice expression);
 void pattern_destroy(struct pattern *pattern);
 /* Whether the whole text matches. Allocates nothing: the pattern has its working memory. */
 bool pattern_matches(struct pattern *pattern, struct slice text);
+/* Like pattern_matches(), but gives up with false once it has taken more than `steps_max` steps. */
+bool pattern_matches_within(struct pattern *pattern, struct slice text, uint64_t steps_max);
 uint32_t pattern_size(const struct pattern *pattern);
+/* An upper bound of its memory. */
+size_t pattern_bytes(const struct pattern *pattern);
+/* The steps that pattern_create() took to write the repetitions out. Those that x{0} drops count here, but not in the size. */
+uint32_t pattern_written(const struct pattern *pattern);
 /* The steps of all matches so far, each some nanoseconds long. A caller with many texts bounds its work by it. */
 uint64_t pattern_steps(const struct pattern *pattern);
 

@@ -138,7 +138,7 @@ static bool js_pattern_finds(struct work *work, struct slice expression, struct 
 {
     struct js_pattern pattern = js_pattern_prepare(work, expression);
     work_spend(work, pattern.compile_steps);
-    const char *wrong = work->failed ? NULL : js_pattern_compile(work, &pattern);
+    const char *wrong = work->failed ? NULL : js_pattern_compile(&pattern);
     if (wrong) work_fail(work, "The pattern %.*s in patternProperties cannot be evaluated: %s", BRIEF(expression), wrong);
     return !work->failed && js_pattern_search(work, &pattern, name);
 }

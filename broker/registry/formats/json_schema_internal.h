@@ -75,16 +75,21 @@ struct slice js_resolve_url(struct work *work, struct slice base, struct slice u
 
 /* A pattern of the schema. All that it holds is in the work that has prepared and compiled it. */
 struct js_pattern {
+    struct work *owner;
+    struct slice source;
     struct slice expression; /* in PCRE2's syntax */
     uint64_t compile_steps;  /* which the caller pays before js_pattern_compile() */
     size_t failed_run_max;   /* the characters that one item can read before it fails */
-    void *code;              /* NULL: it is not compiled */
+    void *code;              /* NULL: PCRE2 has not compiled it */
+    struct pattern *linear;  /* NULL: it was not needed, or cannot be had */
+    bool has_tried_linear;
 };
 struct js_pattern js_pattern_prepare(struct work *work, struct slice source);
 /* Returns NULL, or why the pattern cannot be used. */
-const char *js_pattern_compile(struct work *work, struct js_pattern *pattern);
-/* Whether the pattern occurs in the text. `work` may be another one. */
-bool js_pattern_search(struct work *work, const struct js_pattern *pattern, struct slice text);
+const char *js_pattern_compile(struct js_pattern *pattern);
+static inline bool js_pattern_is_compiled(const struct js_pattern *pattern) { return pattern->code || pattern->linear; }
+/* Whether the pattern occurs in the text. `work` may be another one than its owner. */
+bool js_pattern_search(struct work *work, struct js_pattern *pattern, struct slice text);
 
 void *json_schema_parse(struct work *work, const struct schema_source *source);
 struct slice json_schema_print(struct work *work, const void *schema, enum schema_form form);

@@ -1,10 +1,14 @@
 /* The patterns of JSON Schema, which are ECMAScript's, on PCRE2. All of its memory comes from a work, and it pays the work's steps: PCRE2's
- * own limit begins anew at each position of the text, and does not count the characters that a repetition runs over. */
+ * own limit begins anew at each position of the text, and does not count the characters that a repetition runs over.
+ *
+ * PCRE2 backtracks, keeps memory for each repetition, and has 64 KB for a pattern. Where that does not suffice, common/pattern.h takes over
+ * if it can: it needs linear time, but has no look-around and no back references, and its classes know only ASCII. */
 #include "broker/registry/formats/json_schema_internal.h"
 
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/library.h"
+#include "common/pattern.h"
 #include "common/str.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -15,6 +19,9 @@
 #define FOLDED_RANGE_STEPS     500000u /* without regard to case, PCRE2 visits each character of a range */
 #define BYTES_PER_STEP         4u
 #define ITEM_BYTES_PER_TRY     32u /* each character is compared with all ranges of a long class */
+#define TRIAL_STEPS            20000u /* and those for each byte of the text: then the linear matcher is the cheaper one */
+#define TRIAL_STEPS_PER_BYTE   16u
+#define TRIAL_HEAP_KIB         256u
 #define ERROR_BYTES_MAX        128
 #define OTHER_SPACES           "\\p{Zs}\\x{feff}\\x{2028}\\x{2029}" /* what ECMAScript's \s has beside PCRE2's */
 
@@ -22,7 +29,7 @@
 #define PCRE2_FUNCTIONS(F) \
     F(pcre2_compile_8) F(pcre2_compile_context_create_8) F(pcre2_general_context_create_8) F(pcre2_get_error_message_8) F(pcre2_match_8) \
     F(pcre2_match_context_create_8) F(pcre2_match_data_create_8) F(pcre2_pattern_info_8) F(pcre2_set_callout_8) \
-    F(pcre2_set_compile_extra_options_8) F(pcre2_set_match_limit_8) F(pcre2_set_newline_8)
+    F(pcre2_set_compile_extra_options_8) F(pcre2_set_heap_limit_8) F(pcre2_set_match_limit_8) F(pcre2_set_newline_8)
 /* clang-format on */
 struct libpcre2 {
     PCRE2_FUNCTIONS(LIBRARY_POINTER)
@@ -34,7 +41,7 @@ LIBRARY_DEFINE(static, load_libpcre2, struct libpcre2, "libpcre2-8.so.0", PCRE2_
 struct translation {
     struct slice rest;
     struct text out;
-    bool is_in_class, has_flags;
+    bool is_in_class, ignores_case;
     size_t wide_ranges, repeat_max;
 };
 
@@ -128,8 +135,10 @@ static void translate_plain(struct translation *t)
     uint8_t c = rest.p[0], next = rest.n > 1 ? rest.p[1] : 0;
     size_t repeats = 0, size = 1;
     if (c == '-' && t->is_in_class && is_class_escape_at(rest, 1)) text_put(&t->out, "\\");
-    t->wide_ranges += c == '-' && (next >= 0x80 || next == '\\');
-    t->has_flags |= c == '(' && next == '?' && rest.n > 2 && !strchr(":=!<", rest.p[2]);
+    t->wide_ranges += c == '-' && t->is_in_class && (next >= 0x80 || next == '\\');
+    for (size_t i = 2; c == '(' && next == '?' && i < rest.n && rest.p[i] && strchr("imnsxJU^", rest.p[i]); i++)
+        t->ignores_case |= rest.p[i] == 'i';
+    bool looks_like_posix = c == '[' && !t->is_in_class && next && strchr(".:=", next);
     for (size_t i = 1; c == '{' && i < min_size(rest.n, 7) && rest.p[i] >= '0' && rest.p[i] <= '9'; i++)
         repeats = repeats * 10 + (size_t)(rest.p[i] - '0');
     t->repeat_max = max_size(t->repeat_max, repeats);
@@ -138,6 +147,7 @@ static void translate_plain(struct translation *t)
     size = size > 1 && size + 2 < rest.n && rest.p[size + 1] == ':' && rest.p[size + 2] == ']' ? size + 3 : 1;
     if (c == '[' || c == ']') t->is_in_class = c == '[';
     copy_pattern_bytes(t, size);
+    if (looks_like_posix) text_put(&t->out, "\\");
 }
 
 struct js_pattern js_pattern_prepare(struct work *work, struct slice source)
@@ -145,12 +155,63 @@ struct js_pattern js_pattern_prepare(struct work *work, struct slice source)
     struct translation t = {.rest = source, .out = {.work = work}};
     while (t.rest.n > 0 && work_goes_on(work)) (t.rest.p[0] == '\\' ? translate_escape : translate_plain)(&t);
     uint64_t steps = COMPILE_STEPS + (uint64_t)COMPILE_STEPS_PER_BYTE * t.out.n;
-    return (struct js_pattern){.expression = text_slice(&t.out),
-                               .compile_steps = steps + (t.has_flags ? (uint64_t)FOLDED_RANGE_STEPS * t.wide_ranges : 0),
+    return (struct js_pattern){.owner = work,
+                               .source = source,
+                               .expression = text_slice(&t.out),
+                               .compile_steps = steps + (t.ignores_case ? (uint64_t)FOLDED_RANGE_STEPS * t.wide_ranges : 0),
                                .failed_run_max = t.repeat_max};
 }
 
-/* ---- compiling and searching ---- */
+/* ---- the linear matcher ---- */
+
+/* It writes ECMAScript's \u00e9 as \x{00e9}, and matches whole texts. */
+static struct slice translate_for_linear(struct work *work, struct slice source)
+{
+    struct translation t = {.rest = source, .out = {.work = work}};
+    text_put(&t.out, "(?s:.*)(?:");
+    while (t.rest.n > 0 && work_goes_on(work))
+        if (!translate_code_point(&t)) copy_pattern_bytes(&t, t.rest.p[0] == '\\' ? 2 : 1);
+    text_put(&t.out, ")(?s:.*)");
+    return text_slice(&t.out);
+}
+
+static bool has_linear_matcher(struct js_pattern *pattern)
+{
+    struct work *work = pattern->owner;
+    char reason[PATTERN_REASON_MAX];
+    if (pattern->has_tried_linear) return pattern->linear != NULL;
+    pattern->has_tried_linear = true;
+    struct slice whole = translate_for_linear(work, pattern->source);
+    size_t frame = strlen("(?s:.*)(?:)(?s:.*)");
+    /* Alone, the expression must be valid, too: "a)(b" is not. */
+    if (work->failed || whole.n > PATTERN_BYTES_MAX || pattern_syntax_error(slice_make(whole.p + strlen("(?s:.*)(?:"), whole.n - frame)))
+        return false;
+    pattern->linear = pattern_create(whole, reason);
+    work_spend(work, pattern->linear ? pattern_written(pattern->linear) : PATTERN_SIZE_MAX);
+    if (!pattern->linear) return false;
+    items_add(work, &work->patterns, pattern->linear);
+    work->pattern_bytes += pattern_bytes(pattern->linear);
+    return work_has_room(work, 0);
+}
+
+static bool needs_unicode_classes(struct slice source, struct slice text)
+{
+    bool has_class = false, is_ascii = true;
+    for (size_t i = 0; i + 1 < source.n; i += source.p[i] == '\\' ? 2 : 1)
+        has_class |= source.p[i] == '\\' && (source.p[i + 1] | 0x20) == 'p';
+    for (size_t i = 0; has_class && i < text.n; i++) is_ascii &= text.p[i] < 0x80;
+    return !is_ascii;
+}
+
+static bool search_linear(struct work *work, const struct js_pattern *pattern, struct slice text)
+{
+    uint64_t before = pattern_steps(pattern->linear);
+    bool matches = !work->failed && pattern_matches_within(pattern->linear, text, work->steps_max - work->steps);
+    work_spend(work, pattern_steps(pattern->linear) - before);
+    return matches;
+}
+
+/* ---- PCRE2 ---- */
 
 static void *allocate_for_pcre2(size_t size, void *user)
 {
@@ -165,8 +226,9 @@ static void free_with_work(void *memory, void *user)
     (void)user;
 }
 
-const char *js_pattern_compile(struct work *work, struct js_pattern *pattern)
+const char *js_pattern_compile(struct js_pattern *pattern)
 {
+    struct work *work = pattern->owner;
     const uint32_t options = PCRE2_UTF | PCRE2_AUTO_CALLOUT | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF | PCRE2_DOLLAR_ENDONLY |
                              PCRE2_NEVER_BACKSLASH_C | PCRE2_NEVER_UCP;
     const struct libpcre2 *lib = load_libpcre2();
@@ -181,6 +243,7 @@ const char *js_pattern_compile(struct work *work, struct js_pattern *pattern)
     (void)lib->pcre2_set_compile_extra_options_8(context, PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES);
     pattern->code = lib->pcre2_compile_8(pattern->expression.p, pattern->expression.n, options, &error, &at, context);
     if (!pattern->code) {
+        if (has_linear_matcher(pattern)) return NULL;
         uint8_t *reason = work_alloc(work, ERROR_BYTES_MAX);
         (void)lib->pcre2_get_error_message_8(error, reason, ERROR_BYTES_MAX);
         return (const char *)reason;
@@ -195,6 +258,7 @@ struct js_matcher {
     pcre2_match_context *context;
     pcre2_match_data *data;
     const struct js_pattern *pattern;
+    uint64_t steps_end;          /* of the work, at which PCRE2 gives up */
     size_t position, item_bytes; /* at the last callout */
 };
 
@@ -207,7 +271,7 @@ static int pay_for_pattern_item(pcre2_callout_block *block, void *user)
     work_spend(matcher->work, 1 + (bytes + 1) * (1 + matcher->item_bytes / ITEM_BYTES_PER_TRY) / BYTES_PER_STEP);
     matcher->position = at;
     matcher->item_bytes = block->next_item_length;
-    return matcher->work->failed ? PCRE2_ERROR_CALLOUT : 0;
+    return matcher->work->failed || matcher->work->steps > matcher->steps_end ? PCRE2_ERROR_CALLOUT : 0;
 }
 
 static struct js_matcher *create_matcher(struct work *work, const struct libpcre2 *lib)
@@ -223,16 +287,26 @@ static struct js_matcher *create_matcher(struct work *work, const struct libpcre
     return matcher;
 }
 
-bool js_pattern_search(struct work *work, const struct js_pattern *pattern, struct slice text)
+static int search_with_pcre2(struct work *work, const struct js_pattern *pattern, struct slice text, bool is_trial)
 {
     const struct libpcre2 *lib = load_libpcre2();
-    work_spend(work, 4 + text.n / BYTES_PER_STEP);
     if (!work->failed && !work->matcher) work->matcher = create_matcher(work, lib);
-    if (work->failed) return false;
+    if (work->failed) return PCRE2_ERROR_NOMATCH;
     struct js_matcher *matcher = work->matcher;
     matcher->pattern = pattern;
     matcher->position = matcher->item_bytes = 0;
-    int result = lib->pcre2_match_8(pattern->code, text.p ? text.p : (const uint8_t *)"", text.n, 0, 0, matcher->data, matcher->context);
-    if (result < PCRE2_ERROR_NOMATCH) work_fail(work, "A pattern cannot be evaluated: PCRE2 reports the error %d", result);
+    matcher->steps_end = is_trial ? work->steps + TRIAL_STEPS + (uint64_t)TRIAL_STEPS_PER_BYTE * text.n : UINT64_MAX;
+    (void)lib->pcre2_set_heap_limit_8(matcher->context, is_trial ? TRIAL_HEAP_KIB : UINT32_MAX);
+    return lib->pcre2_match_8(pattern->code, text.p ? text.p : (const uint8_t *)"", text.n, 0, 0, matcher->data, matcher->context);
+}
+
+bool js_pattern_search(struct work *work, struct js_pattern *pattern, struct slice text)
+{
+    work_spend(work, 4 + text.n / BYTES_PER_STEP);
+    int result = pattern->code ? search_with_pcre2(work, pattern, text, true) : PCRE2_ERROR_NULL;
+    if (result >= PCRE2_ERROR_NOMATCH || work->failed) return result >= 0;
+    if (!needs_unicode_classes(pattern->source, text) && has_linear_matcher(pattern)) return search_linear(work, pattern, text);
+    if (pattern->code) result = search_with_pcre2(work, pattern, text, false);
+    if (result < PCRE2_ERROR_NOMATCH) work_fail(work, "A pattern cannot be evaluated: it is too large for PCRE2 (error %d)", result);
     return result >= 0;
 }

@@ -149,15 +149,16 @@ static bool js_compile_pattern(struct value_codec *codec, struct js_rule *rule)
         value_allow_steps(codec, codec->work.steps_max + rule->pattern.compile_steps);
         work_spend(&codec->work, rule->pattern.compile_steps);
         if (!value_pay_for_plans(codec)) return false;
-        rule->pattern_error = js_pattern_compile(&codec->lasting, &rule->pattern);
+        rule->pattern_error = js_pattern_compile(&rule->pattern);
     }
     return value_pay_for_plans(codec) && (!rule->pattern_error || js_cannot_check(codec, "the pattern", rule->name, rule->pattern_error));
 }
 
 bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text)
 {
-    if (codec->work.failed || (!rule->pattern.code && !js_compile_pattern(codec, rule))) return false;
-    return js_pattern_search(&codec->work, &rule->pattern, text);
+    if (codec->work.failed || (!js_pattern_is_compiled(&rule->pattern) && !js_compile_pattern(codec, rule))) return false;
+    bool is_found = js_pattern_search(&codec->work, &rule->pattern, text);
+    return value_pay_for_plans(codec) && is_found;
 }
 
 /* ---- the order of values ---- */

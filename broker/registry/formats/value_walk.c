@@ -14,7 +14,10 @@
 
 void value_allow_steps(struct value_codec *codec, uint64_t steps) { codec->work.steps_max = steps < codec->budget ? steps : codec->budget; }
 
-size_t value_codec_memory(const struct value_codec *codec) { return codec ? sizeof *codec + codec->lasting.arena.used : 0; }
+size_t value_codec_memory(const struct value_codec *codec)
+{
+    return codec ? sizeof *codec + codec->lasting.arena.used + codec->lasting.pattern_bytes : 0;
+}
 
 void value_allow_memory(struct value_codec *codec)
 {

@@ -4,6 +4,7 @@
 #include "common/assert.h"
 #include "common/charset.h"
 #include "common/checked.h"
+#include "common/pattern.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -23,6 +24,7 @@ void work_init(struct work *work, uint64_t seed)
 struct arena work_take_arena(struct work *work)
 {
     for (uint32_t i = 0; i < work->maps.count; i++) map_deinit(work->maps.at[i]);
+    for (uint32_t i = 0; i < work->patterns.count; i++) pattern_destroy(work->patterns.at[i]);
     return work->arena;
 }
 
@@ -78,7 +80,7 @@ bool work_same(struct work *work, struct slice a, struct slice b)
 
 bool work_has_room(struct work *work, size_t size)
 {
-    if (size <= work->memory_max && work->arena.used <= work->memory_max - size) return true;
+    if (size <= work->memory_max && work->arena.used + work->pattern_bytes <= work->memory_max - size) return true;
     work->lacks_memory |= !work->failed;
     work_fail(work, "The %s is too large: it takes more than %zu MiB of memory", work->subject, work->memory_max >> 20);
     return false;

@@ -33,7 +33,8 @@ struct work {
     bool lacks_memory;          /* that is why it has failed */
     struct js_matcher *matcher; /* for patterns; in the arena, from its first use on */
     unsigned depth;
-    struct items maps;
+    struct items maps, patterns; /* these are on the heap, and end with the work */
+    size_t pattern_bytes;
     struct slice reference; /* the name of the reference that is being read, for the error; null for the schema itself */
     struct items findings;  /* of struct slice */
     bool failed;

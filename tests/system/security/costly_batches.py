@@ -9,7 +9,7 @@ from wire_cases import batch, zigzag
 GZIP = 1
 NUMBERS = {"type": "array", "items": {"type": "integer"}}
 EMPTY_RECORDS = {"type": "array", "items": {"type": "record", "name": "Nothing", "fields": []}}
-BACKTRACKING = {"type": "string", "pattern": "^(a+)+$"}
+BACKTRACKING = {"type": "string", "pattern": "^(?=a)(a+)+$"}
 LONG_PATTERNS = {"properties": {f"p{n}": {"pattern": f"{n}|" + "[a-z]{900}" * 40} for n in range(40)}}
 # Each topic has its settings, and perhaps the type and text of a schema.
 TOPICS = {

@@ -30,6 +30,9 @@ START_TEST(each_keyword_takes_one_value_and_refuses_another)
         {"{`pattern`:`^[\\\\w-.]+$`}", "`a-.`", "`a+`", "expected a match"},
         {"{`pattern`:`^\\\\ud83d\\\\ude00$`}", "`😀`", "`é`", "expected a match"},
         {"{`pattern`:`^[^]$`}", "`\\u000a`", "``", "expected a match"},
+        {"{`pattern`:`^([a-zA-Z0-9]|[._-]){1,1000}$`}", "`a.b`", "`a b`", "expected a match"},
+        {"{`pattern`:`^[:._:]$`}", "`_`", "`a`", "expected a match"},
+        {"{`not`:{`pattern`:`^([a-z0-9]+[-_]?)+$`}}", "`aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!`", "`a`", "not"},
         {"{`items`:[{`type`:`null`}],`additionalItems`:false}", "[null]", "[null,1]", "field [1]: the schema does not allow it"},
         {MODERN("`prefixItems`:[true],`items`:{`type`:`null`}"), "[1,null]", "[1,2]", "field [1]: expected the type null"},
         {"{`uniqueItems`:true}", "[1,true,[1],`1`]", "[1,2,1.0]", "must be unique"},
@@ -84,8 +87,11 @@ START_TEST(json_values_meet_their_limits)
     expect_error(SCHEMA_JSON, doubling, ROW_CHECK, row_text("1"), "the record is too complex");
     expect_error(SCHEMA_JSON, "{`pattern`:`(a?){1000}b`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "cb`")),
                  "the record is too complex");
-    expect_error(SCHEMA_JSON, "{`pattern`:`^(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")),
-                 "the record is too complex");
+    expect_error(SCHEMA_JSON, "{`pattern`:`^(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")), "expected a match");
+    expect_error(SCHEMA_JSON, "{`pattern`:`^(?=a)(a+)+$`}", ROW_CHECK, row_text(row_repeated("`", "a", 3000, "b`")), "too complex");
+    struct value_error error;
+    struct slice long_text = row_text(row_repeated("`", "abcd", 200000, "`"));
+    ck_assert_msg(row_call(SCHEMA_JSON, "{`pattern`:`^(.|\\\\n)*$`}", ROW_CHECK, long_text, &error).p, "%s", error.message);
 }
 END_TEST
 
