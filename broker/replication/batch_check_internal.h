@@ -74,8 +74,12 @@ bool batch_check_is_open(const struct batch_check *check);
 bool batch_check_needs_schemas(const struct batch_check *check);
 
 struct batch_checker;
-/* `memory_bytes` is for all checks that run at the same time. */
-struct batch_checker *batch_checker_create(struct env *env, size_t memory_bytes);
+struct check_memory {
+    size_t node_bytes; /* for all checks of all shards that run at the same time */
+    uint32_t shard_count;
+    _Atomic uint32_t *long_jobs; /* those under way in all shards; may be NULL */
+};
+struct batch_checker *batch_checker_create(struct env *env, struct check_memory memory);
 /* For the end of the process. Checks under way end with dropped() instead of done(). `checker` may be NULL. */
 void batch_checker_destroy(struct batch_checker *checker);
 /* False: the batch was not checked, and must be submitted. */

@@ -8,14 +8,17 @@
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 
+#include <stdatomic.h>
+
 #define LOOP_BATCH_MAX     ((size_t)16 << 10)  /* from this size on, decompressing and compressing take some hundred microseconds */
 #define LOOP_OPENED_MAX    ((size_t)256 << 10) /* the most that a shorter one may expand to on the loop ... */
 #define LOOP_CONVERTED_MAX ((size_t)32 << 10)  /* ... and the same if it must also be compressed again */
 #define LOOP_STEPS         100000u             /* some hundred microseconds */
 #define SHORT_OPENED_MAX   ((size_t)16 << 20)  /* with gzip, this and the steps take some ten milliseconds each */
 #define SHORT_STEPS        4000000u
-#define SHORT_MEMORY_PARTS 16                /* of the budget, for each short job ... */
-#define LONG_MEMORY_PARTS  3                 /* ... and for each long one */
+#define SHORT_MEMORY_PARTS 16                  /* of a shard's part of the budget, for each short job */
+#define LONG_MEMORY_MAX    ((size_t)128 << 20) /* the largest batch, and as much for its values */
+#define LONG_WAIT_US       10000               /* between two looks whether another shard's long job has ended */
 #define JOB_BYTES_MAX      ((size_t)1 << 20) /* batches of one job, which are answered together; at least one batch */
 #define JOB_BATCHES_MAX    64
 #define JOB_NS             TURN_TIME_NS /* then a job hands back the batches that it has not begun; a batch that takes longer is slow */
@@ -28,8 +31,7 @@ enum job_kind { JOB_SHARED, JOB_OWN, JOB_LONG, JOB_KINDS };
 #define LONG_JOBS  2 /* and one for a sender */
 #define JOBS       (SHORT_JOBS + LONG_JOBS)
 _Static_assert(JOBS < ENV_WORK_THREADS, "a login must find a free thread");
-_Static_assert(SHORT_JOBS *LONG_MEMORY_PARTS + LONG_JOBS * SHORT_MEMORY_PARTS <= SHORT_MEMORY_PARTS * LONG_MEMORY_PARTS,
-               "all jobs together must fit the budget");
+_Static_assert(SHORT_JOBS * 3 <= SHORT_MEMORY_PARTS, "short jobs must leave two thirds of the budget to the long ones");
 
 /* It exists while it has submitted checks. */
 struct check_sender {
@@ -53,7 +55,11 @@ struct check_job {
 
 struct batch_checker {
     struct env *env;
-    size_t memory_bytes;
+    size_t short_bytes, long_bytes; /* for one job */
+    uint32_t node_long_jobs_max;
+    _Atomic uint32_t *node_long_jobs, own_long_jobs; /* the second serves a node without other shards */
+    struct env_timer long_wait;
+    int64_t long_from_us;         /* after its own long job, a shard gives the others the time for a look */
     struct record_walker *walker; /* the loop's */
     int64_t turn_ns;              /* that checks have taken on the loop in this turn */
     struct env_turn_end turn_end;
@@ -137,8 +143,8 @@ static void free_job(struct check_job *job)
 
 static struct check_allowance allowance_of_job(const struct batch_checker *checker, enum job_kind kind)
 {
-    if (kind == JOB_LONG) return (struct check_allowance){.memory_bytes = checker->memory_bytes / LONG_MEMORY_PARTS};
-    size_t memory_bytes = checker->memory_bytes / SHORT_MEMORY_PARTS;
+    if (kind == JOB_LONG) return (struct check_allowance){.memory_bytes = checker->long_bytes};
+    size_t memory_bytes = checker->short_bytes;
     return (struct check_allowance){
         .memory_bytes = memory_bytes, .opened_max = min_size(memory_bytes, SHORT_OPENED_MAX), .steps = SHORT_STEPS};
 }
@@ -171,11 +177,21 @@ static void fill_long_job(struct batch_checker *checker, struct check_job *job)
     list_push_back(&job->checks, next);
 }
 
-static bool may_start_job(const struct batch_checker *checker, enum job_kind kind)
+/* The memory of long jobs is the node's, since a shard's part would not suffice for one large record. */
+static bool take_long_job(struct batch_checker *checker)
+{
+    if (atomic_fetch_add(checker->node_long_jobs, 1) < checker->node_long_jobs_max) return true;
+    atomic_fetch_sub(checker->node_long_jobs, 1);
+    env_timer_set(checker->env, &checker->long_wait, env_now_us(checker->env) + LONG_WAIT_US);
+    return false;
+}
+
+static bool may_start_job(struct batch_checker *checker, enum job_kind kind)
 {
     const size_t *running = checker->running;
     if (list_is_empty(&checker->turns[kind])) return false;
-    if (kind == JOB_LONG) return running[JOB_LONG] < LONG_JOBS;
+    if (kind == JOB_LONG)
+        return running[JOB_LONG] < LONG_JOBS && env_now_us(checker->env) >= checker->long_from_us && take_long_job(checker);
     return running[JOB_SHARED] + running[JOB_OWN] < SHORT_JOBS && running[kind] < (kind == JOB_OWN ? OWN_JOBS : SHORT_JOBS);
 }
 
@@ -208,6 +224,12 @@ static void start_jobs(struct batch_checker *checker)
     if (checker->running[JOB_OWN] == 0 && may_start_job(checker, JOB_OWN)) start_job(checker, JOB_OWN);
     for (enum job_kind kind = JOB_SHARED; kind < JOB_KINDS; kind++)
         while (may_start_job(checker, kind)) start_job(checker, kind);
+}
+
+static void on_long_wait(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    start_jobs(CONTAINER_OF(timer, struct batch_checker, long_wait));
 }
 
 /* ---- a check's way ---- */
@@ -253,7 +275,6 @@ static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
     struct batch_checker *checker = job->checker;
     struct list checked;
     ASSERT(err == ERR_OK && checker); /* a job is never cancelled */
-    (void)now_us;
     list_init(&checked);
     for (struct list_node *node; job->run_count > 0 && (node = list_pop_front(&job->checks)); job->run_count--)
         list_push_back(&checked, node);
@@ -272,6 +293,9 @@ static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
     if (job->kind == JOB_LONG) { /* its codecs may have grown large */
         record_walker_destroy(job->walker);
         job->walker = NULL;
+        atomic_fetch_sub(checker->node_long_jobs, 1);
+        checker->long_from_us = checker->node_long_jobs == &checker->own_long_jobs ? 0 : now_us + LONG_WAIT_US;
+        if (checker->long_from_us) env_timer_set(checker->env, &checker->long_wait, checker->long_from_us);
     }
     checker->running[job->kind]--;
     start_jobs(checker);
@@ -319,7 +343,7 @@ bool batch_checker_try(struct batch_checker *checker, struct batch_check *check)
     bool is_costly = work != BATCH_CHECK_PLAIN;
     if (is_costly && (check->records.n >= LOOP_BATCH_MAX || checker->turn_ns >= TURN_TIME_NS)) return false;
     int64_t began_ns = is_costly ? env_clock_ns(checker->env) : 0;
-    check->allowance = (struct check_allowance){.memory_bytes = checker->memory_bytes / SHORT_MEMORY_PARTS,
+    check->allowance = (struct check_allowance){.memory_bytes = checker->short_bytes,
                                                 .opened_max = work == BATCH_CHECK_CONVERTS ? LOOP_CONVERTED_MAX : LOOP_OPENED_MAX,
                                                 .steps = LOOP_STEPS,
                                                 .is_on_loop = true};
@@ -333,11 +357,15 @@ bool batch_checker_try(struct batch_checker *checker, struct batch_check *check)
 
 /* ---- life ---- */
 
-struct batch_checker *batch_checker_create(struct env *env, size_t memory_bytes)
+struct batch_checker *batch_checker_create(struct env *env, struct check_memory memory)
 {
     struct batch_checker *checker = mem_alloc(sizeof *checker);
     checker->env = env;
-    checker->memory_bytes = memory_bytes;
+    checker->short_bytes = memory.node_bytes / memory.shard_count / SHORT_MEMORY_PARTS;
+    checker->long_bytes = min_size(memory.node_bytes / 3 * 2, LONG_MEMORY_MAX);
+    checker->node_long_jobs_max = (uint32_t)(memory.node_bytes / 3 * 2 / checker->long_bytes);
+    checker->node_long_jobs = memory.shard_count > 1 && memory.long_jobs ? memory.long_jobs : &checker->own_long_jobs;
+    env_timer_init(&checker->long_wait, on_long_wait);
     checker->walker = record_walker_create();
     checker->turn_end.run = on_checker_turn_end;
     for (size_t i = 0; i < JOB_KINDS; i++) list_init(&checker->turns[i]);
@@ -348,6 +376,7 @@ struct batch_checker *batch_checker_create(struct env *env, size_t memory_bytes)
 void batch_checker_destroy(struct batch_checker *checker)
 {
     if (!checker) return;
+    env_timer_clear(checker->env, &checker->long_wait);
     env_cancel_turn_end(checker->env, &checker->turn_end);
     drop_checks(&checker->looking_up);
     MAP_FOR_EACH (&checker->senders, struct check_sender, sender) {

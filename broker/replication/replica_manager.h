@@ -52,6 +52,7 @@ struct tier_options {
 struct replica_manager_options {
     int32_t node_id;
     struct replica_share share;
+    _Atomic uint32_t *long_checks; /* optional: counts the long checks of batches in all shards */
     const char *const *log_dirs; /* log.dirs; created when missing */
     size_t log_dir_count;
     uint64_t locked_dirs;                /* from shard_layout_settle() */

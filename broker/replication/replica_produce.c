@@ -731,7 +731,8 @@ struct produce_queue *produce_queue_create(const struct replica_manager *m)
 {
     struct env *env = m->env;
     struct produce_queue *queue = mem_alloc(sizeof *queue);
-    queue->checker = batch_checker_create(env, replica_budget(m, BUDGET_BATCH_CHECK_BYTES));
+    queue->checker = batch_checker_create(env, (struct check_memory){replica_budget(m, BUDGET_BATCH_CHECK_BYTES),
+                                                                     (uint32_t)max_i64(m->options.share.count, 1), m->options.long_checks});
     env_timer_init(&queue->resume, on_appends_resumed);
     list_init(&queue->to_append);
     list_init(&queue->waiting);

@@ -334,6 +334,7 @@ static enum err open_replicas(struct broker_shard *shard, const struct log_dir_n
     struct replica_manager_options options = broker_replica_options(shard->config, &node->listeners, files);
     char why[REPLICA_REASON_MAX] = "";
     options.share = (struct replica_share){shard->index, count};
+    options.long_checks = &node->long_checks;
     options.locked_dirs = is_first_shard(shard) ? node->layout.locked_dirs : 0;
     options.open_files_max = (uint32_t)max_i64(files / count, min_i64(files, OPEN_FILES_MIN));
     options.tail_bytes_max /= count;

@@ -8,6 +8,8 @@
 #include "proto/records/snappy.h"
 
 #include <lz4frame.h>
+#define ZSTD_SMALL_LEVEL_MAX 6 /* above it, the tables for a large batch would take up to 250 MB */
+#define ZSTD_TABLE_BITS      19
 #define ZLIB_CONST /* next_in points to const */
 #include <zlib.h>
 #include <zstd.h>
@@ -86,7 +88,15 @@ static enum err lz4(struct slice in, int32_t level, struct writer *out)
 static enum err zstd(struct slice in, int32_t level, struct writer *out)
 {
     size_t bound = ZSTD_compressBound(in.n);
-    size_t size = ZSTD_compress(writer_reserve(out, bound), bound, in.p, in.n, level);
+    ZSTD_CCtx *context = ZSTD_createCCtx();
+    ASSERT(context != NULL);
+    (void)ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level);
+    if (level > ZSTD_SMALL_LEVEL_MAX) {
+        (void)ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, ZSTD_TABLE_BITS);
+        (void)ZSTD_CCtx_setParameter(context, ZSTD_c_chainLog, ZSTD_TABLE_BITS);
+    }
+    size_t size = ZSTD_compress2(context, writer_reserve(out, bound), bound, in.p, in.n);
+    ZSTD_freeCCtx(context);
     ASSERT(!ZSTD_isError(size));
     out->buf->size -= bound - size;
     return ERR_OK;

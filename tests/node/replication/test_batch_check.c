@@ -255,6 +255,7 @@ struct stage {
     int checked[8]; /* how often */
     int done_before[8]; /* `done_count` when the last check with that number ended */
     enum kafka_error expected;
+    _Atomic uint32_t long_jobs;
 };
 static struct stage stage;
 
@@ -262,7 +263,7 @@ static void stage_begin(void)
 {
     stage = (struct stage){.sim = sim_create(1)};
     host_start_idle(&stage.host, stage.sim, "node");
-    stage.checker = batch_checker_create(stage.host.env, 48 << 20);
+    stage.checker = batch_checker_create(stage.host.env, (struct check_memory){24 << 20, 2, &stage.long_jobs});
 }
 
 static void on_done(struct batch_check *check)
@@ -391,9 +392,13 @@ START_TEST(a_conversion_has_the_memory_of_a_long_job)
     struct buf *batch = make_batch(COMPRESSION_ZSTD, _i ? 45000 : 35000);
     stage_begin();
     stage.expected = _i ? KAFKA_INVALID_RECORD : KAFKA_NONE;
+    stage.long_jobs = 1; /* another shard's */
     submit(batch, 1);
     sim_run_for(stage.sim, SIM_SECOND);
-    ck_assert_int_eq(stage.done_count, 1);
+    ck_assert_int_eq(stage.done_count, 0);
+    stage.long_jobs = 0;
+    sim_run_for(stage.sim, SIM_SECOND);
+    ck_assert(stage.done_count == 1 && stage.long_jobs == 0);
     batch_checker_destroy(stage.checker);
     sim_destroy(stage.sim);
     buf_unref(batch);
