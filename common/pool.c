@@ -38,12 +38,18 @@ void pool_release(struct pool *pool, struct pool_holding *holding)
     if (map_count(&pool->users) == 0) map_deinit(&pool->users);
 }
 
-size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more)
+size_t pool_percent_used_alone(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more)
 {
     const struct pool_user *owner = holding && holding->user ? holding->user : map_get(&pool->users, MAP_KEY(&user));
     size_t share = max_size(((holding ? holding->used : 0) + more) * 2, ((owner ? owner->used : 0) + more) / 3 * 4);
-    size_t percent = max_size(pool->used + more, share) * 100 / pool->size;
+    return max_size(pool->used + more, share) * 100 / pool->size;
+}
+
+size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more)
+{
+    size_t percent = pool_percent_used_alone(pool, holding, user, more);
     if (!pool->partner) return percent;
+    const struct pool_user *owner = holding && holding->user ? holding->user : map_get(&pool->users, MAP_KEY(&user));
     if (owner) user = owner->id;
     const struct pool_user *there = map_get(&pool->partner->users, MAP_KEY(&user));
     size_t joint_share = ((owner ? owner->used : 0) + (there ? there->used : 0) + more) / 3 * 4;
@@ -52,9 +58,11 @@ size_t pool_percent_used(const struct pool *pool, const struct pool_holding *hol
 
 size_t pool_percent_of_fullest(const struct pool *pool)
 {
-    const struct pool_user *largest = pool_largest_user(pool);
-    return pool_percent_used(pool, NULL, largest ? largest->id : POOL_NO_USER, 0);
+    bool is_smaller = pool->partner && pool->partner->used > pool->used;
+    return (is_smaller ? pool_percent_used_alone : pool_percent_used)(pool, NULL, pool_user_id(pool_largest_user(pool)), 0);
 }
+
+uint64_t pool_user_id(const struct pool_user *user) { return user ? user->id : POOL_NO_USER; }
 
 const struct pool_user *pool_largest_user(const struct pool *pool)
 {

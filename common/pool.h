@@ -27,9 +27,12 @@ void pool_release(struct pool *pool, struct pool_holding *holding);
 /* How much would be used with `more` bytes, in percent, of the tightest of three limits: the pool, three quarters of it for a user, half of
  * it for a holding. `holding` may be NULL. `user` counts if the holding has none. */
 size_t pool_percent_used(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more);
-/* The fuller of the pool and of the largest user's share. */
+/* The same without the partner. */
+size_t pool_percent_used_alone(const struct pool *pool, const struct pool_holding *holding, uint64_t user, size_t more);
+/* The fuller of the pool and of the largest user's share. What partners take together counts for the larger one, where room can be made. */
 size_t pool_percent_of_fullest(const struct pool *pool);
 /* Who holds most. NULL: the holdings without a user together. */
 const struct pool_user *pool_largest_user(const struct pool *pool);
+uint64_t pool_user_id(const struct pool_user *user);
 
 #endif

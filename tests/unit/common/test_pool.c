@@ -18,6 +18,7 @@ START_TEST(partners_leave_room_for_another_user)
     hold(&ids, &in_ids, ANN, 9000);
     ck_assert_uint_eq(pool_percent_of_fullest(&ids), 100);
     ck_assert_uint_eq(pool_percent_used(&groups, NULL, ANN, 0), 80);
+    ck_assert_uint_eq(pool_percent_of_fullest(&groups), 0);
     hold(&groups, &in_groups, ANN, 2250);
     ck_assert_uint_eq(pool_percent_used(&groups, NULL, ANN, 0), 100);
     ck_assert_uint_eq(pool_percent_used(&groups, NULL, BOB, 0), 75);

@@ -255,6 +255,7 @@ static void commit_txn_append(struct txn_shard *shard, struct txn_entry *entry)
     entry->touched_ms = now_ms;
     entry->is_loaded = entry->is_marked = false;
     entry->cause = append->cause;
+    if (txn_is_prepared(entry->value.state) && entry->ended_count < 2) entry->ended_count++;
     /* Only now may markers leave: every later coordinator will find the same decision (T-SM). */
     if (txn_is_prepared(entry->value.state)) list_push_back(&shard->actions->decided, &entry->decided);
 }

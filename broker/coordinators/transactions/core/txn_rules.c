@@ -166,7 +166,7 @@ static enum txn_verdict judge_txn_add(const struct txn_shard *shard, struct txn_
 {
     enum kafka_error error = check_txn_producer(value, request->producer);
     if (error || txn_covers(value, request)) return answer_txn(request, error);
-    if (pool_percent_used(shard->config.pool, &request->entry->memory, POOL_NO_USER, 0) >= 125)
+    if (pool_percent_used_alone(shard->config.pool, &request->entry->memory, POOL_NO_USER, 0) >= 125)
         return answer_txn(request, KAFKA_COORDINATOR_NOT_AVAILABLE);
     join_txn_partitions(value, request, arena);
     if (txn_partitions_bytes(value) > TXN_PARTITIONS_BYTES_MAX) return answer_txn(request, KAFKA_INVALID_REQUEST);

@@ -6,6 +6,7 @@
 
 #define EXPIRIES_MAX    10000 /* at a time, so that the loop serves others in between */
 #define EXPIRY_PAUSE_MS 1000
+#define VAIN_SWEEP_PAUSE_MS 60000
 
 void txn_shard_init(struct txn_shard *shard, const struct txn_config *config, uint64_t seed)
 {
@@ -93,9 +94,9 @@ static void take_txn_request(struct txn_shard *shard, struct txn_request *reques
         return;
     }
     request->entry = txn_entry_obtain(shard, request->transactional_id);
-    if (request->type == TXN_INIT) pool_assign(shard->config.pool, &request->entry->memory, request->user);
-    if (request->entry->value.state == TXN_DEAD && pool_percent_used(shard->config.pool, NULL, request->user, 0) >= TXN_CROWDED_PERCENT)
-        hasten_txn_sweep(shard);
+    if (!request->is_of_broker) pool_assign(shard->config.pool, &request->entry->memory, request->user);
+    bool may_make_room = request->entry->value.state == TXN_DEAD && shard->event->now_ms >= shard->early_from_ms;
+    if (may_make_room && pool_percent_used(shard->config.pool, NULL, request->user, 0) >= TXN_CROWDED_PERCENT) hasten_txn_sweep(shard);
     request->deadline_ms = shard->event->now_ms + TXN_WAIT_MS;
     list_push_back(&request->entry->requests, &request->node);
     list_push_back(&shard->requests, &request->by_age);
@@ -127,30 +128,54 @@ static int64_t txn_id_idle_ms(const struct txn_shard *shard, const struct txn_en
     return max_i64(shard->event->now_ms - entry->touched_ms, by_record);
 }
 
-/* The last tenth of the ages of that user's ids. Ids are spread evenly over the partitions, so these are among the node's oldest, too. */
-static int64_t early_expiration_ms(const struct txn_shard *shard, const struct pool_user *user)
+/* Which ids expire early: those of this user that have been idle for so long. */
+struct early_expiry {
+    const struct pool_user *user;
+    int64_t idle_ms;
+    bool spares_reused;
+};
+
+/* With transaction version 2 each transaction raises the epoch, so that survives a change of the coordinator. */
+static bool is_txn_id_reused(const struct txn_shard *shard, const struct txn_entry *entry)
 {
-    int64_t longest_ms = 0;
-    if (pool_percent_of_fullest(shard->config.pool) < TXN_CROWDED_PERCENT) return INT64_MAX;
-    MAP_FOR_EACH (&shard->entries, const struct txn_entry, entry)
-        if (entry->memory.user == user) longest_ms = max_i64(longest_ms, txn_id_idle_ms(shard, entry));
-    return max_i64(longest_ms - longest_ms / 10, TXN_IDLE_LEAST_MS);
+    return entry->ended_count > 1 || entry->value.producer.epoch > shard->config.first_epoch + 2;
+}
+
+/* The oldest tenth, by age, of the largest user's ids. Ids are spread evenly over the partitions, so these are among the node's oldest,
+ * too. Those that have served several transactions stay while they are the minority, because their producer may only be pausing. */
+static struct early_expiry plan_early_expiry(const struct txn_shard *shard)
+{
+    struct early_expiry early = {.user = pool_largest_user(shard->config.pool), .idle_ms = INT64_MAX};
+    int64_t longest_ms[2] = {0};
+    size_t counts[2] = {0};
+    if (pool_percent_used(shard->config.pool, NULL, pool_user_id(early.user), 0) < TXN_CROWDED_PERCENT) return early;
+    MAP_FOR_EACH (&shard->entries, const struct txn_entry, entry) {
+        bool is_reused = is_txn_id_reused(shard, entry);
+        if (entry->memory.user != early.user) continue;
+        longest_ms[is_reused] = max_i64(longest_ms[is_reused], txn_id_idle_ms(shard, entry));
+        counts[is_reused]++;
+    }
+    early.spares_reused = counts[false] > counts[true];
+    early.idle_ms = max_i64(max_i64(longest_ms[false], early.spares_reused ? 0 : longest_ms[true]) / 10 * 9, TXN_IDLE_LEAST_MS);
+    return early;
 }
 
 /* Some programs, such as Flink, take a new id for each transaction. Theirs make room, so that nobody is refused a new one. */
 static void expire_txn_ids(struct txn_shard *shard)
 {
-    const struct pool_user *largest = pool_largest_user(shard->config.pool);
-    int64_t early_ms = early_expiration_ms(shard, largest);
+    const struct early_expiry early = plan_early_expiry(shard);
     size_t count = 0;
     MAP_FOR_EACH (&shard->entries, struct txn_entry, entry) {
         int64_t idle_ms = txn_id_idle_ms(shard, entry);
         bool is_early = idle_ms < shard->config.expiration_ms;
-        if (is_early && (idle_ms < early_ms || entry->memory.user != largest)) continue;
+        if (is_early &&
+            (idle_ms < early.idle_ms || entry->memory.user != early.user || (early.spares_reused && is_txn_id_reused(shard, entry))))
+            continue;
         shard->expired_early_count += is_early;
         txn_entry_expire(shard, entry);
         if (++count == EXPIRIES_MAX) break;
     }
+    if (count == 0 && early.idle_ms != INT64_MAX) shard->early_from_ms = shard->event->now_ms + VAIN_SWEEP_PAUSE_MS;
     shard->sweep_ms = shard->event->now_ms + (count == EXPIRIES_MAX ? EXPIRY_PAUSE_MS : shard->config.expiration_interval_ms);
 }
 

@@ -78,6 +78,7 @@ struct txn_entry {
     int64_t opened_ms, touched_ms;
     int64_t resume_ms; /* nothing is decided before this time */
     uint8_t burst;     /* records that were committed at touched_ms */
+    uint8_t ended_count; /* transactions under this coordinator, up to two */
     bool is_loaded;    /* an earlier coordinator wrote the value */
     bool is_marked;    /* all markers of the prepared end are written */
     uint8_t id_bytes[];
@@ -140,6 +141,7 @@ struct txn_shard {
     uint64_t last_token;
     int64_t spare_producer_id; /* -1: none */
     int64_t sweep_ms;          /* of the next look for expired ids */
+    int64_t early_from_ms;     /* before this time, a new id does not bring that look forward */
     uint64_t expired_early_count;
     bool is_serving, has_asked_for_id;
     const struct txn_event *event; /* these two only during a step */

@@ -755,9 +755,11 @@ START_TEST(memory_has_a_limit_and_known_offsets_go_on)
     commit(&f, (struct committer){.offset = 1});
     struct pool_holding others = {0};
     pool_set(&f.pool, &others, f.pool.size - f.pool.used);
+    ck_assert_int_eq(commit_error(commit(&f, (struct committer){.group = "new", .offset = 2})), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ck_assert_int_eq(commit_error(commit(&f, (struct committer){.offset = 2, .partition = 2})), KAFKA_NONE);
+    pool_set(&f.pool, &others, others.used + f.pool.size / 8);
     ck_assert_int_eq(commit_error(commit(&f, (struct committer){.offset = 2})), KAFKA_NONE);
     ck_assert_int_eq(commit_error(commit(&f, (struct committer){.offset = 2, .partition = 1})), KAFKA_INVALID_COMMIT_OFFSET_SIZE);
-    ck_assert_int_eq(commit_error(commit(&f, (struct committer){.group = "new", .offset = 2})), KAFKA_COORDINATOR_NOT_AVAILABLE);
     ck_assert_int_eq(join(&f, (struct joiner){.version = 4, .group = "new"})->request.out.join.error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     ck_assert_int_eq(join(&f, (struct joiner){.version = 4})->request.out.join.error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     ck_assert_uint_eq(map_count(&f.shard.groups), 1);

@@ -392,6 +392,7 @@ START_TEST(the_oldest_ids_of_the_largest_user_make_room)
     enum { FLINK = 1, SHOP = 3 };
     static const char *const ids[] = {"sink-0", "sink-1", "sink-2", "sink-3"};
     if (!_i) start_id("billing", SHOP);
+    for (int i = 0; i < 4; i++) start_id("nightly", FLINK);
     for (size_t i = 0; i < COUNT_OF(ids); i++) {
         pass_time(i == 3 ? HOUR_MS / 4 : 4 * HOUR_MS);
         start_id(ids[i], FLINK);
@@ -407,7 +408,7 @@ START_TEST(the_oldest_ids_of_the_largest_user_make_room)
         settle();
         for (size_t i = 0; i < COUNT_OF(ids); i++) ck_assert(has_id(ids[i]) == (i > round || i >= 2)); /* two were used within the hour */
     }
-    ck_assert(_i || has_id("billing"));
+    ck_assert((_i || has_id("billing")) && has_id("nightly"));
     pool_release(&t.pool, &rest);
 }
 END_TEST

@@ -55,7 +55,7 @@ static bool is_pool_used_up(const struct group_shard *shard, size_t percent)
     const struct pool *pool = shard->config->pool;
     const struct group_request *request = shard->request;
     size_t more = request ? opaque_bytes_of(request) : 0;
-    if (pool->used + more < pool->size / 2) return false;
+    if (pool->used + (pool->partner ? pool->partner->used : 0) + more < pool->size / 2) return false;
     const struct group *group = request ? map_get(&shard->groups, request->group_id) : NULL;
     if (pool_percent_used(pool, group ? &group->accounted : NULL, request ? request->user : POOL_NO_USER, more) < percent) return false;
     shard->actions->lacks_memory = true;
