@@ -17,9 +17,11 @@
 #define TICK_MS      100
 /* The journal and direct writes would wait for the disk. Each partition of an internal topic is a folder to create and to remove. */
 #define TEMPORARY_SETTINGS                                                                                                                 \
-    "log.journal.bytes=0\nlog.flush.direct.min.bytes=0\nadmin.http.records=write\nadmin.http.changes=true\n"                               \
+    "log.journal.bytes=0\nlog.flush.direct.min.bytes=0\n"                                                                                  \
     "group.initial.rebalance.delay.ms=0\ngroup.streams.initial.rebalance.delay.ms=0\n"                                                     \
     "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3\nshare.coordinator.state.topic.num.partitions=3\n"
+/* The console may do what the clients' port allows everybody anyway. */
+#define OPEN_CONSOLE_SETTINGS "admin.http.records=write\nadmin.http.changes=true\n"
 
 static const int STOP_SIGNALS[] = {SIGTERM, SIGINT, SIGHUP};
 static const enum config_key CHOSEN_KEYS[] = {
@@ -44,6 +46,7 @@ struct supervisor {
     const struct server_options *options;
     struct arena arena;
     pid_t parent;
+    bool has_authorizer;
 };
 
 /* ---- the plan ---- */
@@ -59,6 +62,7 @@ static const char *adapt_override(struct supervisor *supervisor, const char *ass
         (void)refuse_start("--nodes chooses %.*s itself: leave that setting out, or start each node with a config", SLICE_ARG(name));
         return NULL;
     }
+    supervisor->has_authorizer |= slice_equal_str(name, config_table[CONFIG_AUTHORIZER_CLASS_NAME].name);
     if (!value.p || !slice_equal_str(name, config_table[CONFIG_LISTENER_SECURITY_PROTOCOL_MAP].name)) return assignment;
     if (!str_begins_with(str_trim(value), "CLIENT:") || strchr(assignment, ',')) {
         (void)refuse_start("with --nodes, %.*s names only the listener CLIENT, as in CLIENT:SASL_SSL", SLICE_ARG(name));
@@ -93,12 +97,14 @@ static bool plan_cluster(struct supervisor *supervisor, struct local_plan *plan)
     if (given && (!str_parse_i64(slice_str(given), &port) || port < 0 || port > port_max))
         return refuse_start("--port %s: give the first node's port, up to %d, or 0 for free ports", given, port_max);
     plan->first_port = (uint16_t)port;
+    if (!plan_node_arguments(supervisor, plan)) return false;
+    const char *console = plan->has_client_listener || supervisor->has_authorizer ? "" : OPEN_CONSOLE_SETTINGS;
     const char **settings = (const char **)arena_calloc(&supervisor->arena, (size_t)plan->node_count, sizeof *settings);
     for (int32_t i = 0; i < plan->node_count; i++)
-        settings[i] =
-            ARENA_TEXT(&supervisor->arena, TEMPORARY_SETTINGS "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, in_sync);
+        settings[i] = ARENA_TEXT(&supervisor->arena, TEMPORARY_SETTINGS "%sdefault.replication.factor=%d\nmin.insync.replicas=%d\n",
+                                 console, replicas, in_sync);
     plan->settings = settings;
-    return plan_node_arguments(supervisor, plan);
+    return true;
 }
 
 /* ---- running ---- */

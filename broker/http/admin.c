@@ -6,6 +6,7 @@
 #include "broker/http/process_metrics.h"
 #include "broker/http/server.h"
 #include "broker/http/site.h"
+#include "broker/http/visitor_address.h"
 #include "common/assert.h"
 #include "common/json.h"
 #include "common/mem.h"
@@ -111,7 +112,7 @@ static void fill_process_page(const struct admin *admin, uint64_t left_out, stru
 static void put_limits_reached(const struct admin *admin, const struct round *round, struct metrics *metrics)
 {
     for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
-        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->server.closed_count : 0;
+        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->server.closed_count : site_limit_count(admin->site, budget);
         for (size_t i = 0; i < round->count; i++) count += question_report(round->questions[i])->limits_reached[budget];
         metrics_put_one(metrics, METRIC_LIMIT_REACHED, budget_label(budget), (double)count);
     }
@@ -369,8 +370,8 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
                                                      .describe = describe_for_site,
                                                      .user = admin});
     enum err err = ERR_NOT_FOUND;
-    if (!admin->site)
-        (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files: raise the limit");
+    if (!visitor_address_check_proxies(options->config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text, reason))
+        err = ERR_INVALID;
     else if (!options->is_implicit && !microhttpd())
         (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
                        HTTP_LIBRARY_FILE);
@@ -409,9 +410,9 @@ void admin_close(struct admin *admin)
     http_acceptor_destroy(admin->acceptor);
     listen_sockets_close(&admin->sockets);
     gate_close(admin->gate);
-    if (admin->site) site_stop(admin->site);
+    site_stop(admin->site);
     http_server_stop(&admin->server);
-    if (admin->site) site_destroy(admin->site);
+    site_destroy(admin->site);
     for (size_t i = 0; i < PAGE_COUNT; i++) writer_deinit(&admin->answers[i].body);
     gate_unref(admin->gate);
     mem_free(admin);

@@ -5,7 +5,7 @@
  *
  *   stdin            a file with the order: a struct page_order, TLS settings, parameters, and the body of the request up to the end
  *   stdout           a file for the answer, which is JSON
- *   PAGE_STATUS_FD   a pipe for a struct page_result, once the answer is whole
+ *   PAGE_NODE_FD     a socket for a struct page_result, once the answer is whole
  *
  * A text is an int32 size followed by the bytes. The TLS settings are TLS_TEXT_COUNT texts, and a parameter is two: name and value. */
 #ifndef SKIFF_BROKER_HTTP_PAGE_ORDER_H
@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #define PAGE_WORKER_COMMAND "http-worker" /* skiff internal ... */
-#define PAGE_STATUS_FD      3
+#define PAGE_NODE_FD        3
 #define PAGE_SECONDS_MAX    20 /* then a worker is ended */
 #define PAGE_PARAMETERS_MAX 64
 #define PAGE_USER_MAX       255

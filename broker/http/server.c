@@ -6,6 +6,7 @@
 #include "common/mem.h"
 
 #include <arpa/inet.h>
+#include <strings.h>
 #include <sys/socket.h>
 
 struct http_connection {
@@ -103,6 +104,27 @@ static enum MHD_Result on_http_access(void *user, struct MHD_Connection *connect
 const char *http_header(struct MHD_Connection *connection, const char *name)
 {
     return microhttpd()->MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+}
+
+struct joined_headers {
+    const char *name;
+    struct writer *values;
+};
+
+static enum MHD_Result join_http_header(void *user, enum MHD_ValueKind kind, const char *name, size_t name_size, const char *value,
+                                        size_t value_size)
+{
+    const struct joined_headers *joined = user;
+    (void)kind, (void)name_size;
+    if (strcasecmp(name, joined->name) != 0) return MHD_YES;
+    if (writer_size(joined->values) > 0) writer_u8(joined->values, ',');
+    writer_bytes(joined->values, slice_make(value, value_size));
+    return MHD_YES;
+}
+
+void http_join_headers(struct MHD_Connection *connection, const char *name, struct writer *values)
+{
+    (void)microhttpd()->MHD_get_connection_values_n(connection, MHD_HEADER_KIND, join_http_header, &(struct joined_headers){name, values});
 }
 
 struct http_caller http_caller_of(struct MHD_Connection *connection, bool is_post)

@@ -10,7 +10,7 @@
 #include "common/library.h"
 #include "common/list.h"
 #include "common/log_limit.h"
-#include "common/slice.h"
+#include "common/writer.h"
 
 #include <microhttpd.h>
 
@@ -69,6 +69,8 @@ static inline unsigned http_server_hard_limit(const struct http_server *server) 
 const char *http_connection_address(struct MHD_Connection *connection);
 /* NULL: the request has no such header. */
 const char *http_header(struct MHD_Connection *connection, const char *name);
+/* Appends the values of all headers of this name, separated by commas. */
+void http_join_headers(struct MHD_Connection *connection, const char *name, struct writer *values);
 struct http_caller http_caller_of(struct MHD_Connection *connection, bool is_post);
 /* Takes `response`; NULL closes the connection. `headers` are pairs of name and value, and end at the first NULL value. */
 enum MHD_Result http_respond(struct MHD_Connection *connection, unsigned status, struct MHD_Response *response, const char *headers[][2]);

@@ -1,25 +1,30 @@
 #include "broker/http/site.h"
 
+#include "broker/http/http_form.h"
 #include "broker/http/http_guard.h"
 #include "broker/http/question.h"
 #include "broker/http/site_access.h"
+#include "broker/http/site_limits.h"
 #include "broker/http/site_login.h"
+#include "broker/http/visitor_address.h"
 #include "broker/http/web_files.h"
 #include "broker/http/web_sessions.h"
 #include "broker/http/workers.h"
 #include "common/array.h"
 #include "common/config/review.h"
-#include "common/ip_text.h"
+#include "common/io/io.h"
 #include "common/json.h"
 #include "common/mem.h"
 #include "common/os/os.h"
 #include "common/str.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <sys/random.h>
 #include <unistd.h>
 
-#define VISITS_MAX     12 /* far fewer than the connections of one address, so that monitoring finds a free one */
+#define WORKERS_MAX    3
 #define BODY_BYTES_MAX ((size_t)1 << 20)
 #define UPLOAD_MS_MAX  15000
 #define STACK_BYTES    ((size_t)262144)
@@ -35,6 +40,9 @@
 #define NO_SESSION   "the session has ended: log in again"
 #define NO_TOKEN     "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
 #define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
+#define TOO_FAST     "this address has used more than admin.http.visitor.cpu.percent allows: log in, or ask less often"
+#define BAD_FORWARD  "the proxy has put something into X-Forwarded-For that is no IP address"
+#define NOT_SMALL    "the body of this request may have 8192 bytes at most"
 #define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes, like any other body: use a Kafka client for this one"
 
 static const struct site_route {
@@ -58,7 +66,7 @@ struct site {
     const char *faults_refusal; /* NULL: /faults is served */
     struct audit audit; /* libmicrohttpd's thread */
     struct workers workers;
-    size_t visits; /* libmicrohttpd's thread */
+    struct site_limits limits; /* libmicrohttpd's thread */
     pthread_mutex_t mutex;
     pthread_cond_t resumed;
     size_t suspended; /* this and the next: under the mutex */
@@ -72,13 +80,17 @@ struct visit {
     struct page_order order;
     int order_file, answer_file;
     size_t body_bytes;
-    int64_t began_ms;
+    struct place place;
+    int64_t began_ms, wait_us, cpu_us;
+    char login_name[PAGE_USER_MAX + 1];
+    bool is_charged; /* as a failed login */
     pthread_t thread;
     bool has_thread;
     struct page_result result; /* status 0: not decided yet */
     const char *error;         /* NULL: the answer is in its file */
     /* For the end of the visit, at which the client may be gone. */
-    char session_id[SESSION_SECRET_CHARS + 1], address[IP_TEXT_MAX];
+    char session_id[SESSION_SECRET_CHARS + 1];
+    struct visitor_address address;
     char *resource;
     bool is_recorded;
 };
@@ -146,11 +158,14 @@ static void record_visit(struct visit *visit)
     bool is_login = route->need == PAGE_NEEDS_PASSWORD, is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
     if (visit->is_recorded) return;
     visit->is_recorded = true;
-    if (is_login && (status == HTTP_OK || !visit->has_thread)) web_sessions_refund_login(&site->sessions, visit->address);
+    const char *network = visit->address.network;
+    if (visit->is_charged && (status == HTTP_OK || !visit->has_thread)) site_limits_refund_login(&site->limits, network, visit->login_name);
+    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, visit->login_name);
+    if (visit->place.kind == PLACE_OF_VISITOR) site_limits_charge_visitor(&site->limits, network, visit->cpu_us, admin_now_ms() * 1000);
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
     if (route->need < PAGE_NEEDS_READ || !visit->has_thread) return;
     audit_http(&site->audit, admin_now_ms() * 1000,
-               &(struct audit_http_request){.address = visit->address,
+               &(struct audit_http_request){.address = visit->address.text,
                                             .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
                                             .user = is_login ? visit->result.login.user : visit->order.login.user,
                                             .resource = slice_str(visit->resource ? visit->resource : ""),
@@ -206,16 +221,18 @@ static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind kind, c
 }
 
 static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name,
-                                  const struct web_session *session)
+                                  const struct web_session *session, const struct visitor_address *address)
 {
     struct visit *visit = mem_alloc(sizeof *visit);
-    site->visits++;
     visit->site = site;
     visit->connection = connection;
     visit->order = site->order;
     visit->began_ms = admin_now_ms();
     visit->order.route = (uint32_t)route;
-    (void)snprintf(visit->address, sizeof visit->address, "%s", http_connection_address(connection));
+    visit->address = *address;
+    visit->place.kind = site_routes[route].need == PAGE_NEEDS_PASSWORD ? PLACE_OF_LOGIN : PLACE_OF_VISITOR;
+    visit->place.party = visit->address.network;
+    if (session) visit->place = (struct place){.kind = PLACE_OF_SESSION, .party = visit->order.login.user};
     if (session) memcpy(visit->session_id, session->id, sizeof visit->session_id);
     if (session || site_routes[route].need == PAGE_NEEDS_PASSWORD)
         site_login_fill_order(&site->login, session ? &session->login : NULL, &visit->order);
@@ -231,20 +248,48 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
 
 /* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
 
+/* The socket closes when the process ends. */
+static bool read_worker_result(int socket, struct page_result *result)
+{
+    int64_t until_ms = admin_now_ms() + (int64_t)PAGE_SECONDS_MAX * 1000;
+    ssize_t got = -1;
+    bool has_result = false;
+    for (int64_t now_ms; got != 0 && (now_ms = admin_now_ms()) < until_ms; has_result |= got == (ssize_t)sizeof *result) {
+        (void)poll(&(struct pollfd){.fd = socket, .events = POLLIN}, 1, (int)(until_ms - now_ms));
+        got = read(socket, result, sizeof *result);
+    }
+    (void)close(socket);
+    return has_result;
+}
+
+static void run_visit_worker(struct visit *visit, struct worker *worker)
+{
+    struct site *site = visit->site;
+    enum page_need need = site_routes[visit->order.route].need;
+    const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
+    site->options.describe(site->options.user, &visit->order);
+    if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
+        !workers_spawn(&site->workers, worker, visit->order_file, visit->answer_file))
+        fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    else if (!read_worker_result(worker->socket, &visit->result))
+        fail_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
+}
+
 static void *run_visit(void *user)
 {
     struct visit *visit = user;
     struct site *site = visit->site;
-    enum worker_end end = WORKER_NOT_STARTED;
-    site->options.describe(site->options.user, &visit->order);
-    if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) == (ssize_t)sizeof visit->order)
-        end = workers_run(&site->workers, visit->order_file, visit->answer_file, &visit->result);
-    enum page_need need = site_routes[visit->order.route].need;
-    const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
-    if (end == WORKER_CUT_SHORT)
-        fail_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
-    else if (end != WORKER_ANSWERED)
-        fail_visit(visit, HTTP_UNAVAILABLE, end == WORKER_NO_TURN ? BUSY : NO_RESOURCES);
+    struct worker worker;
+    if (workers_pause(&site->workers, visit->wait_us) &&
+        workers_await_turn(&site->workers, &worker, visit->place.kind != PLACE_OF_VISITOR)) {
+        run_visit_worker(visit, &worker);
+        visit->cpu_us = workers_end_turn(&site->workers, &worker);
+    } else {
+        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
+    }
+    struct timespec used = {0};
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    visit->cpu_us += (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
     pthread_mutex_lock(&site->mutex);
     microhttpd()->MHD_resume_connection(visit->connection);
     site->suspended--;
@@ -313,16 +358,17 @@ bool site_is_closed(const struct site *site) { return site->is_closed; }
 
 /* GET and DELETE /session need no worker. `session` may be NULL. */
 static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
-                                     bool is_logout)
+                                     const char *address, bool is_logout)
 {
     if (!is_logout || !session) return send_session(site, connection, session, false);
     audit_http(&site->audit, admin_now_ms() * 1000,
-               &(struct audit_http_request){http_connection_address(connection), "Logout", session->login.user, SLICE_NULL, HTTP_OK, true});
+               &(struct audit_http_request){address, "Logout", session->login.user, SLICE_NULL, HTTP_OK, true});
     web_sessions_end(&site->sessions, session->id);
     return send_session(site, connection, NULL, true);
 }
 
-static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name, void **request)
+static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name,
+                                   const struct visitor_address *address, void **request)
 {
     enum page_need need = site_routes[route].need;
     const char *token = http_header(connection, SITE_TOKEN_HEADER);
@@ -336,11 +382,18 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
         return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);
     if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
-    if (site->visits == VISITS_MAX) return site_refuse(connection, HTTP_UNAVAILABLE, BUSY);
-    int64_t wait_ms = is_login ? web_sessions_charge_login(&site->sessions, http_connection_address(connection), admin_now_ms()) : 0;
-    if (wait_ms > 0) return site_refuse(connection, HTTP_TOO_MANY, "too many logins from this address have failed: wait a few seconds");
-    *request = create_visit(site, connection, route, name, session);
+    *request = create_visit(site, connection, route, name, session, address);
     return MHD_YES;
+}
+
+static bool find_visitor_address(const struct site *site, struct MHD_Connection *connection, struct visitor_address *address)
+{
+    struct writer forwarded = {0};
+    http_join_headers(connection, "X-Forwarded-For", &forwarded);
+    bool is_found = visitor_address_find(site->options.config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text,
+                                         http_connection_address(connection), writer_slice(&forwarded), address);
+    writer_deinit(&forwarded);
+    return is_found;
 }
 
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request)
@@ -362,20 +415,70 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     if (!refusal && str_begins_with(slice_str(path), "/faults")) refusal = site->faults_refusal;
     if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
     if (file) return send_web_file(connection, file);
-    if (is_of_session) return serve_session(site, connection, site_login_find_session(&site->login, connection, &site->sessions), !is_get);
-    return admit_visit(site, connection, route, name, request);
+    struct visitor_address address;
+    if (!find_visitor_address(site, connection, &address)) return site_refuse(connection, HTTP_BAD_REQUEST, BAD_FORWARD);
+    if (!is_of_session) return admit_visit(site, connection, route, name, &address, request);
+    return serve_session(site, connection, site_login_find_session(&site->login, connection, &site->sessions), address.text, !is_get);
 }
 
-/* A body that is too large is read to its end and dropped, because libmicrohttpd cannot answer in the middle of one. */
+/* A body that is refused is read to its end and dropped, because libmicrohttpd cannot answer in the middle of one. */
+static void take_visit_body(struct visit *visit, struct slice upload)
+{
+    const struct site_route *route = &site_routes[visit->order.route];
+    bool may_be_large = strcmp(route->method, "POST") == 0 && route->need != PAGE_NEEDS_PASSWORD;
+    size_t before = visit->body_bytes;
+    if (visit->error) return;
+    visit->body_bytes += upload.n;
+    if (visit->body_bytes > (may_be_large ? BODY_BYTES_MAX : SMALL_BODY_BYTES_MAX)) {
+        fail_visit(visit, HTTP_TOO_LARGE, may_be_large ? TOO_LARGE : NOT_SMALL);
+        visit->body_bytes = 0;
+    }
+    if (!site_limits_resize_body(&visit->site->limits, before, visit->body_bytes, visit->place.party, admin_now_ms() * 1000)) {
+        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
+        visit->body_bytes = 0;
+    }
+    if (visit->error) (void)!ftruncate(visit->order_file, 0);
+    append_to_order(visit, upload);
+}
+
+/* The body is the end of the order. */
+static void read_login_name(struct visit *visit)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    uint8_t *body = arena_alloc(&arena, visit->body_bytes + 1);
+    ssize_t size = pread(visit->order_file, body, visit->body_bytes, lseek(visit->order_file, 0, SEEK_END) - (off_t)visit->body_bytes);
+    for (struct slice rest = slice_make(body, size > 0 ? (size_t)size : 0), name, value; http_form_next(&rest, &arena, &name, &value);)
+        if (slice_equal_str(name, "user")) (void)snprintf(visit->login_name, sizeof visit->login_name, "%.*s", SLICE_ARG(value));
+    arena_deinit(&arena);
+}
+
+/* Only a request that is whole counts against these limits, so that unfinished ones keep nobody out. */
+static void check_visit_limits(struct visit *visit)
+{
+    struct site_limits *limits = &visit->site->limits;
+    int64_t now_us = admin_now_ms() * 1000;
+    if (!site_limits_take_place(limits, &visit->place, now_us)) {
+        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
+    } else if (visit->place.kind == PLACE_OF_VISITOR) {
+        visit->wait_us = site_limits_visitor_wait_us(limits, visit->address.network, now_us);
+        if (visit->wait_us > VISITOR_WAIT_US_MAX) fail_visit(visit, HTTP_TOO_MANY, TOO_FAST);
+    } else if (visit->place.kind == PLACE_OF_LOGIN) {
+        read_login_name(visit);
+        const char *refusal = site_limits_charge_login(limits, visit->address.network, visit->login_name, now_us);
+        visit->is_charged = !refusal;
+        if (refusal) fail_visit(visit, HTTP_TOO_MANY, refusal);
+    }
+}
+
 enum MHD_Result site_continue(void *request, struct slice upload)
 {
     struct visit *visit = request;
     if (upload.n > 0) {
-        visit->body_bytes += upload.n;
-        if (visit->body_bytes > BODY_BYTES_MAX) fail_visit(visit, HTTP_TOO_LARGE, TOO_LARGE);
-        append_to_order(visit, upload);
+        take_visit_body(visit, upload);
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
+    if (!visit->result.status) check_visit_limits(visit);
     if (visit->result.status) return answer_visit(visit);
     return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
 }
@@ -389,7 +492,8 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     record_visit(visit);
     if (visit->order_file >= 0) (void)close(visit->order_file);
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
-    visit->site->visits--;
+    site_limits_leave_place(&visit->place);
+    (void)site_limits_resize_body(&visit->site->limits, visit->body_bytes, 0, "", 0);
     mem_free(visit->resource);
     mem_free(visit);
     *request = NULL;
@@ -454,10 +558,14 @@ struct site *site_create(const struct site_options *options)
     site->order.access = site->access.records;
     pthread_mutex_init(&site->mutex, NULL);
     pthread_cond_init(&site->resumed, NULL);
-    if (workers_init(&site->workers)) return site;
-    site_destroy(site);
-    return NULL;
+    uint64_t seed = 0;
+    (void)!getentropy(&seed, sizeof seed);
+    site_limits_init(&site->limits, options->config, io_stderr_logger(LOG_WARN), seed);
+    workers_init(&site->workers, WORKERS_MAX);
+    return site;
 }
+
+uint64_t site_limit_count(const struct site *site, enum budget budget) { return site->limits.reached[budget]; }
 
 void site_stop(struct site *site)
 {

@@ -12,7 +12,7 @@
 
 struct site;
 struct site_options {
-    const struct config *config; /* this and the listeners are read only by site_create() */
+    const struct config *config; /* this and the listeners outlive the site */
     const struct listeners *listeners;
     struct audit_sink audit;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
@@ -23,8 +23,9 @@ struct site_options {
     void *user;
 };
 
-/* NULL: there are no descriptors left. */
 struct site *site_create(const struct site_options *options);
+/* How often a client has reached this limit. Any thread. */
+uint64_t site_limit_count(const struct site *site, enum budget budget);
 /* Whether site_begin() refuses every request. */
 bool site_is_closed(const struct site *site);
 /* libmicrohttpd's callbacks: for the head of a request, for each later call with *request set, and for the end. */

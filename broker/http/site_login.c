@@ -54,7 +54,8 @@ const struct web_session *site_login_find_session(const struct site_login *login
 {
     const char *id = microhttpd()->MHD_lookup_connection_value(connection, MHD_COOKIE_KIND, login->cookie_name);
     const char *token = http_header(connection, SITE_TOKEN_HEADER);
-    return web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), admin_now_ms());
+    bool is_poll = http_header(connection, SITE_POLL_HEADER) != NULL;
+    return web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
 }
 
 void site_login_set_cookie(const struct site_login *login, struct MHD_Connection *connection, struct MHD_Response *response, const char *id)

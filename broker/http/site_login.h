@@ -9,6 +9,7 @@
 #include "common/writer.h"
 
 #define SITE_TOKEN_HEADER "X-Skiff-Token"
+#define SITE_POLL_HEADER  "X-Skiff-Poll"
 
 struct site_login {
     char cookie_name[32]; /* has the node's id, because nodes on one host share their cookies */

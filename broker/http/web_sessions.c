@@ -1,9 +1,7 @@
 #include "broker/http/web_sessions.h"
 
 #include "common/assert.h"
-#include "common/checked.h"
 #include "common/crypto/crypto.h"
-#include "common/map.h"
 #include "common/mem.h"
 
 #include <stdio.h>
@@ -65,13 +63,13 @@ const struct web_session *web_sessions_begin(struct web_sessions *sessions, cons
     return *slot;
 }
 
-const struct web_session *web_sessions_use(struct web_sessions *sessions, struct slice id, struct slice token, int64_t now_ms)
+const struct web_session *web_sessions_use(struct web_sessions *sessions, struct slice id, struct slice token, bool is_poll, int64_t now_ms)
 {
     drop_expired_sessions(sessions, now_ms);
     for (size_t i = 0; i < SESSIONS_MAX; i++) {
         struct web_session *session = sessions->at[i];
         if (!session || !secret_equal(slice_str(session->id), id) || !secret_equal(slice_str(session->token), token)) continue;
-        session->used_ms = now_ms;
+        if (!is_poll) session->used_ms = now_ms;
         return session;
     }
     return NULL;
@@ -87,24 +85,4 @@ void web_sessions_end(struct web_sessions *sessions, const char *id)
 void web_sessions_deinit(struct web_sessions *sessions)
 {
     for (size_t i = 0; i < SESSIONS_MAX; i++) drop_session(&sessions->at[i]);
-}
-
-/* Addresses share buckets, so that many addresses neither need memory nor get more tries than all buckets have. */
-static int64_t *find_login_bucket(struct web_sessions *sessions, const char *address)
-{
-    return &sessions->paid_until_ms[map_hash(0, slice_str(address)) % LOGIN_ADDRESS_BUCKETS];
-}
-
-int64_t web_sessions_charge_login(struct web_sessions *sessions, const char *address, int64_t now_ms)
-{
-    int64_t *paid_until_ms = find_login_bucket(sessions, address);
-    int64_t wait_ms = *paid_until_ms - now_ms - (LOGIN_BURST - 1) * LOGIN_INTERVAL_MS;
-    if (wait_ms > 0) return wait_ms;
-    *paid_until_ms = max_i64(*paid_until_ms, now_ms) + LOGIN_INTERVAL_MS;
-    return 0;
-}
-
-void web_sessions_refund_login(struct web_sessions *sessions, const char *address)
-{
-    *find_login_bucket(sessions, address) -= LOGIN_INTERVAL_MS;
 }

@@ -1,91 +1,133 @@
 #include "broker/http/workers.h"
 
-#include "broker/http/question.h"
+#include "common/assert.h"
 #include "common/os/os.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define WORKERS_MAX  3
-#define TURN_WAIT_MS 10000
+#define TURN_WAIT_NS UINT64_C(10000000000)
 
-static bool put_into_pipe(const int ends[static 2], size_t count) { return write(ends[1], (char[WORKERS_MAX]){0}, count) > 0; }
-
-bool workers_init(struct workers *workers)
+void workers_init(struct workers *workers, size_t count)
 {
-    *workers = (struct workers){{-1, -1}, {-1, -1}};
-    return os_pipe(workers->turns) == 0 && os_pipe(workers->stop) == 0 && put_into_pipe(workers->turns, WORKERS_MAX);
+    *workers = (struct workers){.free_count = count};
+    int failed = uv_mutex_init(&workers->mutex) | uv_cond_init(&workers->changed);
+    ASSERT(!failed);
+    list_init(&workers->waiting[0]);
+    list_init(&workers->waiting[1]);
+    list_init(&workers->running);
 }
 
-void workers_deinit(const struct workers *workers)
+void workers_deinit(struct workers *workers)
 {
-    for (size_t i = 0; i < 2; i++) {
-        if (workers->turns[i] >= 0) (void)close(workers->turns[i]);
-        if (workers->stop[i] >= 0) (void)close(workers->stop[i]);
-    }
+    uv_cond_destroy(&workers->changed);
+    uv_mutex_destroy(&workers->mutex);
 }
 
-void workers_stop(const struct workers *workers) { (void)put_into_pipe(workers->stop, 1); }
-
-/* Returns what read() does, or -1 if the time is over or the node stops. */
-static ssize_t read_unless_stopped(const struct workers *workers, int fd, void *into, size_t size, int64_t timeout_ms)
+void workers_stop(struct workers *workers)
 {
-    int64_t until_ms = admin_now_ms() + timeout_ms;
-    for (int64_t left_ms = timeout_ms; left_ms > 0; left_ms = until_ms - admin_now_ms()) {
-        struct pollfd watched[] = {{.fd = fd, .events = POLLIN}, {.fd = workers->stop[0], .events = POLLIN}};
-        (void)poll(watched, 2, (int)left_ms);
-        if (watched[1].revents) break;
-        ssize_t got = read(fd, into, size);
-        if (got >= 0) return got;
-    }
-    return -1;
+    uv_mutex_lock(&workers->mutex);
+    workers->is_stopping = true;
+    LIST_FOR_EACH (&workers->running, node) (void)kill(CONTAINER_OF(node, struct worker, node)->pid, SIGKILL);
+    uv_cond_broadcast(&workers->changed);
+    uv_mutex_unlock(&workers->mutex);
 }
+
+/* ---- turns ---- */
+
+/* With the mutex. Returns false if the time is over or the node stops. */
+static bool await_workers_change(struct workers *workers, uint64_t until_ns)
+{
+    uint64_t now_ns = uv_hrtime();
+    if (workers->is_stopping || now_ns >= until_ns) return false;
+    (void)uv_cond_timedwait(&workers->changed, &workers->mutex, until_ns - now_ns);
+    return true;
+}
+
+bool workers_pause(struct workers *workers, int64_t us)
+{
+    uint64_t until_ns = uv_hrtime() + (uint64_t)us * 1000;
+    uv_mutex_lock(&workers->mutex);
+    while (await_workers_change(workers, until_ns)) continue;
+    bool goes_on = !workers->is_stopping;
+    uv_mutex_unlock(&workers->mutex);
+    return goes_on;
+}
+
+static bool is_turn_of_worker(struct workers *workers, const struct worker *worker)
+{
+    const struct list_node *next = list_first(&workers->waiting[list_is_empty(&workers->waiting[0])]);
+    return next == &worker->node && workers->free_count > 0 && !workers->is_stopping;
+}
+
+bool workers_await_turn(struct workers *workers, struct worker *worker, bool is_of_user)
+{
+    uint64_t until_ns = uv_hrtime() + TURN_WAIT_NS;
+    *worker = (struct worker){.socket = -1};
+    uv_mutex_lock(&workers->mutex);
+    list_push_back(&workers->waiting[!is_of_user], &worker->node);
+    while (!is_turn_of_worker(workers, worker) && await_workers_change(workers, until_ns)) continue;
+    bool has_turn = is_turn_of_worker(workers, worker);
+    workers->free_count -= has_turn;
+    list_remove(&worker->node);
+    uv_cond_broadcast(&workers->changed);
+    uv_mutex_unlock(&workers->mutex);
+    return has_turn;
+}
+
+/* ---- processes ---- */
 
 /* posix_spawn() copies no page tables and holds up only this thread. */
-static bool spawn_worker(int order, int answer, int status, pid_t *pid)
+static bool spawn_worker(int order, int answer, int socket, pid_t *pid)
 {
-    char program[] = "skiff", command[] = "internal", what[] = PAGE_WORKER_COMMAND;
+    char program[] = "skiff";
+    char command[] = "internal";
+    char what[] = PAGE_WORKER_COMMAND;
     char *arguments[] = {program, command, what, NULL};
     posix_spawn_file_actions_t files;
     if (posix_spawn_file_actions_init(&files)) return false;
     bool has_failed = posix_spawn_file_actions_adddup2(&files, order, STDIN_FILENO) ||
                       posix_spawn_file_actions_adddup2(&files, answer, STDOUT_FILENO) ||
-                      posix_spawn_file_actions_adddup2(&files, status, PAGE_STATUS_FD) ||
+                      posix_spawn_file_actions_adddup2(&files, socket, PAGE_NODE_FD) ||
                       posix_spawn(pid, os_program_path(), &files, NULL, arguments, environ);
     (void)posix_spawn_file_actions_destroy(&files);
     return !has_failed;
 }
 
-static enum worker_end await_worker(const struct workers *workers, pid_t pid, int pipe, struct page_result *result)
-{
-    ssize_t got = read_unless_stopped(workers, pipe, result, sizeof *result, (int64_t)PAGE_SECONDS_MAX * 1000);
-    if (got < 0) (void)kill(pid, SIGKILL);
-    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) continue;
-    return got == (ssize_t)sizeof *result ? WORKER_ANSWERED : WORKER_CUT_SHORT;
-}
-
-static enum worker_end run_one_worker(const struct workers *workers, int order, int answer, struct page_result *result)
+bool workers_spawn(struct workers *workers, struct worker *worker, int order, int answer)
 {
     int ends[2];
-    pid_t pid = 0;
-    if (os_pipe(ends) != 0) return WORKER_NOT_STARTED;
-    bool is_started = spawn_worker(order, answer, ends[1], &pid);
+    if (os_socket_pair(ends) != 0) return false;
+    bool is_started = spawn_worker(order, answer, ends[1], &worker->pid);
     (void)close(ends[1]);
-    enum worker_end end = is_started ? await_worker(workers, pid, ends[0], result) : WORKER_NOT_STARTED;
-    (void)close(ends[0]);
-    return end;
+    if (!is_started) {
+        (void)close(ends[0]);
+        return false;
+    }
+    worker->socket = ends[0];
+    uv_mutex_lock(&workers->mutex);
+    list_push_back(&workers->running, &worker->node);
+    if (workers->is_stopping) (void)kill(worker->pid, SIGKILL);
+    uv_mutex_unlock(&workers->mutex);
+    return true;
 }
 
-enum worker_end workers_run(const struct workers *workers, int order, int answer, struct page_result *result)
+/* The process leaves the list before it is reaped, so that workers_stop() never kills another one that has got its pid. */
+int64_t workers_end_turn(struct workers *workers, struct worker *worker)
 {
-    char turn = 0;
-    if (read_unless_stopped(workers, workers->turns[0], &turn, sizeof turn, TURN_WAIT_MS) < 0) return WORKER_NO_TURN;
-    enum worker_end end = run_one_worker(workers, order, answer, result);
-    (void)put_into_pipe(workers->turns, 1);
-    return end;
+    struct rusage usage = {0};
+    uv_mutex_lock(&workers->mutex);
+    bool is_started = list_is_linked(&worker->node);
+    if (is_started) list_remove(&worker->node);
+    uv_mutex_unlock(&workers->mutex);
+    if (is_started) {
+        (void)kill(worker->pid, SIGKILL);
+        (void)OS_RETRY(wait4(worker->pid, NULL, 0, &usage));
+    }
+    uv_mutex_lock(&workers->mutex);
+    workers->free_count++;
+    uv_cond_broadcast(&workers->changed);
+    uv_mutex_unlock(&workers->mutex);
+    return ((int64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000000) + usage.ru_utime.tv_usec + usage.ru_stime.tv_usec;
 }

@@ -3,24 +3,36 @@
 #define SKIFF_BROKER_HTTP_WORKERS_H
 
 #include "broker/http/page_order.h"
+#include "common/list.h"
+
+#include <uv.h>
 
 struct workers {
-    int turns[2]; /* a pipe with a byte for each worker that may still start */
-    int stop[2];  /* a pipe that is readable once the node stops */
+    uv_mutex_t mutex;
+    uv_cond_t changed;
+    size_t free_count;
+    struct list waiting[2]; /* of users, who come first, and of visitors without a login */
+    struct list running;
+    bool is_stopping;
 };
-enum worker_end {
-    WORKER_ANSWERED,
-    WORKER_NO_TURN,     /* the others took too long, or the node stops */
-    WORKER_NOT_STARTED, /* the system refused */
-    WORKER_CUT_SHORT,   /* by one of its limits, or because the node stops */
+struct worker {
+    struct list_node node;
+    pid_t pid;
+    int socket; /* the node's end; the worker has PAGE_NODE_FD */
 };
 
-/* False: there are no descriptors left. Call workers_deinit() all the same. */
-bool workers_init(struct workers *workers);
-void workers_deinit(const struct workers *workers);
-/* Waits for a turn, and then for the worker. `order` and `answer` are files. Sets *result if the worker has answered. */
-enum worker_end workers_run(const struct workers *workers, int order, int answer, struct page_result *result);
-/* Makes workers_run() return at once, now and later. */
-void workers_stop(const struct workers *workers);
+void workers_init(struct workers *workers, size_t count);
+void workers_deinit(struct workers *workers);
+/* Kills the workers, and makes all waits return at once, now and later. */
+void workers_stop(struct workers *workers);
+/* Returns false if the node stops. */
+bool workers_pause(struct workers *workers, int64_t us);
+
+/* Returns false if the others have taken too long, or the node stops. After true, call workers_end_turn(). */
+NODISCARD bool workers_await_turn(struct workers *workers, struct worker *worker, bool is_of_user);
+/* `order` and `answer` are files. The caller closes worker->socket. Returns false if the system refuses. */
+NODISCARD bool workers_spawn(struct workers *workers, struct worker *worker, int order, int answer);
+/* Kills the process if it still runs. Returns the CPU time that it has used, in microseconds. */
+int64_t workers_end_turn(struct workers *workers, struct worker *worker);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "broker/http/https_relay.h"
 #include "broker/http/server.h"
+#include "broker/http/visitor_address.h"
 #include "broker/process/legacy_cluster.h"
 #include "broker/process/own_address.h"
 #include "broker/process/quorum_config.h"
@@ -44,7 +45,9 @@ static bool check_http_listener(const struct config *config, const struct listen
 {
     struct listener_config http = {.name = "admin.http.listener"};
     struct slice text = config->values[CONFIG_ADMIN_HTTP_LISTENER].text, host;
+    char reason[CONFIG_LINE_MAX];
     if (text.n == 0) return true;
+    if (!visitor_address_check_proxies(config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text, reason)) return refuse_start("%s", reason);
     if (!str_parse_host_port(text, &host, &http.port) || host.n > HOST_MAX)
         return refuse_start("%s=%.*s: give HOST:PORT, e.g. 127.0.0.1:9644, or nothing for no HTTP", http.name, SLICE_ARG(text));
     if (!microhttpd()) return refuse_start("%s needs %s: install libmicrohttpd12, or set it to nothing", http.name, HTTP_LIBRARY_FILE);

@@ -1,6 +1,7 @@
 /* A worker from its start to its end: limits itself, reads the order, runs the route, reports the status (page_order.h). */
 #include "broker/cli/console/page_internal.h"
 #include "broker/cli/schemas/record_codec.h"
+#include "broker/http/http_form.h"
 #include "common/array.h"
 #include "common/mem.h"
 #include "common/os/os.h"
@@ -55,32 +56,14 @@ static bool check_page_parameters(struct page_job *job, const struct worker_rout
     return true;
 }
 
-static struct slice decode_form_text(struct arena *arena, struct slice text)
-{
-    uint8_t *decoded = arena_alloc(arena, text.n + 1);
-    size_t size = 0;
-    for (size_t at = 0; at < text.n; at++) {
-        bool is_escape = text.p[at] == '%' && at + 2 < text.n && isxdigit(text.p[at + 1]) && isxdigit(text.p[at + 2]);
-        if (is_escape) {
-            decoded[size++] = (uint8_t)strtol((char[]){(char)text.p[at + 1], (char)text.p[at + 2], '\0'}, NULL, 16);
-            at += 2;
-        } else {
-            decoded[size++] = text.p[at] == '+' ? ' ' : text.p[at];
-        }
-    }
-    return slice_make(decoded, size);
-}
-
 /* The body of a change or a login is a form, so that passwords and schemas stay out of URLs and the logs of proxies. */
 static bool add_form_parameters(struct page_job *job)
 {
-    for (struct slice rest = job->body, field, name; rest.n > 0 && str_split(&rest, '&', &field);) {
+    for (struct slice rest = job->body, name, value; http_form_next(&rest, &job->texts, &name, &value);) {
         if (job->order.parameter_count == PAGE_PARAMETERS_MAX)
             return page_fail(job, HTTP_BAD_REQUEST, "the request has more than %d parameters", PAGE_PARAMETERS_MAX);
-        (void)str_split(&field, '=', &name);
-        name = decode_form_text(&job->texts, name);
         if (slice_equal_str(name, "name")) return page_fail(job, HTTP_BAD_REQUEST, "name belongs in the URL, where the audit log finds it");
-        job->parameters[job->order.parameter_count++] = (struct page_parameter){name, decode_form_text(&job->texts, field)};
+        job->parameters[job->order.parameter_count++] = (struct page_parameter){name, value};
     }
     return true;
 }
@@ -153,7 +136,7 @@ static bool answer_page_order(struct page_job *job)
     registry_client_destroy(job->registry);
     if (job->client) client_destroy(job->client);
     struct page_result result = {job->status, job->order.login};
-    return fflush(stdout) == 0 && !ferror(stdout) && write(PAGE_STATUS_FD, &result, sizeof result) > 0;
+    return fflush(stdout) == 0 && !ferror(stdout) && write(PAGE_NODE_FD, &result, sizeof result) > 0;
 }
 
 int page_worker_main(int (*run_verb)(int argc, char **argv))

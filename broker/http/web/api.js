@@ -21,12 +21,17 @@ export class Refusal extends Error {
 /** @type {(error: unknown) => string} */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
+let wasUsed = true; // since the last request. Otherwise the next one is a poll, which does not keep the session from ending.
+for (const type of ['pointerdown', 'keydown', 'wheel', 'hashchange']) addEventListener(type, () => (wasUsed = true), { capture: true });
+
 /** @type {(path: string, options?: RequestInit) => Promise<any>} */
 export async function ask(path, options = {}) {
   const token = localStorage.getItem(TOKEN_KEY);
+  const headers = { 'X-Skiff-Token': token ?? 'none', ...(!wasUsed && { 'X-Skiff-Poll': '1' }) };
+  wasUsed = false;
   let response, answer;
   try {
-    response = await fetch(path, { ...options, headers: { 'X-Skiff-Token': token ?? 'none' }, signal: AbortSignal.timeout(PATIENCE_MS) });
+    response = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(PATIENCE_MS) });
     answer = await response.json();
   } catch {
     const advice = options.method === 'POST' ? 'It may or may not have done what you asked.' : 'Any other node shows the same cluster.';

@@ -43,6 +43,25 @@ def case_the_keyboard_leads_to_a_topic_and_a_refresh_keeps_the_focus():
     tab.sees("25 records, the newest first")
 
 
+def case_only_requests_after_a_key_count_as_use_of_a_session():
+    def polls():
+        sent = [each["params"]["request"] for each in tab.events if each["method"] == "Network.requestWillBeSent"]
+        return ["X-Skiff-Poll" in request["headers"] for request in sent if request["url"].endswith("/cluster")]
+
+    visit("overview", "active controller")
+    tab.call("Network.enable")
+    tab.until(lambda: tab.text() and polls(), "a poll")
+    same(set(polls()), {True})
+    tab.press("Tab")
+    tab.until(lambda: tab.text() and any(is_used(each) for each in tab.events), "a request that is no poll")
+    tab.call("Network.disable")
+    visit("topics/orders", "25 records, the newest first")
+
+
+def is_used(event):
+    return event["method"] == "Network.requestWillBeSent" and "X-Skiff-Poll" not in event["params"]["request"]["headers"]
+
+
 def case_records_stay_text_and_are_searched_and_sent():
     tab.focus("document.querySelectorAll('summary')[1]", "a record")
     tab.press("Enter")

@@ -7,7 +7,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from rig import SERVER, certificate, check, eventually, finish, matches, read, same, write
+from rig import SERVER, certificate, check, eventually, finish, jaas, matches, read, same, write
 from secured import SecuredCluster, Visitor
 
 CREATE = "/commands/topic/create?name="
@@ -140,6 +140,13 @@ def implicit_console():
     with without_config("--print-json", "--override", "admin.http.listener=127.0.0.1:0") as server:
         url = json.loads(server.stdout.readline())["nodes"][0]["admin_url"]
         same("with a listener of its own, changes stay off", 403, plain_http(url + CREATE + "t", b""))
+        server.terminate()
+    users = jaas("Plain", user_ann="secret")
+    sasl = "listener.security.protocol.map=CLIENT:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=" + users
+    with without_config("--nodes", "1", "--print-json", *(word for each in sasl for word in ("--override", each))) as server:
+        url = json.loads(server.stdout.readline())["nodes"][0]["admin_url"]
+        statuses = [plain_http(url + CREATE + "t", b""), plain_http(url + "/topics/t/records")]
+        same("so they do, like records, with --nodes and a listener with SASL", [403, 403], statuses)
         server.terminate()
 
 

@@ -342,10 +342,9 @@ def case_slow_requests_hold_up_neither_monitoring_nor_the_end_of_the_node():
     stuck = until(lambda: len(found := workers(0)) == 3 and found)
     for worker in stuck:
         os.kill(worker, signal.SIGSTOP)
-    until(lambda: len(answered()) >= 4)
+    until(lambda: len(answered()) >= 8)
     for path in "/metrics", "/health", "/":
         ask(path)
-    # There may be more than four: the upload that an earlier case broke off can keep its place for 15 s.
     refusals = [socket.recv(12) for socket in answered()]
     same(set(refusals), {b"HTTP/1.1 503"})
     assert len(refusals) <= len(connections) - len(stuck), refusals

@@ -73,12 +73,20 @@ class SecuredCluster:
 class Visitor:
     """Keeps the cookie and the token of a session, as a browser does."""
 
-    def __init__(self, node):
-        self.address, self.headers, self.response = node.settings["admin.http.listener"], {"X-Skiff-Token": "none"}, None
+    def __init__(self, node, source="127.0.0.1", certificate=None, **headers):
+        prefix = "admin.http.console." if node.settings.get("admin.http.console.listener") else "admin.http."
+        self.address, self.source, self.response = node.settings[prefix + "listener"], (source, 0), None
+        self.tls = tls_context(certificate) if node.settings.get(prefix + "tls") == "true" else None
+        self.headers = {"X-Skiff-Token": "none", **{name.replace("_", "-"): value for name, value in headers.items()}}
+
+    def connect(self):
+        if self.tls:
+            return http.client.HTTPSConnection(self.address, timeout=60, source_address=self.source, context=self.tls)
+        return http.client.HTTPConnection(self.address, timeout=60, source_address=self.source)
 
     def ask(self, path, form=None, method=None, **headers):
         """The status and the JSON. A header that is None is left out."""
-        connection = http.client.HTTPSConnection(self.address, timeout=60, context=tls_context())
+        connection = self.connect()
         headers = {**self.headers, **{name.replace("_", "-"): value for name, value in headers.items()}}
         body = urlencode(form, doseq=True) if isinstance(form, dict) else form
         connection.request(method or ("GET" if form is None else "POST"), path, body, {k: v for k, v in headers.items() if v is not None})
@@ -87,8 +95,12 @@ class Visitor:
         connection.close()
         return self.response.status, json.loads(text) if self.response.headers["Content-Type"] == "application/json" else text
 
-    def log_in(self, user, password=None):
-        status, answer = self.ask("/session", {"user": user, "password": password or PLAIN_USERS[user]})
+    def send_login(self, form, path="/session"):
+        status, answer = self.ask(path, form)
         if status == 200:
-            self.headers = {"X-Skiff-Token": answer["token"], "Cookie": self.response.headers["Set-Cookie"].split(";")[0]}
-        return status
+            self.headers["Cookie"] = self.response.headers["Set-Cookie"].split(";")[0]
+            self.headers["X-Skiff-Token"] = answer.get("token", "none")
+        return status, answer
+
+    def log_in(self, user, password=None):
+        return self.send_login({"user": user, "password": password or PLAIN_USERS[user]})[0]

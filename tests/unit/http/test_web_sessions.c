@@ -1,4 +1,4 @@
-/* The console's sessions and its limit on guessing (broker/http/web_sessions.h). */
+/* The console's sessions (broker/http/web_sessions.h). */
 #include "broker/http/web_sessions.h"
 #include "tests/support/suite.h"
 
@@ -21,16 +21,16 @@ static struct web_session begin_as(size_t user, int64_t now_ms)
 
 static bool is_alive(const struct web_session *session, int64_t now_ms)
 {
-    return web_sessions_use(&sessions, slice_str(session->id), slice_str(session->token), now_ms) != NULL;
+    return web_sessions_use(&sessions, slice_str(session->id), slice_str(session->token), false, now_ms) != NULL;
 }
 
 START_TEST(a_session_needs_both_of_its_own_secrets)
 {
     struct web_session one = begin_as(1, 0), other = begin_as(2, 0);
-    ck_assert_str_eq(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.token), 0)->login.user, "user1");
-    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(other.token), 0));
-    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.id), 0));
-    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), SLICE_LITERAL(""), 0));
+    ck_assert_str_eq(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.token), false, 0)->login.user, "user1");
+    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(other.token), false, 0));
+    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.id), false, 0));
+    ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), SLICE_LITERAL(""), false, 0));
     web_sessions_end(&sessions, one.id);
     ck_assert(!is_alive(&one, 0) && is_alive(&other, 0));
 }
@@ -63,26 +63,22 @@ START_TEST(a_full_table_drops_the_least_recently_used)
 }
 END_TEST
 
-START_TEST(guesses_are_slowed_and_a_good_login_buys_none)
+START_TEST(polls_do_not_keep_a_session)
 {
-    for (int i = 0; i < LOGIN_BURST; i++) {
-        ck_assert_int_eq(web_sessions_charge_login(&sessions, "192.0.2.1", 1), 0);
-        web_sessions_refund_login(&sessions, "192.0.2.1");
-        ck_assert_int_eq(web_sessions_charge_login(&sessions, "192.0.2.1", 1), 0);
-    }
-    ck_assert_int_eq(web_sessions_charge_login(&sessions, "192.0.2.1", 1), LOGIN_INTERVAL_MS);
-    ck_assert_int_eq(web_sessions_charge_login(&sessions, "192.0.2.2", 1), 0);
-    ck_assert_int_eq(web_sessions_charge_login(&sessions, "192.0.2.1", 1 + LOGIN_INTERVAL_MS), 0);
-    ck_assert_int_gt(web_sessions_charge_login(&sessions, "192.0.2.1", 1 + LOGIN_INTERVAL_MS), 0);
+    struct web_session polled = begin_as(1, 0);
+    ck_assert_ptr_nonnull(web_sessions_use(&sessions, slice_str(polled.id), slice_str(polled.token), true, SESSION_IDLE_MS - 1));
+    ck_assert(!is_alive(&polled, SESSION_IDLE_MS));
 }
 END_TEST
 
 int main(void)
 {
     const struct test tests[] = {
-        TEST(a_session_needs_both_of_its_own_secrets),       TEST(a_session_ends_when_it_is_idle_or_old),
-        TEST(one_user_pushes_out_only_its_own_sessions),     TEST(a_full_table_drops_the_least_recently_used),
-        TEST(guesses_are_slowed_and_a_good_login_buys_none),
+        TEST(a_session_needs_both_of_its_own_secrets),
+        TEST(a_session_ends_when_it_is_idle_or_old),
+        TEST(one_user_pushes_out_only_its_own_sessions),
+        TEST(a_full_table_drops_the_least_recently_used),
+        TEST(polls_do_not_keep_a_session),
     };
     return check_main("web_sessions", tests, COUNT_OF(tests), NULL, end_all_sessions);
 }

@@ -1,0 +1,138 @@
+#include "broker/http/site_limits.h"
+
+#include "common/checked.h"
+#include "common/map.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define VISITOR_BURST_S 10
+
+void site_limits_init(struct site_limits *limits, const struct config *config, struct logger logger, uint64_t seed)
+{
+    limits->logger = logger;
+    limits->seed = seed;
+    limits->places_max = config_budget(config, BUDGET_CONSOLE_REQUESTS);
+    limits->body_bytes_max = config_budget(config, BUDGET_CONSOLE_BODY_BYTES);
+    limits->visitor_cpu_share = (double)config_number(config, CONFIG_ADMIN_HTTP_VISITOR_CPU_PERCENT) / 100;
+    list_init(&limits->places);
+    for (size_t i = 0; i < LIMIT_BUCKETS; i++) limits->visitor_cpu[i].seconds = VISITOR_BURST_S;
+}
+
+void site_limit_reached(struct site_limits *limits, enum budget budget, int64_t now_us, const char *format, ...)
+{
+    char text[LOG_LINE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    limits->reached[budget]++;
+    log_line_limited(&limits->logger, &limits->lines[budget], now_us, budget_label(budget), "limits", "%s: %s", budget_label(budget), text);
+}
+
+static uint64_t hash_party(const struct site_limits *limits, const char *party) { return map_hash(limits->seed, slice_str(party)); }
+
+/* ---- places and bodies ---- */
+
+bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us)
+{
+    static const char *const KINDS[] = {
+        [PLACE_OF_SESSION] = "requests of sessions", [PLACE_OF_VISITOR] = "requests without a login", [PLACE_OF_LOGIN] = "logins"};
+    size_t count = 0, count_of_party = 0;
+    LIST_FOR_EACH (&limits->places, node) {
+        const struct place *other = CONTAINER_OF(node, struct place, node);
+        count += other->kind == place->kind;
+        count_of_party += other->kind == place->kind && strcmp(other->party, place->party) == 0;
+    }
+    if (count >= limits->places_max || count_of_party >= limits->places_max * 2 / 3) {
+        site_limit_reached(limits, BUDGET_CONSOLE_REQUESTS, now_us, "a request of %s is refused: %zu %s are under way, %zu of them its own",
+                           place->party, count, KINDS[place->kind], count_of_party);
+        return false;
+    }
+    list_push_back(&limits->places, &place->node);
+    return true;
+}
+
+void site_limits_leave_place(struct place *place)
+{
+    if (list_is_linked(&place->node)) list_remove(&place->node);
+}
+
+bool site_limits_resize_body(struct site_limits *limits, size_t before, size_t after, const char *party, int64_t now_us)
+{
+    if (before > SMALL_BODY_BYTES_MAX) limits->body_bytes -= before;
+    if (after <= SMALL_BODY_BYTES_MAX) return true;
+    if (limits->body_bytes + after > limits->body_bytes_max) {
+        site_limit_reached(limits, BUDGET_CONSOLE_BODY_BYTES, now_us, "a request of %s is refused: the bodies of others have %zu bytes",
+                           party, limits->body_bytes);
+        return false;
+    }
+    limits->body_bytes += after;
+    return true;
+}
+
+/* ---- the CPU time of visitors ---- */
+
+static struct token_bucket *find_visitor_bucket(struct site_limits *limits, const char *network)
+{
+    return &limits->visitor_cpu[hash_party(limits, network) % LIMIT_BUCKETS];
+}
+
+int64_t site_limits_visitor_wait_us(struct site_limits *limits, const char *network, int64_t now_us)
+{
+    int64_t wait_us = token_bucket_wait_us(find_visitor_bucket(limits, network), limits->visitor_cpu_share * 1e6, now_us);
+    if (wait_us > 0)
+        site_limit_reached(limits, BUDGET_CONSOLE_VISITOR_CPU, now_us, "%s is %lld ms beyond admin.http.visitor.cpu.percent, and %s",
+                           network, (long long)wait_us / 1000, wait_us > VISITOR_WAIT_US_MAX ? "is refused" : "has to wait");
+    return wait_us;
+}
+
+void site_limits_charge_visitor(struct site_limits *limits, const char *network, int64_t cpu_us, int64_t now_us)
+{
+    token_bucket_take(find_visitor_bucket(limits, network), limits->visitor_cpu_share * 1e6, cpu_us, now_us);
+}
+
+/* ---- failed logins ---- */
+
+static uint64_t hash_login(const struct site_limits *limits, const char *network, const char *name)
+{
+    return map_hash(hash_party(limits, network), slice_str(name));
+}
+
+static bool has_tries_left(int64_t paid_until_us, int64_t interval_us, int64_t now_us)
+{
+    int64_t burst_us = (int64_t)budget_size(BUDGET_CONSOLE_FAILED_LOGINS, 0, 1) * LOGIN_INTERVAL_US;
+    return paid_until_us + interval_us <= now_us + burst_us;
+}
+
+const char *site_limits_charge_login(struct site_limits *limits, const char *network, const char *name, int64_t now_us)
+{
+    int64_t *of_network = &limits->network_paid_until_us[hash_party(limits, network) % LIMIT_BUCKETS];
+    int64_t *of_name = &limits->name_paid_until_us[hash_party(limits, name) % LIMIT_BUCKETS];
+    int64_t name_interval_us = LOGIN_INTERVAL_US / LOGIN_NAME_FACTOR;
+    uint64_t login = hash_login(limits, network, name);
+    const char *refusal = NULL;
+    if (!has_tries_left(*of_network, LOGIN_INTERVAL_US, now_us))
+        refusal = "too many logins from this address have failed: wait a few seconds";
+    else if (*name && limits->good_logins[login % LIMIT_BUCKETS] != login && !has_tries_left(*of_name, name_interval_us, now_us))
+        refusal = "too many logins with this name have failed: wait a few seconds";
+    if (refusal) {
+        site_limit_reached(limits, BUDGET_CONSOLE_FAILED_LOGINS, now_us, "a login as '%s' from %s is refused: %s", name, network, refusal);
+        return refusal;
+    }
+    *of_network = max_i64(*of_network, now_us) + LOGIN_INTERVAL_US;
+    if (*name) *of_name = max_i64(*of_name, now_us) + name_interval_us;
+    return NULL;
+}
+
+void site_limits_refund_login(struct site_limits *limits, const char *network, const char *name)
+{
+    limits->network_paid_until_us[hash_party(limits, network) % LIMIT_BUCKETS] -= LOGIN_INTERVAL_US;
+    if (*name) limits->name_paid_until_us[hash_party(limits, name) % LIMIT_BUCKETS] -= LOGIN_INTERVAL_US / LOGIN_NAME_FACTOR;
+}
+
+void site_limits_note_good_login(struct site_limits *limits, const char *network, const char *name)
+{
+    uint64_t login = hash_login(limits, network, name);
+    limits->good_logins[login % LIMIT_BUCKETS] = login;
+}
