@@ -1,10 +1,7 @@
 #include "broker/http/admin.h"
 
-#include "broker/http/http_acceptor.h"
-#include "broker/http/http_listen.h"
-#include "broker/http/https_relay.h"
+#include "broker/http/http_port.h"
 #include "broker/http/process_metrics.h"
-#include "broker/http/server.h"
 #include "broker/http/site.h"
 #include "broker/http/visitor_address.h"
 #include "common/assert.h"
@@ -13,10 +10,6 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
-
-#define CONNECTION_BYTES       ((size_t)32768) /* a request's head, a copy of its cookies, and an answer's head */
-#define CONNECTION_TIMEOUT_S   15u
-#define STACK_BYTES            ((size_t)262144)
 
 #define TEXT    "text/plain; charset=utf-8"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
@@ -47,11 +40,7 @@ struct page {
 struct admin {
     struct admin_options options;
     char version[32];
-    struct http_server server;
-    struct https_relay *relay;      /* NULL: no TLS */
-    struct listen_sockets sockets;  /* none with TLS; the daemon takes the first, unless it starts on demand */
-    struct http_acceptor *acceptor; /* for the other sockets; NULL: there are none */
-    uint16_t port;
+    struct http_port monitoring, console; /* the second is open only with admin.http.console.listener */
     struct question_gate *gate;
     struct site *site;
     _Atomic size_t loop_count;
@@ -112,7 +101,8 @@ static void fill_process_page(const struct admin *admin, uint64_t left_out, stru
 static void put_limits_reached(const struct admin *admin, const struct round *round, struct metrics *metrics)
 {
     for (enum budget budget = 0; budget < BUDGET_COUNT; budget++) {
-        uint64_t count = budget == BUDGET_HTTP_CONNECTIONS ? admin->server.closed_count : site_limit_count(admin->site, budget);
+        uint64_t count = site_limit_count(admin->site, budget);
+        if (budget == BUDGET_HTTP_CONNECTIONS) count += admin->monitoring.server.closed_count + admin->console.server.closed_count;
         for (size_t i = 0; i < round->count; i++) count += question_report(round->questions[i])->limits_reached[budget];
         metrics_put_one(metrics, METRIC_LIMIT_REACHED, budget_label(budget), (double)count);
     }
@@ -294,69 +284,55 @@ static bool is_request_for(const struct page *page, struct MHD_Connection *conne
            (!name || microhttpd()->MHD_lookup_connection_value_n(connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), NULL, NULL));
 }
 
+static enum MHD_Result refuse_at_closed_port(struct MHD_Connection *connection, const struct http_port *port)
+{
+    char text[CONFIG_LINE_MAX];
+    (void)snprintf(text, sizeof text, "this port requires a certificate, but has no TLS: set %s=true", port->config.tls_setting);
+    return site_refuse(connection, HTTP_FORBIDDEN, text);
+}
+
+static enum MHD_Result on_console_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
+                                          struct slice body, void **request)
+{
+    struct admin *admin = user;
+    if (http_port_is_closed(admin->console.config)) return refuse_at_closed_port(connection, &admin->console);
+    return *request ? site_continue(*request, body) : site_begin(admin->site, connection, method, path, request);
+}
+
 /* Called when the head of a request has come. Only the site asks for more calls, by setting *request. */
 static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
                                        struct slice body, void **request)
 {
     struct admin *admin = user;
     if (*request) return site_continue(*request, body);
+    if (http_port_is_closed(admin->monitoring.config)) return refuse_at_closed_port(connection, &admin->monitoring);
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
-    for (size_t i = 0; is_get && !site_is_closed(admin->site) && i < PAGE_COUNT; i++)
+    for (size_t i = 0; is_get && i < PAGE_COUNT; i++)
         if (is_request_for(&pages[i], connection, path)) return send_page(admin, connection, i);
-    return site_begin(admin->site, connection, method, path, request);
+    if (!config_has_own_console_port(admin->options.config)) return site_begin(admin->site, connection, method, path, request);
+    return site_refuse(connection, HTTP_NOT_FOUND,
+                       "this port has /metrics, /health and /ready; the rest is on admin.http.console.listener");
 }
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void serve_decrypted(void *user, int socket, const struct env_stream *client)
+static enum err open_admin_ports(struct admin *admin, char reason[static CONFIG_LINE_MAX])
 {
-    struct admin *admin = user;
-    http_server_adopt(&admin->server, socket, env_stream_peer(client));
-}
-
-/* Without a socket the connections come from the relay. */
-static enum err start_http_daemon(struct admin *admin, int socket, char *reason)
-{
-    if (http_server_start(&admin->server, socket)) return ERR_OK;
-    (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: libmicrohttpd does not start; set it to nothing to go without");
-    return ERR_IO;
-}
-
-static enum err open_plain_http(struct admin *admin, char *reason)
-{
-    struct listen_sockets *sockets = &admin->sockets;
-    size_t taken = admin->options.is_implicit ? 0 : 1;
-    enum err err = http_listen(admin->options.listener, sockets, reason);
-    if (err && admin->options.is_implicit) err = http_listen("127.0.0.1:0", sockets, reason);
-    if (err) return err;
-    admin->port = sockets->port;
-    if (taken) {
-        err = start_http_daemon(admin, sockets->fds[0], reason);
-        sockets->fds[0] = -1;
-    }
-    if (err || sockets->count == taken) return err;
-    admin->acceptor = http_acceptor_create(&admin->server, sockets->fds + taken, sockets->count - taken);
-    if (admin->acceptor) return ERR_OK;
-    (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener: too many open files or threads: raise the limit");
-    return ERR_LIMIT;
+    const struct config *config = admin->options.config;
+    admin->monitoring.config = config_monitoring_port(config);
+    admin->monitoring.server = (struct http_server){.on_request = on_http_request, .on_completed = site_on_completed, .user = admin};
+    admin->console.config = config_console_port(config);
+    admin->console.server = (struct http_server){.on_request = on_console_request, .on_completed = site_on_completed, .user = admin};
+    if (!visitor_address_check_proxies(config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text, reason)) return ERR_INVALID;
+    enum err err = ERR_OK;
+    if (*admin->monitoring.config.address) err = http_port_open(&admin->monitoring, config, admin->options.is_implicit, reason);
+    return err || !config_has_own_console_port(config) ? err : http_port_open(&admin->console, config, false, reason);
 }
 
 enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX])
 {
     ASSERT(options->loop_count > 0 && options->loop_count <= ADMIN_LOOPS_MAX);
-    bool has_tls = options->config && config_flag(options->config, CONFIG_ADMIN_HTTP_TLS);
     struct admin *admin = mem_alloc(sizeof *admin);
-    admin->server = (struct http_server){.setting = "admin.http.listener",
-                                         .connections_max = config_budget(options->config, BUDGET_HTTP_CONNECTIONS),
-                                         .connection_bytes = CONNECTION_BYTES,
-                                         .stack_bytes = STACK_BYTES,
-                                         .timeout_s = CONNECTION_TIMEOUT_S,
-                                         .on_request = on_http_request,
-                                         .on_completed = site_on_completed,
-                                         .user = admin};
-    struct https_relay_options https = {
-        options->config, options->listener, http_server_hard_limit(&admin->server), serve_decrypted, admin, NULL};
-    *out = NULL;
     admin->options = *options;
     admin->loop_count = options->loop_count;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
@@ -369,24 +345,14 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
                                                      .allows_faults = options->allows_faults,
                                                      .describe = describe_for_site,
                                                      .user = admin});
-    enum err err = ERR_NOT_FOUND;
-    if (!visitor_address_check_proxies(options->config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text, reason))
-        err = ERR_INVALID;
-    else if (!options->is_implicit && !microhttpd())
-        (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener needs %s: install libmicrohttpd12, or set it to nothing",
-                       HTTP_LIBRARY_FILE);
-    else
-        err = has_tls ? start_http_daemon(admin, -1, reason) : open_plain_http(admin, reason);
-    if (!err && has_tls) err = https_relay_open(&https, &admin->relay, &admin->port, reason);
-    if (err) {
-        admin_close(admin);
-        return err;
-    }
-    *out = admin;
-    return ERR_OK;
+    enum err err = open_admin_ports(admin, reason);
+    if (err) admin_close(admin);
+    *out = err ? NULL : admin;
+    return err;
 }
 
-uint16_t admin_port(const struct admin *admin) { return admin->port; }
+uint16_t admin_port(const struct admin *admin) { return admin->monitoring.number; }
+uint16_t admin_console_port(const struct admin *admin) { return admin->console.number; }
 
 void admin_loop_runs(struct admin *admin, size_t loop)
 {
@@ -406,12 +372,12 @@ void admin_add_loop(struct admin *admin, struct admin_loop loop)
 void admin_close(struct admin *admin)
 {
     if (!admin) return;
-    https_relay_close(admin->relay);
-    http_acceptor_destroy(admin->acceptor);
-    listen_sockets_close(&admin->sockets);
+    http_port_stop_listening(&admin->monitoring);
+    http_port_stop_listening(&admin->console);
     gate_close(admin->gate);
     site_stop(admin->site);
-    http_server_stop(&admin->server);
+    http_server_stop(&admin->monitoring.server);
+    http_server_stop(&admin->console.server);
     site_destroy(admin->site);
     for (size_t i = 0; i < PAGE_COUNT; i++) writer_deinit(&admin->answers[i].body);
     gate_unref(admin->gate);

@@ -1,4 +1,5 @@
-/* HTTP for people and their monitoring: /metrics (Prometheus text), /health, /ready. All other paths are those of site.h.
+/* HTTP for people and their monitoring: /metrics (Prometheus text), /health, /ready. All other paths are those of site.h,
+ * which may have a port of its own.
  *
  *   GET --> libmicrohttpd's thread --question--> broker's loop, controller's loop --> one page of text
  *
@@ -32,13 +33,12 @@ struct admin_loop {
     void *user;
 };
 struct admin_options {
-    const char *listener; /* HOST:PORT */
     const char *version;
     struct audit_sink audit;
     const struct config *config;
     const struct listeners *listeners;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
-    uint16_t login_port;  /* of config_console_listener() */
+    uint16_t login_port;  /* of config_console_door() */
     int32_t node_id;
     uint32_t series_max;
     bool allows_faults;
@@ -50,8 +50,9 @@ struct admin_options {
 
 /* Listens and answers at once. On an error `reason` says what, where and what to do. */
 NODISCARD enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX]);
-/* The port on which it listens, if the config leaves the choice to the system. */
+/* The ports of admin.http.listener and admin.http.console.listener, which the system may have chosen. 0: there is none. */
 uint16_t admin_port(const struct admin *admin);
+uint16_t admin_console_port(const struct admin *admin);
 /* The loop runs, and is asked from now on. Before that the node counts as starting. */
 void admin_loop_runs(struct admin *admin, size_t loop);
 /* One more loop, which runs already. */

@@ -147,9 +147,10 @@ void https_relay_detach(struct https_relay *relay)
     mem_free(relay);
 }
 
-static enum err listen_for_https(struct https_relay *relay, uint16_t *port, char reason[static CONFIG_LINE_MAX])
+static enum err listen_for_https(struct https_relay *relay, const struct http_port_config *http, uint16_t *port,
+                                 char reason[static CONFIG_LINE_MAX])
 {
-    struct tls_options tls = node_security_server_options(relay->options.config, HTTPS_LISTENER_NAME);
+    struct tls_options tls = node_security_server_options(relay->options.config, http->name);
     char why[TLS_REASON_MAX] = "give HOST:PORT, e.g. 127.0.0.1:9644";
     struct slice name;
     enum err err = str_parse_host_port(slice_str(relay->options.listener), &name, port) ? ERR_OK : ERR_INVALID;
@@ -158,7 +159,7 @@ static enum err listen_for_https(struct https_relay *relay, uint16_t *port, char
         err = listen_for_relay(relay, port);
         (void)snprintf(why, sizeof why, "%s: choose another address", err_text(err));
     }
-    if (err) (void)snprintf(reason, CONFIG_LINE_MAX, "admin.http.listener=%s with admin.http.tls: %s", relay->options.listener, why);
+    if (err) (void)snprintf(reason, CONFIG_LINE_MAX, "%s=%s with %s: %s", http->setting, http->address, http->tls_setting, why);
     return err;
 }
 
@@ -170,13 +171,13 @@ static void destroy_https_relay(struct https_relay *relay)
     mem_free(relay);
 }
 
-enum err https_relay_open(const struct https_relay_options *options, struct https_relay **out, uint16_t *port,
-                          char reason[static CONFIG_LINE_MAX])
+enum err https_relay_open(const struct https_relay_options *options, const struct http_port_config *http, struct https_relay **out,
+                          uint16_t *port, char reason[static CONFIG_LINE_MAX])
 {
     struct https_relay *relay = create_https_relay(options);
     relay->logger = io_stderr_logger(LOG_INFO);
     relay->io = io_create(&relay->logger);
-    enum err err = listen_for_https(relay, port, reason);
+    enum err err = listen_for_https(relay, http, port, reason);
     if (err) {
         destroy_https_relay(relay);
         return err;

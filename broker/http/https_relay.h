@@ -3,8 +3,7 @@
 #ifndef SKIFF_BROKER_HTTP_HTTPS_RELAY_H
 #define SKIFF_BROKER_HTTP_HTTPS_RELAY_H
 
-#include "common/config/config.h"
-#include "common/config/review.h"
+#include "common/config/console_door.h"
 #include "common/io/io.h"
 
 struct https_relay;
@@ -19,9 +18,9 @@ struct https_relay_options {
     void (*on_refused)(void *user, const char *peer, struct slice reason);
 };
 
-/* Runs on a thread of its own, with the settings of HTTPS_LISTENER_NAME. On an error `reason` says what is wrong and what to do. */
-NODISCARD enum err https_relay_open(const struct https_relay_options *options, struct https_relay **out, uint16_t *port,
-                                    char reason[static CONFIG_LINE_MAX]);
+/* Runs on a thread of its own, with the ssl settings of `http`. On an error `reason` says what is wrong and what to do. */
+NODISCARD enum err https_relay_open(const struct https_relay_options *options, const struct http_port_config *http,
+                                    struct https_relay **out, uint16_t *port, char reason[static CONFIG_LINE_MAX]);
 /* NULL is a no-op. */
 void https_relay_close(struct https_relay *relay);
 

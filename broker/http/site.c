@@ -11,7 +11,7 @@
 #include "broker/http/web_sessions.h"
 #include "broker/http/workers.h"
 #include "common/array.h"
-#include "common/config/review.h"
+#include "common/config/console_door.h"
 #include "common/io/io.h"
 #include "common/json.h"
 #include "common/mem.h"
@@ -62,7 +62,6 @@ struct site {
     struct site_login login;
     struct web_sessions sessions; /* libmicrohttpd's thread */
     char *names;
-    bool is_closed;
     const char *faults_refusal; /* NULL: /faults is served */
     struct audit audit; /* libmicrohttpd's thread */
     struct workers workers;
@@ -128,7 +127,7 @@ static struct MHD_Response *site_error(const char *error)
     return take_json_response(&text);
 }
 
-static enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
+enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
 {
     return site_send(connection, status, HTTP_JSON, site_error(error));
 }
@@ -354,8 +353,6 @@ static enum MHD_Result send_web_file(struct MHD_Connection *connection, const st
                      microhttpd()->MHD_create_response_from_buffer(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
 }
 
-bool site_is_closed(const struct site *site) { return site->is_closed; }
-
 /* GET and DELETE /session need no worker. `session` may be NULL. */
 static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
                                      const char *address, bool is_logout)
@@ -403,8 +400,6 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     bool is_of_session = strcmp(path, "/session") == 0 && (is_get || strcmp(method, "DELETE") == 0);
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
-    if (site->is_closed)
-        return site_refuse(connection, HTTP_FORBIDDEN, "this port requires a certificate, but has no TLS: set admin.http.tls=true");
     if (route == ROUTE_COUNT && !is_get && !is_of_session) return site_refuse_method(connection, path);
     if (route == ROUTE_COUNT && !file && !is_of_session)
         return site_refuse(connection, HTTP_NOT_FOUND,
@@ -512,7 +507,7 @@ static char *list_site_names(const struct site_options *options)
     char machine[HOST_MAX + 1] = "";
     struct writer names = {0};
     if (gethostname(machine, sizeof machine - 1) == 0) add_site_name(&names, machine);
-    add_site_name(&names, config_text(options->config, CONFIG_ADMIN_HTTP_LISTENER));
+    add_site_name(&names, config_console_port(options->config).address);
     add_site_name(&names, config_text(options->config, CONFIG_ADMIN_HTTP_HOSTS));
     for (size_t i = 0; i < options->listeners->count; i++) {
         add_site_name(&names, options->listeners->items[i].host);
@@ -539,7 +534,10 @@ static const char *why_no_faults(const struct site_options *options)
     const struct config_value *values = options->config->values;
     bool is_secured = values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text.n > 0;
     if (!options->allows_faults) return "this node takes no faults: start it with --allow-faults";
-    if (!is_secured || config_requires_certificate(options->config, HTTPS_LISTENER_NAME)) return NULL;
+    if (!is_secured || config_console_port(options->config).requires_certificate) return NULL;
+    if (config_has_own_console_port(options->config))
+        return "with an authorizer or admin.http.command.config, /faults needs a client certificate: set admin.http.console.tls=true and "
+               "listener.name.console.ssl.client.auth=required, or use skiff fault";
     return "with an authorizer or admin.http.command.config, /faults needs a client certificate: set admin.http.tls=true and "
            "listener.name.http.ssl.client.auth=required, or use skiff fault";
 }
@@ -548,7 +546,6 @@ struct site *site_create(const struct site_options *options)
 {
     struct site *site = mem_alloc(sizeof *site);
     site->options = *options;
-    site->is_closed = config_http_is_closed(options->config);
     site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->config)};
     site->faults_refusal = why_no_faults(options);
     site->names = list_site_names(options);

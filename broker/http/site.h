@@ -16,7 +16,7 @@ struct site_options {
     const struct listeners *listeners;
     struct audit_sink audit;
     uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
-    uint16_t login_port;  /* of config_console_listener() */
+    uint16_t login_port;  /* of config_console_door() */
     bool allows_faults;
     /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
     void (*describe)(void *user, struct page_order *order);
@@ -26,8 +26,8 @@ struct site_options {
 struct site *site_create(const struct site_options *options);
 /* How often a client has reached this limit. Any thread. */
 uint64_t site_limit_count(const struct site *site, enum budget budget);
-/* Whether site_begin() refuses every request. */
-bool site_is_closed(const struct site *site);
+/* Responds with {"error": ...}. */
+enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error);
 /* libmicrohttpd's callbacks: for the head of a request, for each later call with *request set, and for the end. */
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request);
 enum MHD_Result site_continue(void *request, struct slice upload);

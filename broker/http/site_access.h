@@ -4,14 +4,15 @@
 #define SKIFF_BROKER_HTTP_SITE_ACCESS_H
 
 #include "broker/http/page_order.h"
-#include "common/config/listeners.h"
+#include "common/config/console_door.h"
 #include "common/json.h"
 
 struct site_access {
     enum page_access records;
     bool allows_changes;
     bool is_secured;      /* so that a visitor without a login must not see ACLs, users and settings */
-    bool has_login;       /* a listener takes passwords */
+    struct console_door door;
+    bool has_metrics;     /* on the same port */
     bool requires_login;  /* admin.http.login=required */
     bool shuts_out_guest; /* the brokers would not let a worker without a login in */
 };

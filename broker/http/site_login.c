@@ -1,6 +1,7 @@
 #include "broker/http/site_login.h"
 
 #include "broker/http/question.h"
+#include "common/config/console_door.h"
 #include "common/config/listener_settings.h"
 #include "common/config/review.h"
 #include "common/str.h"
@@ -35,9 +36,9 @@ static void describe_login_listener(struct site_login *login, const struct confi
 
 void site_login_init(struct site_login *login, const struct config *config, const struct listeners *listeners, uint16_t port)
 {
-    const struct listener_config *listener = config_console_listener(config, listeners);
+    const struct listener_config *listener = config_console_door(config, listeners).listener;
     struct tls_options tls = {0};
-    *login = (struct site_login){.is_https = config_flag(config, CONFIG_ADMIN_HTTP_TLS), .port = port};
+    *login = (struct site_login){.is_https = config_console_port(config).has_tls, .port = port};
     (void)snprintf(login->cookie_name, sizeof login->cookie_name, "skiff_session_%d", config_node_id(config));
     if (listener) describe_login_listener(login, config, listener, &tls);
     for (size_t i = 0; i < TLS_TEXT_COUNT; i++) {

@@ -1,6 +1,5 @@
 #include "broker/process/config_check.h"
 
-#include "broker/http/https_relay.h"
 #include "broker/http/server.h"
 #include "broker/http/visitor_address.h"
 #include "broker/process/legacy_cluster.h"
@@ -9,6 +8,7 @@
 #include "broker/process/refuse.h"
 #include "broker/registry/rest.h"
 #include "broker/server/broker_options.h"
+#include "common/config/console_door.h"
 #include "common/config/review.h"
 #include "common/io/io.h"
 #include "common/mem.h"
@@ -41,12 +41,13 @@ static bool check_all_listeners(const struct config *config, struct listeners *l
     return true;
 }
 
-static bool check_http_listener(const struct config *config, const struct listeners *listeners)
+static bool check_http_listener(const struct config *config, const struct listeners *listeners, struct http_port_config port)
 {
-    struct listener_config http = {.name = "admin.http.listener"};
-    struct slice text = config->values[CONFIG_ADMIN_HTTP_LISTENER].text, host;
+    struct listener_config http = {0};
+    struct slice text = slice_str(port.address), host;
     char reason[CONFIG_LINE_MAX];
     if (text.n == 0) return true;
+    (void)snprintf(http.name, sizeof http.name, "%s", port.setting);
     if (!visitor_address_check_proxies(config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text, reason)) return refuse_start("%s", reason);
     if (!str_parse_host_port(text, &host, &http.port) || host.n > HOST_MAX)
         return refuse_start("%s=%.*s: give HOST:PORT, e.g. 127.0.0.1:9644, or nothing for no HTTP", http.name, SLICE_ARG(text));
@@ -73,13 +74,13 @@ static bool check_security_of_half(const struct config *config, const struct lis
     return true;
 }
 
-static bool check_https(const struct config *config, struct env *env)
+static bool check_https(const struct config *config, struct env *env, struct http_port_config port)
 {
-    struct tls_options options = node_security_server_options(config, HTTPS_LISTENER_NAME);
+    struct tls_options options = node_security_server_options(config, port.name);
     struct env_tls *tls = NULL;
     char reason[TLS_REASON_MAX];
-    if (!config_flag(config, CONFIG_ADMIN_HTTP_TLS)) return true;
-    if (env_tls_create(env, &options, &tls, reason)) return refuse_start("admin.http.tls: %s", reason);
+    if (!port.has_tls) return true;
+    if (env_tls_create(env, &options, &tls, reason)) return refuse_start("%s: %s", port.tls_setting, reason);
     env_tls_destroy(env, tls);
     return true;
 }
@@ -121,9 +122,13 @@ bool config_check(struct config *config, const struct logger *logger)
     struct io *io = io_create(logger);
     struct listeners *listeners = mem_alloc(sizeof *listeners);
     struct node_dirs dirs;
-    bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners) &&
+    bool has_own_console = config_has_own_console_port(config);
+    bool is_good = check_all_listeners(config, listeners) && check_http_listener(config, listeners, config_monitoring_port(config)) &&
+                   (!has_own_console || check_http_listener(config, listeners, config_console_port(config))) &&
                    check_connection_limits(config, io_env(io)) && check_security_of_half(config, listeners, io_env(io), "broker") &&
-                   check_security_of_half(config, listeners, io_env(io), "controller") && check_https(config, io_env(io)) &&
+                   check_security_of_half(config, listeners, io_env(io), "controller") &&
+                   check_https(config, io_env(io), config_monitoring_port(config)) &&
+                   (!has_own_console || check_https(config, io_env(io), config_console_port(config))) &&
                    check_registry(config, listeners, io_env(io)) && check_store_options(config, listeners, io_env(io)) &&
                    node_dirs_check(&dirs, io_env(io), config) && quorum_config_check(config, listeners, dirs.controller, logger) &&
                    legacy_cluster_check(&(struct legacy_start){io_env(io), NULL, config, &dirs, listeners});

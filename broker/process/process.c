@@ -40,6 +40,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/config.h"
+#include "common/config/console_door.h"
 #include "common/config/listeners.h"
 #include "common/config/review.h"
 #include "common/crc32c.h"
@@ -338,7 +339,7 @@ static void greet_with_json(const struct process *process, const char *host, uin
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     node.address = join_host_and_port(&arena, "", slice_str(host), port);
-    if (process->admin)
+    if (process->admin && admin_port(process->admin))
         node.admin_url = listener_url(&arena, config_text(config, CONFIG_ADMIN_HTTP_LISTENER), config_flag(config, CONFIG_ADMIN_HTTP_TLS),
                                       host, admin_port(process->admin));
     if (process->rest) {
@@ -469,13 +470,18 @@ static void report_controller(void *user, struct report *report)
     report->awaits_vote = process->is_controller && raft_node_awaits_vote(controller_node_raft(process->controller));
 }
 
+static void log_http_port(const struct process *process, struct http_port_config http, uint16_t port, const char *what)
+{
+    if (port)
+        log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: %s", http.has_tls ? "HTTPS" : "HTTP",
+                 (int)(strrchr(http.address, ':') - http.address), http.address, port, what);
+}
+
 static int open_admin(struct process *process)
 {
-    const char *listener = config_text(&process->config, CONFIG_ADMIN_HTTP_LISTENER);
     char reason[CONFIG_LINE_MAX] = "";
-    if (!listener || !*listener) return 0;
+    if (!*config_console_port(&process->config).address) return 0;
     struct admin_options options = {
-        .listener = listener,
         .version = SKIFF_VERSION,
         .audit = process->audit,
         .config = &process->config,
@@ -491,14 +497,14 @@ static int open_admin(struct process *process)
         options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
         options.loops[MAIN_LOOP] = shard_admin_loop(io_env(process->main_io), broker_node_shard(process->broker, 0));
     }
-    process->login_listener = config_console_listener(&process->config, &process->listeners);
+    process->login_listener = config_console_door(&process->config, &process->listeners).listener;
     if (process->login_listener)
         options.login_port = broker_node_port(process->broker, (size_t)(process->login_listener - process->listeners.items));
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
-    const char *port = strrchr(listener, ':');
-    log_line(&process->logger, LOG_INFO, "admin", "%s on %.*s:%u: the console, /metrics, /health, /ready",
-             config_flag(&process->config, CONFIG_ADMIN_HTTP_TLS) ? "HTTPS" : "HTTP", (int)(port - listener), listener,
-             admin_port(process->admin));
+    uint16_t console_port = admin_console_port(process->admin);
+    log_http_port(process, config_monitoring_port(&process->config), admin_port(process->admin),
+                  console_port ? "/metrics, /health, /ready" : "the console, /metrics, /health, /ready");
+    log_http_port(process, config_console_port(&process->config), console_port, "the console");
     return 0;
 }
 

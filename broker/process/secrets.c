@@ -36,7 +36,7 @@ static bool has_secrets(const struct config *config, const struct listeners *lis
     for (size_t i = 0; i < CONFIG_COUNT; i++)
         if (config->values[i].is_provided || (config_table[i].type == SETTING_PASSWORD && config->values[i].text.n > 0)) return true;
     return listeners->of_controllers.protocol != PROTOCOL_PLAINTEXT || config_flag(config, CONFIG_ADMIN_HTTP_TLS) ||
-           str_begins_with(config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text, "s3:");
+           config_flag(config, CONFIG_ADMIN_HTTP_CONSOLE_TLS) || str_begins_with(config->values[CONFIG_REMOTE_LOG_STORAGE_URL].text, "s3:");
 }
 
 static void forbid_dumps(void)

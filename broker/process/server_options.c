@@ -65,7 +65,8 @@ static bool choose_console_defaults(struct config *config, struct server_options
     bool is_usual = !has_own_listeners && !options->port && !config_is_set(config, CONFIG_PORT);
     bool is_open = !has_own_listeners && !config_is_set(config, CONFIG_AUTHORIZER_CLASS_NAME) &&
                    !config_is_set(config, CONFIG_LISTENER_SECURITY_PROTOCOL_MAP);
-    options->has_implicit_console = !config_is_set(config, CONFIG_ADMIN_HTTP_LISTENER) && !config_is_set(config, CONFIG_ADMIN_HTTP_TLS);
+    options->has_implicit_console = !config_is_set(config, CONFIG_ADMIN_HTTP_LISTENER) && !config_is_set(config, CONFIG_ADMIN_HTTP_TLS) &&
+                                    !config_is_set(config, CONFIG_ADMIN_HTTP_CONSOLE_LISTENER);
     if (!options->has_implicit_console) return true;
     return set_default(config, CONFIG_ADMIN_HTTP_LISTENER, is_usual ? "127.0.0.1:9644" : "127.0.0.1:0") &&
            (!is_open ||

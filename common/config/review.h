@@ -5,8 +5,7 @@
 
 #include "common/config/listeners.h"
 
-#define HTTPS_LISTENER_NAME "http"
-#define REST_LISTENER_NAME  "registry"
+#define REST_LISTENER_NAME "registry"
 
 /* The numbers are in ApiVersions. */
 enum config_finding_kind {
@@ -32,14 +31,10 @@ void config_add_finding(struct config *config, enum config_finding_kind kind, co
 enum security_protocol config_registry_protocol(const struct config *config, const struct listeners *listeners);
 /* Whether the registry has inherited an inner listener's lack of logins. User:ANONYMOUS is then no super user there. */
 bool config_registry_is_open_by_accident(const struct config *config, const struct listeners *listeners);
-/* Whether the HTTP port demands certificates but has no TLS. It then refuses every request. */
-bool config_http_is_closed(const struct config *config);
 /* Whether the node has an authorizer, or a listener that demands a login. */
 bool config_is_secured(const struct config *config, const struct listeners *listeners);
 /* Whether the listener has this SASL mechanism, such as "PLAIN". */
 bool config_has_mechanism(const struct config *config, const struct listener_config *listener, const char *mechanism);
-/* The listener whose users log in to the console. NULL: nobody can. */
-const struct listener_config *config_console_listener(const struct config *config, const struct listeners *listeners);
 /* Whether the listener's own ssl.client.auth is "required". */
 bool config_requires_certificate(const struct config *config, const char *listener);
 

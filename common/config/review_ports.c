@@ -1,4 +1,5 @@
 /* What each port allows without a login. See review.h. */
+#include "common/config/console_door.h"
 #include "common/config/listener_settings.h"
 #include "common/config/review.h"
 #include "common/str.h"
@@ -43,11 +44,6 @@ bool config_registry_is_open_by_accident(const struct config *config, const stru
            !demands_login(config, REST_LISTENER_NAME, listeners->of_brokers.protocol);
 }
 
-bool config_http_is_closed(const struct config *config)
-{
-    return config_requires_certificate(config, HTTPS_LISTENER_NAME) && !config_flag(config, CONFIG_ADMIN_HTTP_TLS);
-}
-
 bool config_is_secured(const struct config *config, const struct listeners *listeners)
 {
     return config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || has_logins(config, listeners);
@@ -57,26 +53,6 @@ bool config_has_mechanism(const struct config *config, const struct listener_con
 {
     return protocol_has_sasl(listener->protocol) &&
            str_list_has(config_of_listener(config, listener->name, NULL, CONFIG_SASL_ENABLED_MECHANISMS)->text, slice_str(mechanism));
-}
-
-static bool takes_client_passwords(const struct config *config, const struct listener_config *listener)
-{
-    return !listener->is_controller &&
-           (config_has_mechanism(config, listener, "PLAIN") || config_has_mechanism(config, listener, "SCRAM-SHA-256") ||
-            config_has_mechanism(config, listener, "SCRAM-SHA-512"));
-}
-
-const struct listener_config *config_console_listener(const struct config *config, const struct listeners *listeners)
-{
-    struct slice name = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text;
-    const struct listener_config *found = NULL;
-    if (slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off")) return NULL;
-    for (size_t i = 0; i < listeners->count; i++) {
-        const struct listener_config *listener = &listeners->items[i];
-        if (!takes_client_passwords(config, listener) || (name.n > 0 && !listener_names_equal(name, slice_str(listener->name)))) continue;
-        if (!found || found == &listeners->items[listeners->inter_broker]) found = listener;
-    }
-    return found;
 }
 
 /* ---- the findings ---- */
@@ -139,39 +115,73 @@ static void review_registry_port(struct config *config, const struct listeners *
                  is_accident ? "it has the protocol of the listener for brokers: choose one in schema.registry.security.protocol" : NULL);
 }
 
-static void review_http_port(struct config *config, const struct listeners *listeners)
+static const char *name_http_port(struct config *config, struct http_port_config http)
 {
-    const char *port = ARENA_TEXT(&config->arena, "the HTTP port on %s", config_text(config, CONFIG_ADMIN_HTTP_LISTENER));
-    struct slice records = config->values[CONFIG_ADMIN_HTTP_RECORDS].text;
-    bool requires_login = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required");
-    bool wants_login = requires_login || config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n > 0;
-    if (config_http_is_closed(config))
-        add_port(config, port, "nothing is allowed, and nobody can log in",
-                 "listener.name.http.ssl.client.auth=required needs admin.http.tls=true");
-    else if (wants_login && !config_console_listener(config, listeners))
+    return ARENA_TEXT(&config->arena, "the %s port on %s", strcmp(http.name, HTTPS_LISTENER_NAME) == 0 ? "HTTP" : "console's",
+                      http.address);
+}
+
+/* Returns false if the port lets strangers in. */
+static bool review_port_with_certificates(struct config *config, struct http_port_config http)
+{
+    if (http_port_is_closed(http))
+        add_port(config, name_http_port(config, http), "nothing is allowed, and nobody can log in",
+                 ARENA_TEXT(&config->arena, "listener.name.%s.ssl.client.auth=required needs %s=true", http.name, http.tls_setting));
+    else if (http.requires_certificate)
+        add_port(config, name_http_port(config, http), NULL, NULL);
+    return http.requires_certificate;
+}
+
+/* A refusal is a warning only if the config asks for logins: most nodes have the port for their metrics. */
+static void review_console_login(struct config *config, const struct listeners *listeners, const char *port)
+{
+    struct console_door door = config_console_door(config, listeners);
+    struct slice without = config->values[CONFIG_ADMIN_HTTP_LOGIN_WITHOUT].text;
+    bool wants_login = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required") ||
+                       config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n > 0;
+    if (door.listener)
+        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
+                           ARENA_TEXT(&config->arena, "%s: the users of listener %s log in to the console with their passwords%s%.*s", port,
+                                      door.listener->name, without.n ? ", with admin.http.login.without=" : "", SLICE_ARG(without)),
+                           NULL);
+    else if (wants_login)
         add_port(config, port, "nobody can log in to the console",
-                 "admin.http.login and admin.http.login.listener need a listener for clients with PLAIN or SCRAM");
-    else if (config_requires_certificate(config, HTTPS_LISTENER_NAME))
-        add_port(config, port, NULL, NULL);
-    else if (requires_login)
-        add_port(config, port, "anybody can see metrics", NULL);
+                 *door.refusal ? ARENA_TEXT(&config->arena, "%s", door.refusal)
+                               : "admin.http.login and admin.http.login.listener need a listener for clients with PLAIN or SCRAM");
+    else if (*door.refusal)
+        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
+                           ARENA_TEXT(&config->arena, "%s: the console refuses passwords, because %s", port, door.refusal), NULL);
+}
+
+static void review_console_port(struct config *config, const struct listeners *listeners, struct http_port_config http)
+{
+    const char *port = name_http_port(config, http), *metrics = config_has_own_console_port(config) ? "" : "metrics, ";
+    struct slice records = config->values[CONFIG_ADMIN_HTTP_RECORDS].text;
+    if (!http_port_is_closed(http)) review_console_login(config, listeners, port);
+    if (review_port_with_certificates(config, http)) return;
+    if (slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required"))
+        add_port(config, port, *metrics ? "anybody can see metrics" : NULL, NULL);
     else if (config_flag(config, CONFIG_ADMIN_HTTP_CHANGES))
         add_port(config, port, ARENA_TEXT(&config->arena, "anybody can change the cluster (admin.http.records=%.*s)", SLICE_ARG(records)),
                  has_logins(config, listeners) ? "set admin.http.changes=false, and let users log in" : NULL);
     else if (slice_equal_str(records, "off"))
-        add_port(config, port, "anybody can see metrics, topics and groups, but no records", NULL);
+        add_port(config, port, ARENA_TEXT(&config->arena, "anybody can see %stopics and groups, but no records", metrics), NULL);
     else
         add_port(config, port,
-                 ARENA_TEXT(&config->arena, "anybody can see metrics, topics and groups, and %s records",
+                 ARENA_TEXT(&config->arena, "anybody can see %stopics and groups, and %s records", metrics,
                             slice_equal_str(records, "read") ? "read" : "read and write"),
                  has_logins(config, listeners)
-                     ? "set admin.http.records=off, or admin.http.tls=true and listener.name.http.ssl.client.auth=required"
+                     ? ARENA_TEXT(&config->arena, "set admin.http.records=off, or %s=true and listener.name.%s.ssl.client.auth=required",
+                                  http.tls_setting, http.name)
                      : NULL);
 }
 
 void config_review_ports(struct config *config, const struct listeners *listeners)
 {
-    if (config->values[CONFIG_ADMIN_HTTP_LISTENER].text.n > 0) review_http_port(config, listeners);
+    struct http_port_config console = config_console_port(config), monitoring = config_monitoring_port(config);
+    if (*console.address) review_console_port(config, listeners, console);
+    if (config_has_own_console_port(config) && *monitoring.address && !review_port_with_certificates(config, monitoring))
+        add_port(config, name_http_port(config, monitoring), "anybody can see metrics", NULL);
     if (config->values[CONFIG_SCHEMA_REGISTRY_LISTENER].text.n > 0 && config_has_role(config, "broker"))
         review_registry_port(config, listeners);
     for (size_t i = listeners->count; i-- > 0;) review_listener_port(config, listeners, &listeners->items[i]);

@@ -1,5 +1,6 @@
 /* Settings that bear on access, safety or results, and that a node cannot obey. See review.h and docs/operate/upgrade.md. */
 #include "common/array.h"
+#include "common/config/console_door.h"
 #include "common/config/listener_settings.h"
 #include "common/config/review.h"
 #include "common/str.h"
@@ -75,6 +76,7 @@ static void review_value(struct config *config, enum config_key key, struct slic
 static bool is_known_listener(const struct config *config, const struct listeners *listeners, struct slice name)
 {
     if (listeners_find(listeners, name) || lists_name(SLICE_LITERAL(HTTPS_LISTENER_NAME "," REST_LISTENER_NAME), name) ||
+        (config_has_own_console_port(config) && listener_names_equal(SLICE_LITERAL(CONSOLE_LISTENER_NAME), name)) ||
         lists_name(config->values[CONFIG_CONTROLLER_LISTENER_NAMES].text, name) ||
         listener_names_equal(slice_str(listeners->of_brokers.name), name))
         return true;
@@ -90,7 +92,8 @@ static bool has_tls_without_certificates(const struct config *config, const stru
                           slice_equal_str(config_of_listener(config, each->name, NULL, CONFIG_SSL_CLIENT_AUTH)->text, "required");
         if (protocol_has_tls(each->protocol) && !has_common && !config_requires_certificate(config, each->name)) return true;
     }
-    return config_flag(config, CONFIG_ADMIN_HTTP_TLS) && !config_requires_certificate(config, HTTPS_LISTENER_NAME);
+    struct http_port_config console = config_console_port(config), monitoring = config_monitoring_port(config);
+    return (console.has_tls && !console.requires_certificate) || (monitoring.has_tls && !monitoring.requires_certificate);
 }
 
 /* PROTOCOL_COUNT: this node does not listen there. */

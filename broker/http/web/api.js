@@ -7,8 +7,11 @@ import { sentence } from './format.js';
 const PATIENCE_MS = 40000; // longer than a node works on a request
 const TOKEN_KEY = `skiff token ${location.pathname}`;
 
-/** @type {{login: string, user: string | null, refused: Partial<Record<Need, string>>, hasEnded?: boolean}} */
-export const session = { login: 'off', user: null, refused: {} };
+/**
+ * @type {{login: string, login_refusal: string | null, metrics: boolean, user: string | null, refused: Partial<Record<Need, string>>,
+ *   hasEnded?: boolean}}
+ */
+export const session = { login: 'off', login_refusal: null, metrics: true, user: null, refused: {} };
 
 export class Refusal extends Error {
   /** @param {string} message @param {number} status 0 without a response */
@@ -50,9 +53,10 @@ export async function ask(path, options = {}) {
 export const post = (path, { name, ...values }) => ask(withQuery(path, { name }), { method: 'POST', body: queryOf(values) });
 
 /** @type {(answer: any) => void} */
-function takeSession({ login, user, refused, token }) {
+function takeSession({ token, ...described }) {
+  const { user } = described;
   session.hasEnded = !user && (session.hasEnded || localStorage.getItem(TOKEN_KEY) !== null);
-  Object.assign(session, { login, user, refused });
+  Object.assign(session, described);
   if (token) localStorage.setItem(TOKEN_KEY, token);
   if (!user) localStorage.removeItem(TOKEN_KEY);
 }

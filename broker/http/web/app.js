@@ -56,7 +56,7 @@ function goOnAsVisitor() {
 function showAccount() {
   const leave = () => logOut().then(open, showFailure);
   const next = currentAddress().section === 'login' ? null : location.hash;
-  const login = session.login === 'optional' && anchor(hrefOf('login', null, { next }), 'Log in');
+  const login = (session.login === 'optional' || session.login_refusal !== null) && anchor(hrefOf('login', null, { next }), 'Log in');
   fill(find('#account'), session.user ? [el('span.soft', session.user), button('Log out', leave, 'text')] : login);
 }
 
@@ -65,6 +65,8 @@ function choosePage() {
   const { section, name } = currentAddress();
   const [ofAll, ofOne] = SECTIONS.get(section) ?? [overviewPage];
   const wantsLogin = section === 'login' || session.login === 'required' || session.hasEnded;
+  if (section === 'login' && session.login === 'off' && session.login_refusal)
+    return { title: 'Log in', content: notice('warning', `Nobody can log in here, because ${session.login_refusal}.`) };
   if (wantsLogin && session.login !== 'off' && !session.user) return loginPage();
   return ofOne && name !== null ? ofOne(name) : ofAll();
 }
@@ -78,6 +80,7 @@ function open() {
   const marked = section === 'nodes' || !SECTIONS.has(section) ? 'overview' : section;
   for (const each of document.querySelectorAll('header nav a')) each.ariaCurrent = String(each.getAttribute('href') === `#${marked}`);
   showAccount();
+  find('footer [href=metrics]').hidden = !session.metrics;
   fill(find('#updated'));
   fill(find('main'), el('div.heading', el('div', parent && el('small', parent), el('h1', title)), el('div.buttons', actions)), content);
   const start = (wasOnTab && find('.tabs [aria-current=true]')) || find('.login input') || find('main');

@@ -1,0 +1,111 @@
+#include "common/config/console_door.h"
+
+#include "common/config/listener_settings.h"
+#include "common/config/review.h"
+#include "common/str.h"
+
+#include <stdio.h>
+
+/* ---- ports ---- */
+
+static struct http_port_config describe_http_port(const struct config *config, const char *name, enum config_key key, enum config_key tls)
+{
+    return (struct http_port_config){.name = name,
+                                     .setting = config_table[key].name,
+                                     .tls_setting = config_table[tls].name,
+                                     .address = config->values[key].text.n > 0 ? config_text(config, key) : "",
+                                     .has_tls = config_flag(config, tls),
+                                     .requires_certificate = config_requires_certificate(config, name)};
+}
+
+struct http_port_config config_monitoring_port(const struct config *config)
+{
+    return describe_http_port(config, HTTPS_LISTENER_NAME, CONFIG_ADMIN_HTTP_LISTENER, CONFIG_ADMIN_HTTP_TLS);
+}
+
+bool config_has_own_console_port(const struct config *config) { return config->values[CONFIG_ADMIN_HTTP_CONSOLE_LISTENER].text.n > 0; }
+
+struct http_port_config config_console_port(const struct config *config)
+{
+    if (!config_has_own_console_port(config)) return config_monitoring_port(config);
+    return describe_http_port(config, CONSOLE_LISTENER_NAME, CONFIG_ADMIN_HTTP_CONSOLE_LISTENER, CONFIG_ADMIN_HTTP_CONSOLE_TLS);
+}
+
+/* ---- the listener ---- */
+
+static bool has_scram_users(const struct config *config, const struct listener_config *listener)
+{
+    return config_has_mechanism(config, listener, "SCRAM-SHA-256") || config_has_mechanism(config, listener, "SCRAM-SHA-512");
+}
+
+static const struct listener_config *choose_login_listener(const struct config *config, const struct listeners *listeners)
+{
+    struct slice name = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text;
+    const struct listener_config *found = NULL;
+    for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
+        bool is_wanted = !each->is_controller && (name.n == 0 || listener_names_equal(name, slice_str(each->name)));
+        if (!is_wanted || !(config_has_mechanism(config, each, "PLAIN") || has_scram_users(config, each))) continue;
+        if (!found || found == &listeners->items[listeners->inter_broker]) found = each;
+    }
+    return found;
+}
+
+/* A firewall often hides such a listener, and its users are super users. */
+static bool is_only_for_brokers(const struct listeners *listeners, const struct listener_config *listener)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < listeners->count; i++) count += !listeners->items[i].is_controller;
+    return count > 1 && listener == &listeners->items[listeners->inter_broker];
+}
+
+/* ---- its guards ---- */
+
+bool config_console_goes_without(const struct config *config, const char *guard)
+{
+    return str_list_has(config->values[CONFIG_ADMIN_HTTP_LOGIN_WITHOUT].text, slice_str(guard));
+}
+
+static bool has_same_truststore(const struct config *config, const char *one, const char *other)
+{
+    static const enum config_key KEYS[] = {CONFIG_SSL_TRUSTSTORE_LOCATION, CONFIG_SSL_TRUSTSTORE_CERTIFICATES};
+    for (size_t i = 0; i < sizeof KEYS / sizeof *KEYS; i++)
+        if (!slice_equal(config_of_listener(config, one, NULL, KEYS[i])->text, config_of_listener(config, other, NULL, KEYS[i])->text))
+            return false;
+    return true;
+}
+
+/* Returns false after it has written the refusal. */
+static bool check_console_guards(const struct config *config, const struct listener_config *listener, char refusal[static CONFIG_LINE_MAX])
+{
+    struct http_port_config port = config_console_port(config);
+    bool demands_tls = protocol_has_tls(listener->protocol) &&
+                       slice_equal_str(config_of_listener(config, listener->name, NULL, CONFIG_SSL_TRANSITION)->text, "off");
+    bool lacks_tls = (demands_tls || has_scram_users(config, listener)) && !port.has_tls;
+    bool has_certificates = port.has_tls && port.requires_certificate && has_same_truststore(config, port.name, listener->name);
+    bool lacks_certificates = demands_tls && config_requires_certificate(config, listener->name) && !has_certificates;
+    if (lacks_certificates && !config_console_goes_without(config, "certificate"))
+        (void)snprintf(refusal, CONFIG_LINE_MAX,
+                       "listener %s also demands a client certificate, and the console does not demand the same: set %s=true and "
+                       "listener.name.%s.ssl.client.auth=required with that listener's truststore, or allow it with "
+                       "admin.http.login.without=%scertificate",
+                       listener->name, port.tls_setting, port.name, lacks_tls ? "tls," : "");
+    else if (lacks_tls && !config_console_goes_without(config, "tls"))
+        (void)snprintf(refusal, CONFIG_LINE_MAX,
+                       "listener %s %s, and the console has no TLS: set %s=true, or allow it with admin.http.login.without=tls, as "
+                       "behind a proxy that ends TLS",
+                       listener->name, demands_tls ? "demands TLS" : "has SCRAM, which sends no password", port.tls_setting);
+    return !*refusal;
+}
+
+struct console_door config_console_door(const struct config *config, const struct listeners *listeners)
+{
+    struct console_door door = {0};
+    const struct listener_config *listener = choose_login_listener(config, listeners);
+    if (!listener || slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off")) return door;
+    if (is_only_for_brokers(listeners, listener) && config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n == 0)
+        (void)snprintf(door.refusal, sizeof door.refusal,
+                       "only the listener between brokers has such users: allow them with admin.http.login.listener=%s", listener->name);
+    else if (check_console_guards(config, listener, door.refusal))
+        door.listener = listener;
+    return door;
+}

@@ -1,0 +1,96 @@
+"""See door.sh."""
+
+import contextlib
+import http.client
+
+from rig import certificate, check, finish, matches, reserve_port, same, tool
+from secured import SecuredCluster, Visitor
+
+DEMAND = {"listener.name.client.ssl.client.auth": "required"}
+NO_TLS = {"admin.http.tls": "false"}
+PASSWORD = {"user": "viewer", "password": "viewer-secret"}
+
+cluster = SecuredCluster(1)
+[node] = cluster.nodes
+usual = dict(node.settings)
+ann = certificate("ann", "/CN=ann", "ca")
+
+
+@contextlib.contextmanager
+def running(settings):
+    node.settings = {**usual, **settings}
+    node.start()
+    yield
+    node.stop()
+
+
+def protocols(client):
+    return {"listener.security.protocol.map": f"BROKER:SASL_SSL,CLIENT:{client},CONTROLLER:SASL_SSL"}
+
+
+def check_config(settings):
+    node.settings = dict(usual)
+    return tool("server", "--check-config", node.config(**settings))[1]
+
+
+def config_checks():
+    other = certificate("other", "/CN=other").replace(".pem", ".crt")
+    demanded = {**DEMAND, "listener.name.http.ssl.client.auth": "required"}
+    plain = {**NO_TLS, **protocols("SASL_PLAINTEXT")}
+    allowed, refused = "users of listener CLIENT log in", "refuses passwords, because .*"
+    cases = {
+        "TLS on both": ({}, allowed),
+        "no TLS at the console": (NO_TLS, refused + "demands TLS.*admin.http.login.without=tls"),
+        "a listener that is moving to TLS": ({**NO_TLS, "ssl.transition": "use"}, refused + "has SCRAM"),
+        "SCRAM without TLS": (plain, refused + "has SCRAM.*admin.http.login.without=tls"),
+        "PLAIN without TLS": ({**plain, "listener.name.client.sasl.enabled.mechanisms": "PLAIN"}, allowed),
+        "no certificate at the console": (DEMAND, refused + "admin.http.login.without=certificate"),
+        "certificates on both": (demanded, allowed),
+        "those of another CA": ({**demanded, "listener.name.http.ssl.truststore.location": other}, refused + "without=certificate"),
+        "one guard waived of two": ({**DEMAND, **NO_TLS, "admin.http.login.without": "tls"}, refused + "without=tls,certificate"),
+        "passwords only between brokers": (protocols("SSL"), refused + "admin.http.login.listener=BROKER"),
+        "that listener by name": ({**protocols("SSL"), "admin.http.login.listener": "BROKER"}, "users of listener BROKER log in"),
+        "a required login that is refused": ({**NO_TLS, "admin.http.login": "required"}, "WARN.*nobody can log in.*without=tls"),
+        "a guard that does not exist": ({"admin.http.login.without": "password"}, "admin.http.login.without.*tls.*certificate"),
+    }
+    for name, (settings, expected) in cases.items():
+        matches(f"--check-config judges {name}", expected, check_config(settings))
+
+
+def refusals():
+    with running(NO_TLS):
+        status, answer = Visitor(node).send_login(PASSWORD)
+        matches("a weaker login is refused, with the setting", "^403 .*admin.http.login.without=tls", f"{status} {answer['error']}")
+        session = Visitor(node).ask("/session")[1]
+        same("the page asks for no password, and can say why", ("off", answer["error"]), (session["login"], session["login_refusal"]))
+        said = tool("doctor", "--bootstrap-server", cluster.bootstrap, "--command-config", cluster.admin_config)[1]
+        matches("doctor names the setting", "console refuses passwords.*admin.http.login.without=tls", said)
+    with running({**DEMAND, **NO_TLS, "admin.http.login.without": "tls,certificate"}):
+        same("which allows it", 200, Visitor(node).log_in("viewer"))
+
+
+def status_at_monitoring_port(path):
+    with contextlib.closing(http.client.HTTPConnection(node.settings["admin.http.listener"], timeout=60)) as connection:
+        connection.request("GET", path)
+        return connection.getresponse().status
+
+
+def own_listener():
+    console = {"admin.http.console.listener": f"127.0.0.1:{reserve_port()}", "admin.http.console.tls": "true"}
+    settings = {**DEMAND, **NO_TLS, **console, "listener.name.console.ssl.client.auth": "required"}
+    with running(settings):
+        statuses = [status_at_monitoring_port(path) for path in ("/metrics", "/health", "/", "/session", "/topics")]
+        same("with a console port, the other has only probes and metrics", [200, 200, 404, 404, 404], statuses)
+        visitor = Visitor(node, certificate=ann)
+        statuses = [visitor.log_in("viewer"), visitor.ask("/topics")[0], visitor.ask("/metrics")[0]]
+        same("and the console has its own TLS, and no metrics", [200, 200, 404], statuses)
+        with contextlib.suppress(OSError):
+            check("a password without a certificate does not get in", False, Visitor(node).log_in("viewer"))
+    matches("--check-config tells the ports apart", "HTTP port on .*can see metrics\n.*console's port", check_config(settings))
+    said = check_config({**console, "admin.http.console.listener": "9645"})
+    matches("and refuses a wrong address", "admin.http.console.listener=9645: give HOST:PORT", said)
+
+
+for part in config_checks, refusals, own_listener:
+    part()
+finish()
