@@ -38,6 +38,8 @@ enum private_api {
     PRIVATE_API_PING = 20201,
     /* From `skiff fault` to brokers (proto/faults.proto). */
     PRIVATE_API_FAULTS = 20202,
+    /* From the console of a node to any node (proto/act_as.proto). */
+    PRIVATE_API_ACT_AS = 20203,
 };
 #define PRIVATE_API_VERSION    0 /* of those with protobuf bodies */
 #define PRIVATE_API_TOOL_COUNT (PRIVATE_API_TOOLS_END - PRIVATE_API_TOOLS_FIRST)

@@ -104,19 +104,6 @@ void client_watch_waits(struct client *client, void *(*begin)(int32_t node, cons
 
 /* ---- the cluster --------------------------------------------------------------------------------------------------- */
 
-static struct {
-    int32_t id;
-    const char *host; /* NULL: no broker is redirected */
-    uint16_t port;
-} redirected;
-
-void client_redirect_broker(int32_t id, const char *host, uint16_t port)
-{
-    redirected.id = id;
-    redirected.host = host;
-    redirected.port = port;
-}
-
 void client_disconnect(struct client_node *node)
 {
     if (node->channel) channel_close(node->channel);
@@ -144,11 +131,7 @@ void client_renew_nodes(struct client *client, struct slice cluster_id, int32_t 
 void client_learn_brokers(struct client *client, const struct metadata_response *metadata)
 {
     client_renew_nodes(client, metadata->cluster_id, metadata->brokers_count);
-    CODEC_EACH (broker, metadata, brokers) {
-        bool is_redirected = !client->via && redirected.host && broker->node_id == redirected.id;
-        client_add_node(client, broker->node_id, is_redirected ? slice_str(redirected.host) : broker->host,
-                        is_redirected ? redirected.port : broker->port);
-    }
+    CODEC_EACH (broker, metadata, brokers) client_add_node(client, broker->node_id, broker->host, broker->port);
 }
 
 /* A connection points to its node, so a node that moves in the list loses it. */

@@ -47,8 +47,14 @@ void client_relay_through(struct client *relayed, int32_t node, const char *conf
 enum client_endpoint { CLIENT_BROKERS = 1, CLIENT_CONTROLLERS = 2 };
 /* Learns the brokers, or the controllers, from the first address of "HOST:PORT,..." that names them. Returns false if none does. */
 NODISCARD bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint);
-/* Makes all clients of this process dial that broker here, whatever it advertises. `host` stays the caller's. */
-void client_redirect_broker(int32_t id, const char *host, uint16_t port);
+/* Returns a socket that is connected and logged in, to the node at this address or to its schema registry. After -1, *err is set, and
+ * `reason` may say more. */
+typedef int client_connector(const char *host, uint16_t port, bool is_for_registry, int64_t timeout_ms, enum err *err, char *reason,
+                             size_t reason_size);
+/* Makes all clients of this process get their connections from `connector`. */
+void client_set_connector(client_connector *connector);
+/* NULL: they dial. */
+client_connector *client_get_connector(void);
 void client_destroy(struct client *client);
 /* Empty before the client is connected. */
 struct slice client_cluster_id(const struct client *client);

@@ -67,6 +67,22 @@ static void on_client_answered(struct channel_call *call, enum err err, struct b
 
 void client_lend_dialer(struct client *client, struct lent_dialer lent) { client->core->lent = lent; }
 
+static client_connector *process_connector;
+
+void client_set_connector(client_connector *connector) { process_connector = connector; }
+client_connector *client_get_connector(void) { return process_connector; }
+
+static enum err adopt_connection(struct client_core *core, struct client_node *node, const struct channel_handler *handler)
+{
+    enum err err = ERR_OK;
+    struct dialer *dialer = &core->dialer;
+    int socket = process_connector(node->host, node->port, false, core->timeout_us / 1000, &err, dialer->failure, sizeof dialer->failure);
+    io_catch_up(core->io);
+    if (!err)
+        node->channel = channel_adopt(dialer->env, io_adopt_socket(core->io, socket, NULL, NULL), CLIENT_NAME, FRAME_BYTES_MAX, handler);
+    return err;
+}
+
 static enum err open_connection(struct client_core *core, struct client_node *node)
 {
     struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &node->channel};
@@ -79,6 +95,7 @@ static enum err open_connection(struct client_core *core, struct client_node *no
         env_tls_create(dialer->env, &credentials->tls, &dialer->tls, dialer->failure))
         return ERR_TLS;
     io_catch_up(core->io); /* a token may have taken long */
+    if (!node->channel && process_connector) return adopt_connection(core, node, &handler);
     if (!node->channel)
         node->channel = channel_open(dialer->env, credentials ? dialer : core->lent.dialer, node->host, node->port, CLIENT_NAME,
                                      core->timeout_us, FRAME_BYTES_MAX, &handler);

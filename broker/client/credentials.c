@@ -20,7 +20,6 @@ struct identity {
     struct credentials now;
     struct bearer_source token_source;
     int64_t token_renewal_s;
-    bool is_pinned;
 };
 
 static struct arena own_texts = {.cap = SIZE_MAX}; /* lives as long as the process */
@@ -207,13 +206,7 @@ static const char *take_client_settings(const struct client_settings *settings, 
 
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user)
 {
-    return own.is_pinned ? NULL : take_client_settings(&(struct client_settings){find, user, &own}, "this tool");
-}
-
-void credentials_pin(const struct credentials *credentials)
-{
-    own.now = *credentials;
-    own.is_pinned = true;
+    return take_client_settings(&(struct client_settings){find, user, &own}, "this tool");
 }
 
 const char *credentials_renew(void) { return renew_bearer_token(&own); }

@@ -8,9 +8,6 @@
 
 /* `find` returns the value of a setting, or NULL; values are copied. Returns NULL, or what is wrong, without quoting a secret. */
 const char *credentials_set(const char *(*find)(const void *user, const char *name), const void *user);
-/* Makes these the credentials for good, so that a command that runs in the console's worker cannot replace them. The texts stay the
- * caller's. It may be called again. */
-void credentials_pin(const struct credentials *credentials);
 /* Gets a new token for OAUTHBEARER when half of its lifetime is over. Returns NULL, or why the old one stays. */
 const char *credentials_renew(void);
 /* A credentials_reader, for links. It leaves the identity of the process alone. */

@@ -4,6 +4,7 @@
 #include "broker/handlers/share_calls.h"
 #include "common/array.h"
 #include "common/metrics.h"
+#include "controller/security/act_as.h"
 #include "controller/security/authorizer.h"
 #include "proto/api.h"
 #include "proto/frame.h"
@@ -126,6 +127,14 @@ static enum request_progress dispatch_peer_request(struct dispatch *dispatch, st
     return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
 }
 
+/* Only a registry takes tickets, and signing one loads libcrypto. */
+static enum request_progress dispatch_act_as(struct dispatch *dispatch, struct request *request)
+{
+    const struct image_broker *self = image_broker_get(dispatch->image, dispatch->node_id);
+    return act_as_serve(dispatch->env, dispatch->registry ? dispatch->config : NULL, dispatch->authorizer,
+                        self && self->listener_count > 0 ? self->listeners[0].name : "", request);
+}
+
 /* The connection has parsed the header but for its tagged fields, and clients send none. Returns false if the header is malformed. */
 static bool find_request_body(const struct request *request, struct slice *body)
 {
@@ -178,6 +187,7 @@ enum request_progress dispatch_request(void *user, struct request *request)
     struct slice body = SLICE_NULL;
     if (request->api_key == PRIVATE_API_REPLICA) return dispatch_peer_request(dispatch, request);
     if (!handler && request->api_key == PRIVATE_API_FAULTS) return fault_admin_serve(dispatch, request);
+    if (!handler && request->api_key == PRIVATE_API_ACT_AS) return dispatch_act_as(dispatch, request);
     if (!handler) return refuse_unserved(dispatch, request, "an API that is not served");
     /* ApiVersions must be answered at any version (KIP-511). Its handler checks the version. */
     bool is_api_versions = handler->handle == handle_api_versions;

@@ -309,7 +309,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
     bool is_get = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     for (size_t i = 0; is_get && i < PAGE_COUNT; i++)
         if (is_request_for(&pages[i], connection, path)) return send_page(admin, connection, i);
-    if (!config_has_own_console_port(admin->options.config)) return site_begin(admin->site, connection, method, path, request);
+    if (!config_has_own_console_port(admin->options.node.config)) return site_begin(admin->site, connection, method, path, request);
     return site_refuse(connection, HTTP_NOT_FOUND,
                        "this port has /metrics, /health and /ready; the rest is on admin.http.console.listener");
 }
@@ -318,7 +318,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
 
 static enum err open_admin_ports(struct admin *admin, char reason[static CONFIG_LINE_MAX])
 {
-    const struct config *config = admin->options.config;
+    const struct config *config = admin->options.node.config;
     admin->monitoring.config = config_monitoring_port(config);
     admin->monitoring.server = (struct http_server){.on_request = on_http_request, .on_completed = site_on_completed, .user = admin};
     admin->console.config = config_console_port(config);
@@ -336,15 +336,9 @@ enum err admin_open(const struct admin_options *options, struct admin **out, cha
     admin->options = *options;
     admin->loop_count = options->loop_count;
     (void)snprintf(admin->version, sizeof admin->version, "%s", options->version);
-    admin->gate = gate_create();
-    admin->site = site_create(&(struct site_options){.config = options->config,
-                                                     .listeners = options->listeners,
-                                                     .audit = options->audit,
-                                                     .broker_port = options->broker_port,
-                                                     .login_port = options->login_port,
-                                                     .allows_faults = options->allows_faults,
-                                                     .describe = describe_for_site,
-                                                     .user = admin});
+    admin->options.node.gate = admin->gate = gate_create();
+    admin->site =
+        site_create(&(struct site_options){admin->options.node, options->audit, options->allows_faults, describe_for_site, admin});
     enum err err = open_admin_ports(admin, reason);
     if (err) admin_close(admin);
     *out = err ? NULL : admin;

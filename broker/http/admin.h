@@ -17,12 +17,10 @@
 #ifndef SKIFF_BROKER_HTTP_ADMIN_H
 #define SKIFF_BROKER_HTTP_ADMIN_H
 
-#include "broker/http/question.h"
-#include "common/config/listeners.h"
+#include "broker/http/site_node.h"
 #include "controller/security/audit.h"
 
 #define ADMIN_LOOPS_MAX   (SHARDS_MAX + 1)
-#define ADMIN_PATIENCE_MS 3000 /* a healthy loop always answers sooner */
 #define ADMIN_FRESH_MS    100
 
 struct admin;
@@ -35,10 +33,7 @@ struct admin_loop {
 struct admin_options {
     const char *version;
     struct audit_sink audit;
-    const struct config *config;
-    const struct listeners *listeners;
-    uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
-    uint16_t login_port;  /* of config_console_door() */
+    struct site_node node; /* without its gate */
     int32_t node_id;
     uint32_t series_max;
     bool allows_faults;

@@ -1,5 +1,6 @@
 #include "broker/http/http_form.h"
 
+#include "common/crypto/crypto.h"
 #include "common/str.h"
 
 #include <ctype.h>
@@ -28,4 +29,13 @@ bool http_form_next(struct slice *form, struct arena *arena, struct slice *name,
     *name = decode_form_text(arena, *name);
     *value = decode_form_text(arena, *value);
     return true;
+}
+
+void http_wipe(struct slice text)
+{
+    union {
+        const uint8_t *shown;
+        uint8_t *owned;
+    } bytes = {text.p};
+    secret_wipe(bytes.owned, text.n);
 }

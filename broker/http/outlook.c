@@ -1,6 +1,5 @@
 #include "broker/http/outlook.h"
 
-#include "common/config/listeners.h"
 #include "controller/node/controller_node.h"
 
 #include <stdio.h>
@@ -21,7 +20,7 @@ static void append_broker_address(char *text, size_t capacity, const struct imag
     append_if_it_fits(text, capacity, piece);
 }
 
-void outlook_describe(struct controller_node *node, const char *login_listener, struct page_outlook *outlook)
+void outlook_describe(struct controller_node *node, struct page_outlook *outlook)
 {
     char piece[HOST_MAX + RAFT_CONTROLLER_TEXT_MAX + 64];
     struct raft_quorum_view view;
@@ -39,8 +38,5 @@ void outlook_describe(struct controller_node *node, const char *login_listener, 
         if (broker->fenced || broker->listener_count == 0) continue;
         listed++;
         append_broker_address(outlook->brokers, sizeof outlook->brokers, &broker->listeners[0]);
-        for (size_t i = 0; login_listener && i < broker->listener_count; i++)
-            if (listener_names_equal(slice_str(broker->listeners[i].name), slice_str(login_listener)))
-                append_broker_address(outlook->login_brokers, sizeof outlook->login_brokers, &broker->listeners[i]);
     }
 }

@@ -5,7 +5,7 @@
 #include "broker/http/page_order.h"
 
 struct controller_node;
-/* `outlook` must be zeroed. What does not fit is left out. `login_listener` is a name, or NULL. */
-void outlook_describe(struct controller_node *node, const char *login_listener, struct page_outlook *outlook);
+/* `outlook` must be zeroed. What does not fit is left out. */
+void outlook_describe(struct controller_node *node, struct page_outlook *outlook);
 
 #endif

@@ -3,25 +3,28 @@
  * A worker is a short-lived process of the node's own binary, and an ordinary client of the cluster. So whatever a request costs, the node
  * keeps none of that memory, cannot fail with it, and can end it at any moment.
  *
- *   stdin            a file with the order: a struct page_order, TLS settings, parameters, and the body of the request up to the end
- *   stdout           a file for the answer, which is JSON
- *   PAGE_NODE_FD     a socket for a struct page_result, once the answer is whole
+ * It has no credentials, and dials nobody. The node connects for it, logs in as the visitor, and passes the bytes on (worker_relay.h).
  *
- * A text is an int32 size followed by the bytes. The TLS settings are TLS_TEXT_COUNT texts, and a parameter is two: name and value. */
+ *   stdin            a file with the order: a struct page_order, parameters, and the body of the request up to the end
+ *   stdout           a file for the answer, which is JSON
+ *   PAGE_NODE_FD     a socket for one struct page_call at a time. All but the last get a struct page_reply, with a socket unless it fails.
+ *
+ * A parameter is two texts, name and value, and a text is an int32 size followed by the bytes. */
 #ifndef SKIFF_BROKER_HTTP_PAGE_ORDER_H
 #define SKIFF_BROKER_HTTP_PAGE_ORDER_H
 
+#include "common/err.h"
 #include "common/limits.h"
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/socket.h>
 
 #define PAGE_WORKER_COMMAND "http-worker" /* skiff internal ... */
 #define PAGE_NODE_FD        3
 #define PAGE_SECONDS_MAX    20 /* then a worker is ended */
 #define PAGE_PARAMETERS_MAX 64
 #define PAGE_USER_MAX       255
-#define PAGE_PASSWORD_MAX   511
 #define PAGE_MAY_BE_WRITTEN "the record may or may not have been written, so read the topic before you send it again"
 
 enum http_status {
@@ -46,13 +49,7 @@ static inline const char *page_access_name(enum page_access access)
 }
 
 /* What a route asks of a visitor (site_access.h). */
-enum page_need { PAGE_NEEDS_NOTHING, PAGE_NEEDS_DETAILS, PAGE_NEEDS_READ, PAGE_NEEDS_WRITE, PAGE_NEEDS_CHANGE, PAGE_NEEDS_PASSWORD };
-
-struct page_login {
-    char user[PAGE_USER_MAX + 1]; /* empty: none */
-    char password[PAGE_PASSWORD_MAX + 1];
-    uint32_t mechanisms; /* a bit for each enum sasl_mechanism: those to try, or after a login the one that has worked */
-};
+enum page_need { PAGE_NEEDS_NOTHING, PAGE_NEEDS_DETAILS, PAGE_NEEDS_READ, PAGE_NEEDS_WRITE, PAGE_NEEDS_CHANGE, PAGE_NEEDS_LOGIN };
 
 /* What a node knows of the cluster without asking anybody. */
 struct page_outlook {
@@ -60,7 +57,6 @@ struct page_outlook {
     bool is_rolled_back;           /* this node has halted, because the metadata has gone back in time */
     char silent_controllers[1024]; /* sentences about those that do not answer */
     char brokers[1024];            /* "HOST:PORT,..." of some that count as alive */
-    char login_brokers[1024];      /* those brokers' listeners for logins */
 };
 
 struct page_order {
@@ -71,16 +67,26 @@ struct page_order {
     char host[HOST_MAX + 1];            /* where the broker of this node listens */
     uint16_t port;                      /* 0: the node has no broker */
     char not_ready[256];                /* why the node does not serve; empty: it does */
-    char client_config[PATH_BYTES_MAX]; /* admin.http.command.config */
     struct page_outlook outlook;
-    /* With mechanisms in `login`, the address above is that of the listener for logins, which these two describe. */
-    struct page_login login;
-    bool has_tls, checks_host;
+    char user[PAGE_USER_MAX + 1];                   /* for messages; empty: a visitor without a login */
+    bool has_client_config, is_client_config_wrong; /* admin.http.command.config */
 };
 
-struct page_result {
-    unsigned status;
-    struct page_login login; /* of POST /session; also of one that has failed, for the audit log */
+enum page_call_kind { PAGE_CALL_NODE, PAGE_CALL_REGISTRY, PAGE_CALL_DONE };
+struct page_call {
+    enum page_call_kind kind;
+    unsigned status; /* of HTTP, once the answer is whole */
+    int64_t timeout_ms;
+    uint16_t port; /* with `host`, the address of a node; also for its registry */
+    char host[HOST_MAX + 1];
+};
+struct page_reply {
+    enum err err;
+    char reason[800]; /* may be empty */
+};
+union page_socket_space {
+    struct cmsghdr header;
+    char bytes[CMSG_SPACE(sizeof(int))];
 };
 
 /* The main function of a worker. `run_verb` runs the command whose "NOUN VERB" is argv[0]. */

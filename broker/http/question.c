@@ -21,6 +21,7 @@ struct question {
     report_fn *fill;
     void *user;
     struct report report;
+    const struct inquiry_type *inquiry_type; /* in place of `fill`, with `user` as the inquiry */
     /* Under the gate's mutex. */
     bool is_answered, is_dropped;
     bool is_given_up; /* the thread that asked has gone: the loop frees the question */
@@ -77,6 +78,7 @@ static void free_question(struct question *question)
     struct question_gate *gate = question->gate;
     metrics_deinit(&question->report.metrics);
     writer_deinit(&question->report.quorum);
+    if (question->inquiry_type) question->inquiry_type->destroy(question->user);
     mem_free(question);
     gate_unref(gate);
 }
@@ -107,7 +109,8 @@ static void deliver_question(struct env_message *message, int64_t now_us)
     bool is_answered = is_question_wanted(question);
     question->report.metrics.now_us = now_us;
     memcpy(question->report.limits_reached, env_budgets(question->env)->counts, sizeof question->report.limits_reached);
-    if (is_answered) question->fill(question->user, &question->report);
+    if (is_answered && question->inquiry_type) question->inquiry_type->run(question->user);
+    if (is_answered && question->fill) question->fill(question->user, &question->report);
     stop_question(question, is_answered);
 }
 
@@ -115,23 +118,41 @@ static void drop_question(struct env_message *message) { stop_question(CONTAINER
 
 /* ---- who asks ------------------------------------------------------------------------------------------------------ */
 
-struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
-                              uint32_t series_max, const struct metrics *offsets)
+static struct question *create_question(struct question_gate *gate, struct env *loop, void *user, uint32_t series_max)
 {
     struct question *question = mem_alloc(sizeof *question);
     question->message = (struct env_message){.deliver = deliver_question, .dropped = drop_question};
     question->gate = gate;
     question->env = loop;
-    question->fill = fill;
     question->user = user;
-    question->report.wants_metrics = wants_metrics;
     metrics_init(&question->report.metrics, series_max);
-    if (offsets) metrics_merge_one(&question->report.metrics, offsets, METRIC_GROUP_OFFSET);
     lock_question(gate);
     gate->references++;
     unlock_question(gate);
+    return question;
+}
+
+struct question *question_ask(struct question_gate *gate, struct env *loop, report_fn *fill, void *user, bool wants_metrics,
+                              uint32_t series_max, const struct metrics *offsets)
+{
+    struct question *question = create_question(gate, loop, user, series_max);
+    question->fill = fill;
+    question->report.wants_metrics = wants_metrics;
+    if (offsets) metrics_merge_one(&question->report.metrics, offsets, METRIC_GROUP_OFFSET);
     env_post(loop, &question->message);
     return question;
+}
+
+bool question_inquire(struct question_gate *gate, struct env *loop, const struct inquiry_type *type, void *inquiry)
+{
+    struct question *question = create_question(gate, loop, inquiry, 0);
+    question->inquiry_type = type;
+    env_post(loop, &question->message);
+    questions_await(gate, &question, 1, ADMIN_PATIENCE_MS);
+    if (!question) return false;
+    question->inquiry_type = NULL;
+    free_question(question);
+    return true;
 }
 
 static bool are_over(struct question *const *questions, size_t count)

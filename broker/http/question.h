@@ -13,6 +13,7 @@
 #include "common/writer.h"
 
 #define REPORT_REASON_MAX 160
+#define ADMIN_PATIENCE_MS 3000 /* a healthy loop always answers sooner */
 
 struct report {
     bool wants_metrics;     /* in: fill `metrics`, too */
@@ -47,5 +48,13 @@ void questions_await(struct question_gate *gate, struct question **questions, si
 const struct report *question_report(const struct question *question);
 /* Frees it; NULL is a no-op. */
 void question_done(struct question *question);
+
+/* An inquiry is a struct on the heap, with which a function runs on a loop. */
+struct inquiry_type {
+    void (*run)(void *inquiry);
+    void (*destroy)(void *inquiry);
+};
+/* Waits for it. After false the loop has not answered in time, and the inquiry is no longer the caller's. */
+NODISCARD bool question_inquire(struct question_gate *gate, struct env *loop, const struct inquiry_type *type, void *inquiry);
 
 #endif

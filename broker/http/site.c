@@ -9,6 +9,7 @@
 #include "broker/http/visitor_address.h"
 #include "broker/http/web_files.h"
 #include "broker/http/web_sessions.h"
+#include "broker/http/worker_relay.h"
 #include "broker/http/workers.h"
 #include "common/array.h"
 #include "common/config/console_door.h"
@@ -18,7 +19,6 @@
 #include "common/os/os.h"
 #include "common/str.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -52,6 +52,7 @@ static const struct site_route {
 #define ROUTE(method, path, need, function, parameters) {(method), (path), PAGE_NEEDS_##need},
 #include "broker/http/routes.def"
 #undef ROUTE
+    {"POST", "/session", PAGE_NEEDS_LOGIN}, /* the node answers it itself */
 };
 #define ROUTE_COUNT ARRAY_COUNT(site_routes)
 
@@ -59,7 +60,6 @@ struct site {
     struct site_options options;
     struct page_order order; /* what all orders have in common */
     struct site_access access;
-    struct site_login login;
     struct web_sessions sessions; /* libmicrohttpd's thread */
     char *names;
     const char *faults_refusal; /* NULL: /faults is served */
@@ -81,11 +81,12 @@ struct visit {
     size_t body_bytes;
     struct place place;
     int64_t began_ms, wait_us, cpu_us;
-    char login_name[PAGE_USER_MAX + 1];
+    struct console_user user; /* of the session, or who tries to log in; otherwise its name is empty */
+    uint8_t *login_form;
     bool is_charged; /* as a failed login */
     pthread_t thread;
     bool has_thread;
-    struct page_result result; /* status 0: not decided yet */
+    unsigned status;           /* 0: not decided yet */
     const char *error;         /* NULL: the answer is in its file */
     /* For the end of the visit, at which the client may be gone. */
     char session_id[SESSION_SECRET_CHARS + 1];
@@ -139,34 +140,36 @@ static enum MHD_Result send_session(struct site *site, struct MHD_Connection *co
     struct writer text = {0};
     struct json json = {.buffer = &text};
     json_begin_object(&json, NULL);
-    site_access_describe(&site->access, session ? session->login.user : NULL, &json);
+    site_access_describe(&site->access, session ? session->user.name : NULL, &json);
     if (session && sets_cookie) json_put_text(&json, "token", slice_str(session->token));
     json_end(&json);
     struct MHD_Response *response = take_json_response(&text);
-    if (response && sets_cookie) site_login_set_cookie(&site->login, connection, response, session ? session->id : NULL);
+    if (response && sets_cookie) site_login_set_cookie(site->options.node.config, connection, response, session ? session->id : NULL);
     return site_send(connection, HTTP_OK, HTTP_JSON, response);
 }
 
 /* Writes the audit line, and updates the sessions. Runs once, before the response, or without one if the client has gone. */
 static void record_visit(struct visit *visit)
 {
-    static const char *const OPERATIONS[] = {[PAGE_NEEDS_READ] = "Read", [PAGE_NEEDS_WRITE] = "Write", [PAGE_NEEDS_PASSWORD] = "Login"};
+    static const char *const OPERATIONS[] = {[PAGE_NEEDS_READ] = "Read", [PAGE_NEEDS_WRITE] = "Write", [PAGE_NEEDS_LOGIN] = "Login"};
     struct site *site = visit->site;
     const struct site_route *route = &site_routes[visit->order.route];
-    unsigned status = visit->result.status;
-    bool is_login = route->need == PAGE_NEEDS_PASSWORD, is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
+    unsigned status = visit->status;
+    bool is_login = route->need == PAGE_NEEDS_LOGIN, is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
     if (visit->is_recorded) return;
     visit->is_recorded = true;
     const char *network = visit->address.network;
-    if (visit->is_charged && (status == HTTP_OK || !visit->has_thread)) site_limits_refund_login(&site->limits, network, visit->login_name);
-    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, visit->login_name);
+    if (visit->is_charged && (status != HTTP_UNAUTHORIZED || !visit->has_thread))
+        site_limits_refund_login(&site->limits, network, visit->user.name);
+    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, visit->user.name);
     if (visit->place.kind == PLACE_OF_VISITOR) site_limits_charge_visitor(&site->limits, network, visit->cpu_us, admin_now_ms() * 1000);
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
+    if (status == HTTP_OK) web_sessions_update(&site->sessions, visit->session_id, &visit->user);
     if (route->need < PAGE_NEEDS_READ || !visit->has_thread) return;
     audit_http(&site->audit, admin_now_ms() * 1000,
                &(struct audit_http_request){.address = visit->address.text,
                                             .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
-                                            .user = is_login ? visit->result.login.user : visit->order.login.user,
+                                            .user = visit->user.name,
                                             .resource = slice_str(visit->resource ? visit->resource : ""),
                                             .status = status,
                                             .is_allowed = is_login ? status == HTTP_OK : !is_refused});
@@ -176,18 +179,19 @@ static enum MHD_Result answer_visit(struct visit *visit)
 {
     struct site *site = visit->site;
     record_visit(visit);
-    if (visit->error) return site_refuse(visit->connection, visit->result.status, visit->error);
-    if (site_routes[visit->order.route].need == PAGE_NEEDS_PASSWORD && visit->result.status == HTTP_OK)
-        return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->result.login, admin_now_ms()), true);
+    if (visit->error) return site_refuse(visit->connection, visit->status, visit->error);
+    if (site_routes[visit->order.route].need == PAGE_NEEDS_LOGIN && visit->status == HTTP_OK)
+        return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->user, admin_now_ms()), true);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
     struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
     if (response) visit->answer_file = -1; /* the response closes it */
-    return site_send(visit->connection, visit->result.status, HTTP_JSON, response);
+    return site_send(visit->connection, visit->status, HTTP_JSON, response);
 }
 
-static void fail_visit(struct visit *visit, unsigned status, const char *error)
+/* `error` NULL: the login is good. */
+static void settle_visit(struct visit *visit, unsigned status, const char *error)
 {
-    visit->result.status = status;
+    visit->status = status;
     visit->error = error;
 }
 
@@ -195,13 +199,14 @@ static void fail_visit(struct visit *visit, unsigned status, const char *error)
 
 static void append_to_order(struct visit *visit, struct slice bytes)
 {
-    if (!visit->error && write(visit->order_file, bytes.p, bytes.n) != (ssize_t)bytes.n) fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    if (!visit->error && write(visit->order_file, bytes.p, bytes.n) != (ssize_t)bytes.n)
+        settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
 }
 
 static void add_order_parameter(struct visit *visit, struct slice name, struct slice value)
 {
     struct writer w = {0};
-    if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) fail_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
+    if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) settle_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
     if (!visit->resource && slice_equal_str(name, "name")) visit->resource = mem_strndup((const char *)value.p, value.n);
     writer_u32(&w, (uint32_t)name.n);
     writer_bytes(&w, name);
@@ -219,73 +224,81 @@ static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind kind, c
     return MHD_YES;
 }
 
-static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name,
-                                  const struct web_session *session, const struct visitor_address *address)
+static struct visit *create_visit(struct site *site, struct MHD_Connection *connection, size_t route, const struct web_session *session,
+                                  const struct visitor_address *address)
 {
     struct visit *visit = mem_alloc(sizeof *visit);
     visit->site = site;
     visit->connection = connection;
     visit->order = site->order;
-    visit->began_ms = admin_now_ms();
     visit->order.route = (uint32_t)route;
+    visit->order_file = visit->answer_file = -1;
+    visit->began_ms = admin_now_ms();
     visit->address = *address;
-    visit->place.kind = site_routes[route].need == PAGE_NEEDS_PASSWORD ? PLACE_OF_LOGIN : PLACE_OF_VISITOR;
+    visit->place.kind = site_routes[route].need == PAGE_NEEDS_LOGIN ? PLACE_OF_LOGIN : PLACE_OF_VISITOR;
     visit->place.party = visit->address.network;
-    if (session) visit->place = (struct place){.kind = PLACE_OF_SESSION, .party = visit->order.login.user};
-    if (session) memcpy(visit->session_id, session->id, sizeof visit->session_id);
-    if (session || site_routes[route].need == PAGE_NEEDS_PASSWORD)
-        site_login_fill_order(&site->login, session ? &session->login : NULL, &visit->order);
-    visit->order_file = os_anonymous_file("order");
-    visit->answer_file = os_anonymous_file("answer");
-    if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
-        fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
-    append_to_order(visit, writer_slice(&site->login.tls_texts));
-    if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
-    (void)microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
+    if (visit->place.kind == PLACE_OF_LOGIN) visit->login_form = mem_alloc(SMALL_BODY_BYTES_MAX);
+    if (!session) return visit;
+    visit->user = session->user;
+    visit->place = (struct place){.kind = PLACE_OF_SESSION, .party = visit->user.name};
+    visit->order.access = PAGE_ACCESS_WRITE;
+    memcpy(visit->order.user, session->user.name, sizeof visit->order.user);
+    memcpy(visit->session_id, session->id, sizeof visit->session_id);
     return visit;
 }
 
-/* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
-
-/* The socket closes when the process ends. */
-static bool read_worker_result(int socket, struct page_result *result)
+static void begin_visit_order(struct visit *visit, struct slice name)
 {
-    int64_t until_ms = admin_now_ms() + (int64_t)PAGE_SECONDS_MAX * 1000;
-    ssize_t got = -1;
-    bool has_result = false;
-    for (int64_t now_ms; got != 0 && (now_ms = admin_now_ms()) < until_ms; has_result |= got == (ssize_t)sizeof *result) {
-        (void)poll(&(struct pollfd){.fd = socket, .events = POLLIN}, 1, (int)(until_ms - now_ms));
-        got = read(socket, result, sizeof *result);
-    }
-    (void)close(socket);
-    return has_result;
+    visit->order_file = os_anonymous_file("order");
+    visit->answer_file = os_anonymous_file("answer");
+    if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
+        settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
+    (void)microhttpd()->MHD_get_connection_values_n(visit->connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
 }
+
+/* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
 
 static void run_visit_worker(struct visit *visit, struct worker *worker)
 {
     struct site *site = visit->site;
     enum page_need need = site_routes[visit->order.route].need;
     const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
+    struct worker_relay *relay = worker_relay_create(&site->options.node, *visit->user.name ? &visit->user : NULL, visit->address.text);
     site->options.describe(site->options.user, &visit->order);
-    if (pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
+    if (relay) worker_relay_describe(relay, &visit->order);
+    if (!relay || pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
         !workers_spawn(&site->workers, worker, visit->order_file, visit->answer_file))
-        fail_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
-    else if (!read_worker_result(worker->socket, &visit->result))
-        fail_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
+        settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
+    else
+        visit->status = worker_relay_run(relay, worker->socket);
+    if (!visit->status) settle_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
+    worker_relay_destroy(relay);
+}
+
+static void serve_visit(struct visit *visit)
+{
+    struct site *site = visit->site;
+    enum place_kind kind = visit->place.kind;
+    struct login_verdict verdict = {HTTP_OK, NULL};
+    struct worker worker;
+    if (kind == PLACE_OF_LOGIN) verdict = login_check_password(&site->options.node, &visit->user);
+    if (kind != PLACE_OF_VISITOR && !verdict.error) verdict = login_check_standing(&site->options.node, &visit->user);
+    if (kind == PLACE_OF_LOGIN || verdict.error) {
+        settle_visit(visit, verdict.status, verdict.error);
+    } else if (workers_pause(&site->workers, visit->wait_us) && workers_await_turn(&site->workers, &worker, kind == PLACE_OF_SESSION)) {
+        run_visit_worker(visit, &worker);
+        visit->cpu_us = workers_end_turn(&site->workers, &worker);
+    } else {
+        settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
+    }
 }
 
 static void *run_visit(void *user)
 {
     struct visit *visit = user;
     struct site *site = visit->site;
-    struct worker worker;
-    if (workers_pause(&site->workers, visit->wait_us) &&
-        workers_await_turn(&site->workers, &worker, visit->place.kind != PLACE_OF_VISITOR)) {
-        run_visit_worker(visit, &worker);
-        visit->cpu_us = workers_end_turn(&site->workers, &worker);
-    } else {
-        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
-    }
+    serve_visit(visit);
     struct timespec used = {0};
     (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
     visit->cpu_us += (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
@@ -359,7 +372,7 @@ static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *c
 {
     if (!is_logout || !session) return send_session(site, connection, session, false);
     audit_http(&site->audit, admin_now_ms() * 1000,
-               &(struct audit_http_request){address, "Logout", session->login.user, SLICE_NULL, HTTP_OK, true});
+               &(struct audit_http_request){address, "Logout", session->user.name, SLICE_NULL, HTTP_OK, true});
     web_sessions_end(&site->sessions, session->id);
     return send_session(site, connection, NULL, true);
 }
@@ -369,8 +382,8 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
 {
     enum page_need need = site_routes[route].need;
     const char *token = http_header(connection, SITE_TOKEN_HEADER);
-    bool is_login = need == PAGE_NEEDS_PASSWORD;
-    const struct web_session *session = is_login ? NULL : site_login_find_session(&site->login, connection, &site->sessions);
+    bool is_login = need == PAGE_NEEDS_LOGIN;
+    const struct web_session *session = is_login ? NULL : site_login_find_session(site->options.node.config, connection, &site->sessions);
     const char *refusal = session ? NULL : site_access_refusal(&site->access, need);
     if (need >= PAGE_NEEDS_CHANGE && !token) return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
     if (is_login && microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0)
@@ -379,7 +392,8 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
         return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);
     if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
-    *request = create_visit(site, connection, route, name, session, address);
+    *request = create_visit(site, connection, route, session, address);
+    if (!is_login) begin_visit_order(*request, name);
     return MHD_YES;
 }
 
@@ -387,7 +401,7 @@ static bool find_visitor_address(const struct site *site, struct MHD_Connection 
 {
     struct writer forwarded = {0};
     http_join_headers(connection, "X-Forwarded-For", &forwarded);
-    bool is_found = visitor_address_find(site->options.config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text,
+    bool is_found = visitor_address_find(site->options.node.config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text,
                                          http_connection_address(connection), writer_slice(&forwarded), address);
     writer_deinit(&forwarded);
     return is_found;
@@ -413,39 +427,41 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     struct visitor_address address;
     if (!find_visitor_address(site, connection, &address)) return site_refuse(connection, HTTP_BAD_REQUEST, BAD_FORWARD);
     if (!is_of_session) return admit_visit(site, connection, route, name, &address, request);
-    return serve_session(site, connection, site_login_find_session(&site->login, connection, &site->sessions), address.text, !is_get);
+    return serve_session(site, connection, site_login_find_session(site->options.node.config, connection, &site->sessions), address.text,
+                         !is_get);
 }
 
 /* A body that is refused is read to its end and dropped, because libmicrohttpd cannot answer in the middle of one. */
 static void take_visit_body(struct visit *visit, struct slice upload)
 {
     const struct site_route *route = &site_routes[visit->order.route];
-    bool may_be_large = strcmp(route->method, "POST") == 0 && route->need != PAGE_NEEDS_PASSWORD;
+    bool may_be_large = strcmp(route->method, "POST") == 0 && route->need != PAGE_NEEDS_LOGIN;
     size_t before = visit->body_bytes;
     if (visit->error) return;
     visit->body_bytes += upload.n;
     if (visit->body_bytes > (may_be_large ? BODY_BYTES_MAX : SMALL_BODY_BYTES_MAX)) {
-        fail_visit(visit, HTTP_TOO_LARGE, may_be_large ? TOO_LARGE : NOT_SMALL);
+        settle_visit(visit, HTTP_TOO_LARGE, may_be_large ? TOO_LARGE : NOT_SMALL);
         visit->body_bytes = 0;
     }
     if (!site_limits_resize_body(&visit->site->limits, before, visit->body_bytes, visit->place.party, admin_now_ms() * 1000)) {
-        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
+        settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
         visit->body_bytes = 0;
     }
     if (visit->error) (void)!ftruncate(visit->order_file, 0);
-    append_to_order(visit, upload);
+    if (!visit->login_form)
+        append_to_order(visit, upload);
+    else if (!visit->error)
+        memcpy(visit->login_form + before, upload.p, upload.n);
 }
 
-/* The body is the end of the order. */
-static void read_login_name(struct visit *visit)
+static void begin_visit_login(struct visit *visit, int64_t now_us)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    uint8_t *body = arena_alloc(&arena, visit->body_bytes + 1);
-    ssize_t size = pread(visit->order_file, body, visit->body_bytes, lseek(visit->order_file, 0, SEEK_END) - (off_t)visit->body_bytes);
-    for (struct slice rest = slice_make(body, size > 0 ? (size_t)size : 0), name, value; http_form_next(&rest, &arena, &name, &value);)
-        if (slice_equal_str(name, "user")) (void)snprintf(visit->login_name, sizeof visit->login_name, "%.*s", SLICE_ARG(value));
-    arena_deinit(&arena);
+    const char *wrong = site_login_read_form(slice_make(visit->login_form, visit->body_bytes), &visit->user);
+    const char *refusal = wrong ? NULL : site_limits_charge_login(&visit->site->limits, visit->address.network, visit->user.name, now_us);
+    visit->user.listener = visit->site->access.door.listener;
+    visit->is_charged = !wrong && !refusal;
+    if (wrong) settle_visit(visit, HTTP_BAD_REQUEST, wrong);
+    if (refusal) settle_visit(visit, HTTP_TOO_MANY, refusal);
 }
 
 /* Only a request that is whole counts against these limits, so that unfinished ones keep nobody out. */
@@ -454,15 +470,12 @@ static void check_visit_limits(struct visit *visit)
     struct site_limits *limits = &visit->site->limits;
     int64_t now_us = admin_now_ms() * 1000;
     if (!site_limits_take_place(limits, &visit->place, now_us)) {
-        fail_visit(visit, HTTP_UNAVAILABLE, BUSY);
+        settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
     } else if (visit->place.kind == PLACE_OF_VISITOR) {
         visit->wait_us = site_limits_visitor_wait_us(limits, visit->address.network, now_us);
-        if (visit->wait_us > VISITOR_WAIT_US_MAX) fail_visit(visit, HTTP_TOO_MANY, TOO_FAST);
+        if (visit->wait_us > VISITOR_WAIT_US_MAX) settle_visit(visit, HTTP_TOO_MANY, TOO_FAST);
     } else if (visit->place.kind == PLACE_OF_LOGIN) {
-        read_login_name(visit);
-        const char *refusal = site_limits_charge_login(limits, visit->address.network, visit->login_name, now_us);
-        visit->is_charged = !refusal;
-        if (refusal) fail_visit(visit, HTTP_TOO_MANY, refusal);
+        begin_visit_login(visit, now_us);
     }
 }
 
@@ -471,10 +484,11 @@ enum MHD_Result site_continue(void *request, struct slice upload)
     struct visit *visit = request;
     if (upload.n > 0) {
         take_visit_body(visit, upload);
+        if (visit->login_form) http_wipe(upload);
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
-    if (!visit->result.status) check_visit_limits(visit);
-    if (visit->result.status) return answer_visit(visit);
+    if (!visit->status) check_visit_limits(visit);
+    if (visit->status) return answer_visit(visit);
     return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
 }
 
@@ -489,6 +503,9 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
     site_limits_leave_place(&visit->place);
     (void)site_limits_resize_body(&visit->site->limits, visit->body_bytes, 0, "", 0);
+    if (visit->login_form) secret_wipe(visit->login_form, SMALL_BODY_BYTES_MAX);
+    secret_wipe(&visit->user, sizeof visit->user);
+    mem_free(visit->login_form);
     mem_free(visit->resource);
     mem_free(visit);
     *request = NULL;
@@ -507,11 +524,11 @@ static char *list_site_names(const struct site_options *options)
     char machine[HOST_MAX + 1] = "";
     struct writer names = {0};
     if (gethostname(machine, sizeof machine - 1) == 0) add_site_name(&names, machine);
-    add_site_name(&names, config_console_port(options->config).address);
-    add_site_name(&names, config_text(options->config, CONFIG_ADMIN_HTTP_HOSTS));
-    for (size_t i = 0; i < options->listeners->count; i++) {
-        add_site_name(&names, options->listeners->items[i].host);
-        add_site_name(&names, options->listeners->items[i].advertised_host);
+    add_site_name(&names, config_console_port(options->node.config).address);
+    add_site_name(&names, config_text(options->node.config, CONFIG_ADMIN_HTTP_HOSTS));
+    for (size_t i = 0; i < options->node.listeners->count; i++) {
+        add_site_name(&names, options->node.listeners->items[i].host);
+        add_site_name(&names, options->node.listeners->items[i].advertised_host);
     }
     char *text = mem_strndup((const char *)writer_slice(&names).p, writer_size(&names));
     writer_deinit(&names);
@@ -520,22 +537,21 @@ static char *list_site_names(const struct site_options *options)
 
 static void fill_common_order(struct page_order *order, const struct site_options *options)
 {
-    site_set_order_address(order, options->broker_port ? options->listeners->items[options->listeners->inter_broker].host : "",
-                           options->broker_port);
-    order->node_id = config_node_id(options->config);
+    size_t first = options->node.listeners->inter_broker;
+    order->port = options->node.ports[first];
+    if (order->port) (void)snprintf(order->host, sizeof order->host, "%s", site_own_host(&options->node.listeners->items[first]));
+    order->node_id = config_node_id(options->node.config);
     order->outlook.controller = -1;
-    (void)snprintf(order->client_config, sizeof order->client_config, "%.*s",
-                   SLICE_ARG(options->config->values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text));
 }
 
 /* Without a login a worker acts with the node's credentials, whoever has sent the request. */
 static const char *why_no_faults(const struct site_options *options)
 {
-    const struct config_value *values = options->config->values;
+    const struct config_value *values = options->node.config->values;
     bool is_secured = values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || values[CONFIG_ADMIN_HTTP_COMMAND_CONFIG].text.n > 0;
     if (!options->allows_faults) return "this node takes no faults: start it with --allow-faults";
-    if (!is_secured || config_console_port(options->config).requires_certificate) return NULL;
-    if (config_has_own_console_port(options->config))
+    if (!is_secured || config_console_port(options->node.config).requires_certificate) return NULL;
+    if (config_has_own_console_port(options->node.config))
         return "with an authorizer or admin.http.command.config, /faults needs a client certificate: set admin.http.console.tls=true and "
                "listener.name.console.ssl.client.auth=required, or use skiff fault";
     return "with an authorizer or admin.http.command.config, /faults needs a client certificate: set admin.http.tls=true and "
@@ -546,18 +562,17 @@ struct site *site_create(const struct site_options *options)
 {
     struct site *site = mem_alloc(sizeof *site);
     site->options = *options;
-    site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->config)};
+    site->audit = (struct audit){.sink = options->audit, .node_id = config_node_id(options->node.config)};
     site->faults_refusal = why_no_faults(options);
     site->names = list_site_names(options);
     fill_common_order(&site->order, options);
-    site_access_init(&site->access, options->config, options->listeners);
-    site_login_init(&site->login, options->config, options->listeners, options->login_port);
+    site_access_init(&site->access, options->node.config, options->node.listeners);
     site->order.access = site->access.records;
     pthread_mutex_init(&site->mutex, NULL);
     pthread_cond_init(&site->resumed, NULL);
     uint64_t seed = 0;
     (void)!getentropy(&seed, sizeof seed);
-    site_limits_init(&site->limits, options->config, io_stderr_logger(LOG_WARN), seed);
+    site_limits_init(&site->limits, options->node.config, io_stderr_logger(LOG_WARN), seed);
     workers_init(&site->workers, WORKERS_MAX);
     return site;
 }
@@ -579,7 +594,6 @@ void site_destroy(struct site *site)
     pthread_cond_destroy(&site->resumed);
     pthread_mutex_destroy(&site->mutex);
     web_sessions_deinit(&site->sessions);
-    site_login_deinit(&site->login);
     mem_free(site->names);
     mem_free(site);
 }

@@ -5,18 +5,14 @@
 #ifndef SKIFF_BROKER_HTTP_SITE_H
 #define SKIFF_BROKER_HTTP_SITE_H
 
-#include "broker/http/page_order.h"
 #include "broker/http/server.h"
-#include "common/config/listeners.h"
+#include "broker/http/site_node.h"
 #include "controller/security/audit.h"
 
 struct site;
 struct site_options {
-    const struct config *config; /* this and the listeners outlive the site */
-    const struct listeners *listeners;
+    struct site_node node;
     struct audit_sink audit;
-    uint16_t broker_port; /* of the listener for brokers; 0: the node has no broker */
-    uint16_t login_port;  /* of config_console_door() */
     bool allows_faults;
     /* Fills in what the loops know now. Called on the thread of a visit, and may wait. */
     void (*describe)(void *user, struct page_order *order);

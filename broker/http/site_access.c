@@ -25,7 +25,7 @@ const char *site_access_refusal(const struct site_access *access, enum page_need
 {
     static const char NO_LOGIN[] = "nobody can log in here: that needs a listener with PLAIN or SCRAM, and admin.http.login not off";
     const char *no_login = *access->door.refusal ? access->door.refusal : NO_LOGIN;
-    if (need == PAGE_NEEDS_PASSWORD) return access->door.listener ? NULL : no_login;
+    if (need == PAGE_NEEDS_LOGIN) return access->door.listener ? NULL : no_login;
     if (access->requires_login) return access->door.listener ? "log in first: this node has admin.http.login=required" : no_login;
     if (need == PAGE_NEEDS_READ && access->records < PAGE_ACCESS_READ) return SWITCH_ON("reading records", "admin.http.records=read");
     if (need == PAGE_NEEDS_WRITE && access->records < PAGE_ACCESS_WRITE) return SWITCH_ON("sending records", "admin.http.records=write");

@@ -19,8 +19,7 @@ static void draw_session_secret(char secret[static SESSION_SECRET_CHARS + 1])
 static void drop_session(struct web_session **slot)
 {
     if (!*slot) return;
-    volatile char *password = (*slot)->login.password;
-    for (size_t i = 0; i < sizeof(*slot)->login.password; i++) password[i] = 0;
+    secret_wipe(*slot, sizeof **slot);
     mem_free(*slot);
     *slot = NULL;
 }
@@ -42,7 +41,7 @@ static struct web_session **choose_session_slot(struct web_sessions *sessions, c
             continue;
         }
         if (!oldest || (*slot)->used_ms < (*oldest)->used_ms) oldest = slot;
-        if (strcmp((*slot)->login.user, user) != 0) continue;
+        if (strcmp((*slot)->user.name, user) != 0) continue;
         count_of_user++;
         if (!oldest_of_user || (*slot)->used_ms < (*oldest_of_user)->used_ms) oldest_of_user = slot;
     }
@@ -50,14 +49,15 @@ static struct web_session **choose_session_slot(struct web_sessions *sessions, c
     return empty ? empty : oldest;
 }
 
-const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct page_login *login, int64_t now_ms)
+const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms)
 {
     drop_expired_sessions(sessions, now_ms);
-    struct web_session **slot = choose_session_slot(sessions, login->user);
+    struct web_session **slot = choose_session_slot(sessions, user->name);
     ASSERT(slot != NULL);
     drop_session(slot);
     *slot = mem_alloc(sizeof **slot);
-    **slot = (struct web_session){.login = *login, .began_ms = now_ms, .used_ms = now_ms};
+    (*slot)->user = *user;
+    (*slot)->began_ms = (*slot)->used_ms = now_ms;
     draw_session_secret((*slot)->id);
     draw_session_secret((*slot)->token);
     return *slot;
@@ -75,11 +75,23 @@ const struct web_session *web_sessions_use(struct web_sessions *sessions, struct
     return NULL;
 }
 
+static struct web_session **find_session_slot(struct web_sessions *sessions, const char *id)
+{
+    for (struct web_session **slot = sessions->at; slot < sessions->at + SESSIONS_MAX; slot++)
+        if (*slot && strcmp((*slot)->id, id) == 0) return slot;
+    return NULL;
+}
+
+void web_sessions_update(struct web_sessions *sessions, const char *id, const struct console_user *user)
+{
+    struct web_session **slot = find_session_slot(sessions, id);
+    if (slot) (*slot)->user = *user;
+}
+
 void web_sessions_end(struct web_sessions *sessions, const char *id)
 {
-    size_t at = 0;
-    while (at < SESSIONS_MAX && (!sessions->at[at] || strcmp(sessions->at[at]->id, id) != 0)) at++;
-    if (at < SESSIONS_MAX) drop_session(&sessions->at[at]);
+    struct web_session **slot = find_session_slot(sessions, id);
+    if (slot) drop_session(slot);
 }
 
 void web_sessions_deinit(struct web_sessions *sessions)

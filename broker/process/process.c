@@ -83,7 +83,6 @@ struct process {
     struct shard_loops shards;
     struct admin *admin; /* NULL: no HTTP */
     struct rest *rest;   /* NULL: no schema registry */
-    const struct listener_config *login_listener; /* of the console, or NULL */
     struct audit_sink audit;
     struct node_dirs dirs;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
@@ -457,7 +456,6 @@ static void report_without_broker(void *user, struct report *report)
 static void report_controller(void *user, struct report *report)
 {
     const struct process *process = user;
-    const struct listener_config *login = process->login_listener;
     if (report->wants_metrics)
         controller_node_measure(process->controller, &report->metrics);
     else
@@ -465,7 +463,7 @@ static void report_controller(void *user, struct report *report)
     if (report->wants_metrics && process->is_broker) broker_node_measure_recovery(process->broker, &report->metrics);
     if (report->wants_metrics && process->rest) rest_measure(process->rest, &report->metrics);
     if (process->rest) report->limits_reached[BUDGET_HTTP_CONNECTIONS] += rest_closed_connections(process->rest);
-    if (!report->wants_metrics) outlook_describe(process->controller, login ? login->name : NULL, &report->outlook);
+    if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
     report->awaits_vote = process->is_controller && raft_node_awaits_vote(controller_node_raft(process->controller));
 }
@@ -484,8 +482,12 @@ static int open_admin(struct process *process)
     struct admin_options options = {
         .version = SKIFF_VERSION,
         .audit = process->audit,
-        .config = &process->config,
-        .listeners = &process->listeners,
+        .node = {.config = &process->config,
+                 .listeners = &process->listeners,
+                 .read_credentials = credentials_read_file,
+                 .broker_loop = io_env(process->main_io),
+                 .controller_loop = io_env(process->controller_io),
+                 .controller = &process->controller},
         .node_id = config_node_id(&process->config),
         .allows_faults = process->options.allows_faults,
         .is_implicit = process->options.has_implicit_console,
@@ -494,12 +496,10 @@ static int open_admin(struct process *process)
                   [CONTROLLER_LOOP] = {.env = io_env(process->controller_io), .fill = report_controller, .user = process}},
         .loop_count = LOOP_COUNT};
     if (process->is_broker) {
-        options.broker_port = broker_node_port(process->broker, process->listeners.inter_broker);
+        for (size_t i = 0; i < process->listeners.count; i++) options.node.ports[i] = broker_node_port(process->broker, i);
+        options.node.broker_security = broker_node_security(process->broker);
         options.loops[MAIN_LOOP] = shard_admin_loop(io_env(process->main_io), broker_node_shard(process->broker, 0));
     }
-    process->login_listener = config_console_door(&process->config, &process->listeners).listener;
-    if (process->login_listener)
-        options.login_port = broker_node_port(process->broker, (size_t)(process->login_listener - process->listeners.items));
     if (admin_open(&options, &process->admin, reason)) return fail_process(reason);
     uint16_t console_port = admin_console_port(process->admin);
     log_http_port(process, config_monitoring_port(&process->config), admin_port(process->admin),

@@ -9,8 +9,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
+#define TICKET_KEY_BYTES 32
 
 bool secrets_read(struct config *config)
 {
@@ -20,6 +23,8 @@ bool secrets_read(struct config *config)
     /* Only a warning: a node without SASL never needs the file, and one with SASL says what it lacks. */
     if (wrong) (void)fprintf(stderr, "skiff: %s\n", wrong);
     config->java_options = java_options_of_process();
+    uint8_t key[TICKET_KEY_BYTES];
+    if (getentropy(key, sizeof key) == 0) config->ticket_key = arena_copy(&config->arena, slice_make(key, sizeof key));
     if (config_is_set(config, CONFIG_INITIAL_SCRAM_CREDENTIALS) || !str_split(&dirs, ',', &first)) return true;
     (void)snprintf(path, sizeof path, "%.*s/" FIRST_USERS_FILE, SLICE_ARG(str_trim(first)));
     if (access(path, F_OK) != 0) return true;

@@ -1,9 +1,10 @@
 /* Who a visitor is. The listener's users are those of SASL, and each request names one: with Basic a user of PLAIN or SCRAM, with Bearer a
- * token of OAUTHBEARER. Without SASL the principal comes from the client's certificate. See rest_internal.h. */
+ * token of OAUTHBEARER. Without SASL the principal comes from the client's certificate. A console sends a ticket. See rest_internal.h. */
 #include "broker/registry/rest_internal.h"
 #include "common/base64.h"
 #include "common/mem.h"
 #include "common/str.h"
+#include "controller/security/act_as.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -92,11 +93,8 @@ static void salt_visitor_password(void *user)
     struct password_check *check = user;
     for (size_t i = 0; i < SCRAM_MECHANISMS; i++) {
         const struct scram_account *account = &check->accounts[i];
-        enum scram_mechanism mechanism = (enum scram_mechanism)(i + 1);
-        if (account->iterations == 0) continue;
-        struct digest salted = crypto_pbkdf2(scram_digest(mechanism), check->password, account->salt, account->iterations);
-        struct scram_keys keys = scram_derive_keys(mechanism, digest_slice(&salted));
-        if (secret_equal(digest_slice(&keys.stored), account->stored_key)) check->fitting = account;
+        if (account->iterations > 0 && scram_account_has_password(account, (enum scram_mechanism)(i + 1), check->password))
+            check->fitting = account;
     }
 }
 
@@ -220,6 +218,21 @@ static void log_in_with_certificate(struct rest_visit *visit)
     mem_free(name);
 }
 
+static void log_in_with_ticket(struct rest_visit *visit)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct slice ticket = slice_str(visit->authorization + strlen(ACT_AS_TICKET_SCHEME));
+    struct acting_user user = act_as_read_ticket(visit->rest->options.config, ticket, env_wall_ms(visit->rest->env), &arena);
+    if (user.principal) {
+        (void)snprintf(visit->peer, sizeof visit->peer, "%s", user.address);
+        admit_visitor(visit, "", slice_str(user.principal));
+    } else {
+        refuse_visitor(visit, SLICE_NULL, "its ticket is not of this node, or has expired");
+    }
+    arena_deinit(&arena);
+}
+
 void rest_log_in(struct rest_visit *visit)
 {
     struct rest *rest = visit->rest;
@@ -227,6 +240,8 @@ void rest_log_in(struct rest_visit *visit)
     bool has_sasl = gate && gate->sasl;
     if (!rest->authorizer->is_loaded || rest->is_image_broken) {
         turn_visitor_away(visit, REGISTRY_BUSY, "This node has not joined its cluster: try again in a moment, or ask another one.");
+    } else if (gate && visit->authorization && str_begins_with(slice_str(visit->authorization), ACT_AS_TICKET_SCHEME)) {
+        log_in_with_ticket(visit);
     } else if (has_sasl && visit->authorization) {
         log_in_with_header(visit);
     } else if (has_sasl && !gate->is_sasl_optional) {

@@ -39,6 +39,7 @@ struct config {
     struct listener_setting *listener_settings; /* listener_settings.h */
     struct slice jaas_file;                     /* the text of Java's JAAS file, if KAFKA_OPTS names one */
     struct slice java_options;                  /* KAFKA_OPTS */
+    struct slice ticket_key;                    /* random bytes of this process (controller/security/act_as.h); may be empty */
     const struct config_line *other_lines;      /* below config.providers and listener.name, and not in the table; the last one first */
     const struct config_line *unfilled_lines;   /* with placeholders; the last one first */
     const struct provider_reader *reader;       /* NULL until config_fill() */

@@ -1,7 +1,6 @@
 #include "common/config/console_door.h"
 
 #include "common/config/listener_settings.h"
-#include "common/config/review.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -32,6 +31,12 @@ struct http_port_config config_console_port(const struct config *config)
 }
 
 /* ---- the listener ---- */
+
+static bool config_has_mechanism(const struct config *config, const struct listener_config *listener, const char *mechanism)
+{
+    return protocol_has_sasl(listener->protocol) &&
+           str_list_has(config_of_listener(config, listener->name, NULL, CONFIG_SASL_ENABLED_MECHANISMS)->text, slice_str(mechanism));
+}
 
 static bool has_scram_users(const struct config *config, const struct listener_config *listener)
 {

@@ -71,3 +71,9 @@ bool is_setting_of_tls_store(enum config_key key)
         if (TLS_KEYS[i] == key) return true;
     return key == CONFIG_SSL_KEYSTORE_TYPE || key == CONFIG_SSL_TRUSTSTORE_TYPE;
 }
+
+bool config_requires_certificate(const struct config *config, const char *listener)
+{
+    const struct config_value *own = config_own_of_listener(config, listener, NULL, CONFIG_SSL_CLIENT_AUTH);
+    return own && slice_equal_str(own->text, "required");
+}

@@ -25,6 +25,8 @@ const struct config_value *config_own_of_listener(const struct config *config, c
 /* The same, else the value for all listeners. */
 const struct config_value *config_of_listener(const struct config *config, const char *listener, const char *mechanism,
                                               enum config_key key);
+/* Whether the listener's own ssl.client.auth is "required". */
+bool config_requires_certificate(const struct config *config, const char *listener);
 
 /* Fills the texts and checks_host. `find` returns NULL for a setting that has no value. */
 void tls_options_fill(struct tls_options *options, const char *(*find)(const void *user, enum config_key key), const void *user);

@@ -33,9 +33,5 @@ enum security_protocol config_registry_protocol(const struct config *config, con
 bool config_registry_is_open_by_accident(const struct config *config, const struct listeners *listeners);
 /* Whether the node has an authorizer, or a listener that demands a login. */
 bool config_is_secured(const struct config *config, const struct listeners *listeners);
-/* Whether the listener has this SASL mechanism, such as "PLAIN". */
-bool config_has_mechanism(const struct config *config, const struct listener_config *listener, const char *mechanism);
-/* Whether the listener's own ssl.client.auth is "required". */
-bool config_requires_certificate(const struct config *config, const char *listener);
 
 #endif

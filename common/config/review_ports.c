@@ -6,12 +6,6 @@
 
 #define SECURE_IT "require a login there, or let only trusted hosts reach the port"
 
-bool config_requires_certificate(const struct config *config, const char *listener)
-{
-    const struct config_value *own = config_own_of_listener(config, listener, NULL, CONFIG_SSL_CLIENT_AUTH);
-    return own && slice_equal_str(own->text, "required");
-}
-
 static bool listener_has(const struct config *config, const char *listener, enum config_key key, const char *value)
 {
     return slice_equal_str(config_of_listener(config, listener, NULL, key)->text, value);
@@ -47,12 +41,6 @@ bool config_registry_is_open_by_accident(const struct config *config, const stru
 bool config_is_secured(const struct config *config, const struct listeners *listeners)
 {
     return config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0 || has_logins(config, listeners);
-}
-
-bool config_has_mechanism(const struct config *config, const struct listener_config *listener, const char *mechanism)
-{
-    return protocol_has_sasl(listener->protocol) &&
-           str_list_has(config_of_listener(config, listener->name, NULL, CONFIG_SASL_ENABLED_MECHANISMS)->text, slice_str(mechanism));
 }
 
 /* ---- the findings ---- */

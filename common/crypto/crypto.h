@@ -30,6 +30,11 @@ struct digest crypto_hmac(enum digest_type type, struct slice key, struct slice 
 struct digest crypto_pbkdf2(enum digest_type type, struct slice password, struct slice salt, int32_t iterations);
 /* The only way to compare secrets. The time tells nothing of where they differ. */
 bool secret_equal(struct slice a, struct slice b);
+/* Overwrites a secret with zeros, also if nothing reads it afterwards. */
+static inline void secret_wipe(void *secret, size_t size)
+{
+    for (volatile uint8_t *byte = secret; size > 0; size--) *byte++ = 0;
+}
 
 struct public_key;
 /* Numbers are big-endian. Both return NULL for what is no valid key. `curve` is "P-256", "P-384" or "P-521". */

@@ -350,11 +350,10 @@ void io_on_signal(struct io *io, int signal_number, void (*fn)(void *user, int s
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void init_loop(struct io *io)
+static bool init_loop(struct io *io)
 {
-    int failed = uv_loop_init(&io->loop);
-    ASSERT(!failed);
-    failed = uv_async_init(&io->loop, &io->async, on_async) || uv_mutex_init(&io->mailbox);
+    if (uv_loop_init(&io->loop)) return false;
+    int failed = uv_async_init(&io->loop, &io->async, on_async) || uv_mutex_init(&io->mailbox);
     ASSERT(!failed);
     uv_prepare_init(&io->loop, &io->prepare);
     uv_prepare_start(&io->prepare, on_prepare);
@@ -362,6 +361,7 @@ static void init_loop(struct io *io)
     uv_check_start(&io->check, on_check);
     uv_idle_init(&io->loop, &io->idle);
     uv_timer_init(&io->loop, &io->timer);
+    return true;
 }
 
 /* Flushes that wait together share those of the device, so many threads pay. But each needs a descriptor while it flushes a directory, and
@@ -376,10 +376,20 @@ static unsigned count_commit_threads(void)
 
 struct io *io_create(const struct logger *logger)
 {
+    struct io *io = io_try_create(logger);
+    ASSERT(io != NULL);
+    return io;
+}
+
+struct io *io_try_create(const struct logger *logger)
+{
     struct io *io = mem_alloc(sizeof *io);
     /* Writing to a connection that the peer has closed shall return an error, not end the process. */
     (void)signal(SIGPIPE, SIG_IGN);
-    init_loop(io);
+    if (!init_loop(io)) {
+        mem_free(io);
+        return NULL;
+    }
     env_init(&io->env, &ops, logger, clock_us());
     io->deadline_us = io->armed_us = INT64_MAX;
     struct list *lists[] = {&io->messages, &io->finished_jobs, &io->streams,        &io->listeners, &io->unsent,

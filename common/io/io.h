@@ -14,6 +14,8 @@ struct io;
 
 /* The logger must outlive the io. */
 struct io *io_create(const struct logger *logger);
+/* NULL: the process has too many open files. */
+struct io *io_try_create(const struct logger *logger);
 struct env *io_env(struct io *io);
 /* Serves until io_stop(); may be called again. */
 void io_run(struct io *io);

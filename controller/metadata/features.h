@@ -24,6 +24,7 @@
 #define SKIFF_LEVEL_ID_EXPIRATION 9 /* transactional.id.expiration.ms is a dynamic setting */
 #define SKIFF_LEVEL_IMPLIED_LOGIN 9 /* an implied controller listener demands the TLS and SASL of the listener for brokers */
 #define SKIFF_LEVEL_LINK_ACLS     9 /* the metadata says which ACLs a link has made */
+#define SKIFF_LEVEL_ACT_AS        9 /* nodes act for the users of their console (proto/act_as.proto) */
 #define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

@@ -395,4 +395,5 @@ void controller_node_destroy(struct controller_node *node)
 uint16_t controller_node_port(const struct controller_node *node) { return node->port; }
 bool controller_node_is_leader(const struct controller_node *node) { return controller_is_active(node); }
 const struct image *controller_node_image(const struct controller_node *node) { return &node->image; }
+struct node_security *controller_node_security(const struct controller_node *node) { return node->security; }
 struct raft_node *controller_node_raft(struct controller_node *node) { return node->raft; }

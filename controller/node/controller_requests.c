@@ -8,6 +8,7 @@
 #include "controller/control/tier_control.h"
 #include "controller/metadata/salvage.h"
 #include "controller/node/controller_internal.h"
+#include "controller/security/act_as.h"
 #include "proto/api.h"
 #include "proto/pb.h"
 
@@ -426,6 +427,7 @@ enum request_progress controller_on_request(void *user, struct request *request)
     struct controller_node *node = user;
     controller_check_caught_up(node); /* a heartbeat may have told it, and committed nothing */
     if (request->api_key == API_SASL_HANDSHAKE || request->api_key == API_SASL_AUTHENTICATE) return request_serve_sasl(request);
+    if (request->api_key == PRIVATE_API_ACT_AS) return act_as_serve(node->env, NULL, node->authorizer, NULL, request);
     if (request->api_key >= PRIVATE_API_PROBE && !authorizer_admits_node(node->authorizer, request)) return REQUEST_DONE;
     if (private_api_is_raft(request->api_key)) return raft_node_on_request(node->raft, request);
     dispatch_private(node, request);

@@ -283,6 +283,21 @@ struct dialer *node_security_to_seeds(struct node_security *security)
 }
 struct dialer *node_security_to_own_controller(struct node_security *security) { return security->to_own_controller; }
 
+struct credentials node_security_credentials(const struct node_security *security, bool is_for_controllers, struct arena *arena)
+{
+    const struct dialer *dialer = is_for_controllers ? security->to_controllers : security->to_brokers;
+    const char *unfilled = NULL;
+    struct setting_places places = {
+        .arena = arena, .stored = own_stored_settings(security), .file = security->config, .unfilled = &unfilled};
+    struct credentials credentials = {0};
+    if (!dialer) return credentials;
+    credentials.login = dialer->login;
+    credentials.has_tls = dialer->tls != NULL;
+    for (const struct tls_use *use = security->uses; use < security->uses + security->use_count; use++)
+        if (use->tls == dialer->tls) credentials.tls = options_of_use(use, places);
+    return credentials;
+}
+
 /* ---- life ---- */
 
 /* Where the listener for brokers is PLAINTEXT, so is an implied one for controllers, and the nodes are anonymous there. */

@@ -6,12 +6,12 @@
 #include "common/config/listeners.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/security/authorizer.h"
+#include "proto/net/login_settings.h"
 
 /* Beside an implied listener with TLS or SASL a controller has this one on the loopback interface, for the broker of its process. */
 #define OWN_LISTENER_NAME "OWN_BROKER"
 
 struct node_security;
-struct dialer;
 struct gate;
 struct metrics;
 
@@ -38,6 +38,8 @@ struct dialer *node_security_to_controllers(struct node_security *security);
 struct dialer *node_security_to_seeds(struct node_security *security);
 /* Towards OWN_LISTENER_NAME; NULL: there is no such listener. */
 struct dialer *node_security_to_own_controller(struct node_security *security);
+/* What the node logs in with at brokers or at controllers, for a dialer on another loop. The texts live as long as `arena` and this. */
+struct credentials node_security_credentials(const struct node_security *security, bool is_for_controllers, struct arena *arena);
 
 /* The brokers or the features in the image have changed, or the image has caught up. */
 void node_security_on_cluster(struct node_security *security);

@@ -32,6 +32,8 @@ struct scram_account {
     const char *owner; /* of a delegation token: the principal that its holder becomes */
     int64_t expiry_ms; /* of a delegation token */
 };
+/* For a server that gets the password itself. It takes milliseconds. Any thread. */
+bool scram_account_has_password(const struct scram_account *account, enum scram_mechanism mechanism, struct slice password);
 struct sasl_rules {
     bool is_enabled[SASL_MECHANISM_COUNT];
     const struct jaas_entry *plain; /* has an option user_NAME for each password */

@@ -107,6 +107,13 @@ static struct slice take_sasl_header(struct slice *rest, struct arena *arena)
 
 /* ---- SCRAM (RFC 5802) ---- */
 
+bool scram_account_has_password(const struct scram_account *account, enum scram_mechanism mechanism, struct slice password)
+{
+    struct digest salted = crypto_pbkdf2(scram_digest(mechanism), password, account->salt, account->iterations);
+    struct scram_keys keys = scram_derive_keys(mechanism, digest_slice(&salted));
+    return secret_equal(digest_slice(&keys.stored), account->stored_key);
+}
+
 static bool is_scram_nonce(struct slice text)
 {
     for (size_t i = 0; i < text.n; i++)

@@ -293,8 +293,8 @@ static void on_channel_event(void *user, struct env_stream *stream, const struct
     }
 }
 
-struct channel *channel_open(struct env *env, struct dialer *dialer, const char *host, uint16_t port, const char *client_id,
-                             int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler)
+static struct channel *create_channel(struct env *env, const char *client_id, int32_t frame_bytes_max,
+                                      const struct channel_handler *handler)
 {
     ASSERT(handler->on_closed != NULL);
     struct channel *channel = mem_alloc(sizeof *channel);
@@ -305,8 +305,34 @@ struct channel *channel_open(struct env *env, struct dialer *dialer, const char 
     list_init(&channel->calls);
     assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
     channel->assembler.whole_max = WHOLE_BYTES_MAX;
-    channel->stream = env_connect(env, host, port, connect_timeout_us, on_channel_event, channel);
     env_timer_init(&channel->login_timer, on_login_timer);
+    return channel;
+}
+
+struct channel *channel_adopt(struct env *env, struct env_stream *stream, const char *client_id, int32_t frame_bytes_max,
+                              const struct channel_handler *handler)
+{
+    struct channel *channel = create_channel(env, client_id, frame_bytes_max, handler);
+    channel->stream = stream;
+    channel->is_connected = true;
+    env_stream_handle(stream, on_channel_event, channel);
+    return channel;
+}
+
+struct env_stream *channel_release(struct channel *channel)
+{
+    struct env_stream *stream = channel->stream;
+    env_stream_read_into(stream, NULL, 0);
+    channel->stream = NULL;
+    channel_close(channel);
+    return stream;
+}
+
+struct channel *channel_open(struct env *env, struct dialer *dialer, const char *host, uint16_t port, const char *client_id,
+                             int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler)
+{
+    struct channel *channel = create_channel(env, client_id, frame_bytes_max, handler);
+    channel->stream = env_connect(env, host, port, connect_timeout_us, on_channel_event, channel);
     if (!dialer) return channel;
     char peer[HOST_MAX + 8];
     (void)snprintf(peer, sizeof peer, "%s:%u", host, port);

@@ -50,6 +50,11 @@ void channel_clear_pointer(void *user, struct channel *channel, enum err err, in
  * and ERR_LOGIN. */
 struct channel *channel_open(struct env *env, struct dialer *dialer, const char *host, uint16_t port, const char *client_id,
                              int64_t connect_timeout_us, int32_t frame_bytes_max, const struct channel_handler *handler);
+/* The same on a stream that is connected, and needs no login. */
+struct channel *channel_adopt(struct env *env, struct env_stream *stream, const char *client_id, int32_t frame_bytes_max,
+                              const struct channel_handler *handler);
+/* Ends a connected channel like channel_close(), but returns its stream, which needs a new handler at once. */
+struct env_stream *channel_release(struct channel *channel);
 /* Closes without any callback: neither on_closed() nor done() of its calls, which may be sent again elsewhere. */
 void channel_close(struct channel *channel);
 

@@ -49,6 +49,9 @@ static void maybe_free(struct connection *connection)
     buf_unref(connection->held);
     mem_free(connection->client_id);
     mem_free(connection->software);
+    mem_free(connection->acts_as.principal);
+    mem_free(connection->acts_as.peer);
+    mem_free(connection->acts_as.listener);
     mem_free(connection);
 }
 
@@ -521,8 +524,25 @@ void connection_open(struct server *server, struct server_listener *listener, st
 
 /* ---- functions for handlers -------------------------------------------------------------------------------------- */
 
-const char *connection_peer(const struct connection *connection) { return connection->address->text; }
-const char *connection_listener(const struct connection *connection) { return connection->listener->name; }
+const char *connection_peer(const struct connection *connection)
+{
+    return connection->acts_as.peer ? connection->acts_as.peer : connection->address->text;
+}
+
+const char *connection_listener(const struct connection *connection)
+{
+    return connection->acts_as.listener ? connection->acts_as.listener : connection->listener->name;
+}
+
+bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener)
+{
+    if (connection->acts_as.principal) return false;
+    connection->acts_as.principal = mem_strdup(principal);
+    connection->acts_as.peer = mem_strdup(peer);
+    connection->acts_as.listener = mem_strdup(listener);
+    return true;
+}
+
 void *connection_user(const struct connection *connection) { return connection->user; }
 void connection_set_user(struct connection *connection, void *user) { connection->user = user; }
 struct connection_notes *connection_notes(struct connection *connection) { return &connection->notes; }

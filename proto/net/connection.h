@@ -111,6 +111,9 @@ struct request_origin {
     bool is_repeat; /* another stand-in for the same request tells the logs about it */
 };
 struct request_origin request_origin(const struct request *request);
+/* From now on the functions above return copies of these texts, and the proof is that of a delegation token. Returns false if the
+ * connection already acts for somebody. */
+NODISCARD bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener);
 /* A pointer for the handler's own use. NULL at first. */
 void *connection_user(const struct connection *connection);
 void connection_set_user(struct connection *connection, void *user);

@@ -59,6 +59,9 @@ struct connection {
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
     char *client_id, *software; /* for connection_list.h: the first that the client has sent, or NULL */
+    struct {
+        char *principal, *peer, *listener;
+    } acts_as; /* mostly NULL */
     void *user;
     struct connection_notes notes;
 };

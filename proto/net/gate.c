@@ -60,6 +60,7 @@ static struct env *passage_env(const struct passage *passage) { return passage->
 
 const char *connection_principal(const struct connection *connection)
 {
+    if (connection->acts_as.principal) return connection->acts_as.principal;
     return connection->passage && connection->passage->principal ? connection->passage->principal : ANONYMOUS;
 }
 
@@ -71,6 +72,7 @@ const char *passage_mechanism(const struct connection *connection)
 enum connection_proof connection_proof(const struct connection *connection)
 {
     const struct passage *passage = connection->passage;
+    if (connection->acts_as.principal) return PROOF_DELEGATION_TOKEN; /* so that it gets no credential that lasts */
     return !passage ? PROOF_NONE : list_is_linked(&passage->stranger_node) ? PROOF_PENDING : passage->proof;
 }
 

@@ -1,56 +1,17 @@
 /* How a worker reaches the cluster. The page matters most when nodes are down, so a silent broker costs one timeout and is then left out.
  */
-#include "broker/cli/command/client_config.h"
 #include "broker/cli/console/page_internal.h"
-#include "broker/client/credentials.h"
 
 #define HURRY_AFTER_MS 3000 /* a node that is cut off from many brokers must still answer in time */
 #define HURRIED_MS     250
 
 int64_t page_now_ms(const struct page_job *job) { return env_clock_ns(client_env(job->client)) / 1000000; }
 
-/* The TLS settings of admin.http.command.config come first: an operator has written them for a client. */
-static void pin_user_credentials(struct page_job *job, enum sasl_mechanism mechanism)
-{
-    const struct page_order *order = &job->order;
-    const struct credentials *configured = credentials_get();
-    struct credentials user = {.protocol = order->has_tls ? "SASL_SSL" : "SASL_PLAINTEXT",
-                               .has_tls = order->has_tls,
-                               .tls = configured && configured->has_tls ? configured->tls : job->tls,
-                               .login = {.mechanism = mechanism, .user = order->login.user, .password = order->login.password}};
-    credentials_pin(&user);
-}
-
-enum sasl_mechanism page_strongest_mechanism(uint32_t mechanisms)
-{
-    enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;
-    while (mechanism > SASL_PLAIN && !(mechanisms & 1u << mechanism)) mechanism--;
-    return mechanism;
-}
-
-/* Fixes the credentials of the process: the user's, or else those of admin.http.command.config. False: that file cannot be used. */
-static bool take_page_credentials(struct page_job *job)
-{
-    const char *file = job->order.client_config;
-    if (*file && !client_config_use(&(struct cli_command){.name = "server"}, file)) return false;
-    if (page_has_user(job))
-        pin_user_credentials(job, page_strongest_mechanism(job->order.login.mechanisms));
-    else
-        credentials_pin(credentials_get() ? credentials_get() : &(struct credentials){0});
-    return true;
-}
-
-/* A certificate names the advertised host, not the address on which the broker listens. */
-static bool reaches_own_broker_directly(void) { return !credentials_get() || !credentials_get()->has_tls; }
-
 static bool bootstrap_page_client(struct page_job *job)
 {
     const struct page_order *order = &job->order;
     char own[HOST_MAX + 16] = "";
-    if (order->port && reaches_own_broker_directly()) {
-        (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
-        client_redirect_broker(order->node_id, order->host, order->port); /* a container's advertised address often works only outside */
-    }
+    if (order->port) (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
     /* A broker that does not serve may have old metadata, or none. */
     if (!*order->not_ready && client_connect(job->client, own, CLIENT_BROKERS)) return true;
     return client_connect(job->client, (const char *)arena_printf(job->arena, "%s,%s", order->outlook.brokers, own).p, CLIENT_BROKERS);
@@ -73,25 +34,19 @@ static bool keep_answering_brokers(struct page_job *job)
 
 bool page_connect(struct page_job *job, int64_t timeout_ms)
 {
-    const char *file = job->order.client_config;
-    bool has_credentials = take_page_credentials(job);
+    const struct page_order *order = &job->order;
     job->client = client_create_unconnected(PAGE_QUESTION_MS);
     job->arena = client_arena(job->client);
-    job->lacks_login = !has_credentials;
-    if (!has_credentials) return page_fail(job, HTTP_UNAVAILABLE, "admin.http.command.config cannot be used: the node's log says why");
-    if (page_has_user(job)) memcpy(job->order.outlook.brokers, job->order.outlook.login_brokers, sizeof job->order.outlook.brokers);
-    if (!*job->order.outlook.brokers) return page_fail(job, HTTP_UNAVAILABLE, "this node knows of no broker that serves");
+    job->lacks_login = order->is_client_config_wrong;
+    if (job->lacks_login) return page_fail(job, HTTP_UNAVAILABLE, "admin.http.command.config cannot be used: the node's log says why");
+    if (!*order->outlook.brokers) return page_fail(job, HTTP_UNAVAILABLE, "this node knows of no broker that serves");
     bool is_reached = bootstrap_page_client(job) && keep_answering_brokers(job);
     enum err err = client_failure(job->client);
-    job->lacks_login = !is_reached && (err == ERR_TLS || err == ERR_LOGIN || (err == ERR_RESET && !*job->order.not_ready));
-    if (job->lacks_login && page_has_user(job) && err == ERR_LOGIN)
-        return page_fail(job, HTTP_UNAUTHORIZED, "the brokers no longer accept the password: log in again");
-    if (job->lacks_login && page_has_user(job))
-        return page_fail(job, HTTP_UNAVAILABLE, "the console cannot connect to the brokers (%s): give it TLS settings in %s",
-                         client_reason(job->client), "admin.http.command.config");
+    job->lacks_login = !is_reached && (err == ERR_TLS || err == ERR_LOGIN || (err == ERR_RESET && !*order->not_ready));
     if (job->lacks_login)
         return page_fail(job, HTTP_UNAVAILABLE, "the brokers do not let the console in (%s)",
-                         *file ? client_reason(job->client) : "admin.http.command.config is not set");
+                         order->has_client_config || page_has_user(job) ? client_reason(job->client)
+                                                                        : "admin.http.command.config is not set");
     if (!is_reached) return page_fail(job, HTTP_UNAVAILABLE, "no broker answers (%s)", client_reason(job->client));
     client_set_timeout(job->client, timeout_ms);
     return true;

@@ -39,7 +39,7 @@ static void survey_for_page(struct page_job *job, struct cluster_view *view)
 {
     if (!page_load_view(job, view)) {
         *view = (struct cluster_view){.active_controller = job->order.outlook.controller};
-        if (job->status != HTTP_UNAUTHORIZED) job->status = HTTP_OK;
+        job->status = HTTP_OK;
         return;
     }
     if (job->order.outlook.controller >= 0) { /* otherwise it would only wait for its timeout */
@@ -111,7 +111,6 @@ void page_cluster(struct page_job *job)
     struct json *json = &job->json;
     struct cluster_view view = {0};
     survey_for_page(job, &view);
-    if (job->status != HTTP_OK) return;
     json_begin_object(json, NULL);
     json_put_text(json, "cluster_id", view.cluster_id);
     json_put_number(json, "node", job->order.node_id);

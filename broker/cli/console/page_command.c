@@ -1,4 +1,4 @@
-/* /commands/NOUN/VERB: runs `skiff NOUN VERB --json` in this process, with the visitor's credentials. routes.def says which parameters a
+/* /commands/NOUN/VERB: runs `skiff NOUN VERB --json` in this process, with the visitor's rights. routes.def says which parameters a
  * command takes. A visitor's text only follows the "=" of such an option, or the "--" that ends the options. */
 #include "broker/cli/command/options.h"
 #include "broker/cli/console/page_internal.h"

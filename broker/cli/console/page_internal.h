@@ -7,8 +7,6 @@
 #include "broker/http/page_order.h"
 #include "common/mem.h"
 #include "common/os/terminal.h"
-#include "common/tls_options.h"
-#include "proto/auth/sasl.h"
 #include "proto/errors.h"
 
 #define PAGE_QUESTION_MS 2000 /* for a question that a broker answers from memory */
@@ -22,7 +20,6 @@ struct page_job {
     struct page_order order;
     int (*run_verb)(int argc, char **argv);
     const char *path, *parameter_names; /* of the route */
-    struct tls_options tls;             /* for the listener for logins */
     struct arena texts;                 /* copies of parts of the request */
     struct page_parameter parameters[PAGE_PARAMETERS_MAX];
     struct slice body;
@@ -43,7 +40,7 @@ struct page_job {
 
 /* ---- page_job.c ---- */
 
-static inline bool page_has_user(const struct page_job *job) { return *job->order.login.user; }
+static inline bool page_has_user(const struct page_job *job) { return *job->order.user; }
 /* Makes the answer {"error": ...}. Returns false. */
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Null: the request has no such parameter. */
@@ -55,10 +52,14 @@ bool page_lacks_right(struct page_job *job, const char *right, struct slice name
 /* Whether a list in the answer may get another element. */
 bool page_has_room(void);
 
+/* ---- page_socket.c ---- */
+
+/* Asks the node for a connection. */
+client_connector page_ask_for_socket;
+bool page_send_status(unsigned status);
+
 /* ---- page_client.c: a function that returns false has failed the job ---- */
 
-/* Of the bits in a struct page_login. */
-enum sasl_mechanism page_strongest_mechanism(uint32_t mechanisms);
 /* Makes job->client, which knows only the brokers that answer now. */
 bool page_connect(struct page_job *job, int64_t timeout_ms);
 /* Connects, and loads the view with min.insync.replicas but without the quorum. */

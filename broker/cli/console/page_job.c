@@ -14,7 +14,7 @@ bool page_fail(struct page_job *job, unsigned status, const char *format, ...)
 bool page_lacks_right(struct page_job *job, const char *right, struct slice name)
 {
     return page_fail(job, HTTP_FORBIDDEN, "%s%s may not %s '%.*s'", page_has_user(job) ? "User:" : "a visitor without a login",
-                     job->order.login.user, right, SLICE_ARG(name));
+                     job->order.user, right, SLICE_ARG(name));
 }
 
 bool page_has_room(void) { return ftell(stdout) < LIST_BYTES_MAX; }

@@ -7,7 +7,7 @@
 
 struct registry_client *page_registry(struct page_job *job)
 {
-    struct registry_options options = {job->client, .timeout_ms = PAGE_RECORDS_MS, .has_foreign_certificate = page_has_user(job)};
+    struct registry_options options = {job->client, .timeout_ms = PAGE_RECORDS_MS};
     if (!job->registry) job->registry = registry_client_create(&options);
     return job->registry;
 }
@@ -18,7 +18,7 @@ struct record_codec *page_codec(struct page_job *job)
     return job->codec;
 }
 
-/* The registry's 401 must not end the console's session: the brokers have just accepted the password. */
+/* The registry's 401 must not end the console's session: the node has just found it valid. */
 static unsigned status_of_registry(long status)
 {
     if (status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN) return HTTP_FORBIDDEN;

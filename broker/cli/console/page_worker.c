@@ -56,7 +56,7 @@ static bool check_page_parameters(struct page_job *job, const struct worker_rout
     return true;
 }
 
-/* The body of a change or a login is a form, so that passwords and schemas stay out of URLs and the logs of proxies. */
+/* The body of a change is a form, so that passwords and schemas stay out of URLs and the logs of proxies. */
 static bool add_form_parameters(struct page_job *job)
 {
     for (struct slice rest = job->body, name, value; http_form_next(&rest, &job->texts, &name, &value);) {
@@ -96,7 +96,7 @@ static bool empty_stdin(void)
     return is_replaced;
 }
 
-/* The order stays mapped until the process ends. It has secrets, so it is taken off stdin, which a command may read. */
+/* The order stays mapped until the process ends. It is taken off stdin, which a command may read. */
 static bool read_page_order(struct page_job *job)
 {
     off_t size = lseek(STDIN_FILENO, 0, SEEK_END);
@@ -106,11 +106,6 @@ static bool read_page_order(struct page_job *job)
     memcpy(&job->order, bytes, sizeof job->order);
     if (job->order.route >= ARRAY_COUNT(worker_routes) || job->order.parameter_count > PAGE_PARAMETERS_MAX) return false;
     struct reader r = reader_make(slice_make(bytes + sizeof job->order, (size_t)size - sizeof job->order));
-    job->tls = (struct tls_options){.name = "the console", .checks_host = job->order.checks_host};
-    for (size_t i = 0; i < TLS_TEXT_COUNT; i++) {
-        struct slice text = reader_bytes(&r, reader_u32(&r));
-        job->tls.texts[i] = text.n > 0 ? arena_text(&job->texts, text) : NULL;
-    }
     for (size_t i = 0; i < job->order.parameter_count; i++) {
         job->parameters[i].name = reader_bytes(&r, reader_u32(&r));
         job->parameters[i].value = reader_bytes(&r, reader_u32(&r));
@@ -135,14 +130,14 @@ static bool answer_page_order(struct page_job *job)
     record_codec_destroy(job->codec);
     registry_client_destroy(job->registry);
     if (job->client) client_destroy(job->client);
-    struct page_result result = {job->status, job->order.login};
-    return fflush(stdout) == 0 && !ferror(stdout) && write(PAGE_NODE_FD, &result, sizeof result) > 0;
+    return fflush(stdout) == 0 && !ferror(stdout) && page_send_status(job->status);
 }
 
 int page_worker_main(int (*run_verb)(int argc, char **argv))
 {
     struct page_job *job = mem_alloc(sizeof *job);
     job->run_verb = run_verb;
+    client_set_connector(page_ask_for_socket);
     arena_init(&job->texts, SIZE_MAX);
     bool is_ordered = read_page_order(job);
     if (is_ordered)

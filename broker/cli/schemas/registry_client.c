@@ -1,5 +1,6 @@
 #include "broker/cli/schemas/registry_client.h"
 
+#include "broker/cli/schemas/socket_http.h"
 #include "broker/client/admin.h"
 #include "broker/client/credentials.h"
 #include "broker/registry/core/document.h"
@@ -20,8 +21,9 @@
 #define REASON_BYTES       4096
 #define HTTP_OK            200
 #define HTTP_UNAUTHORIZED  401
+#define CONTENT_TYPE       "Content-Type: application/vnd.schemaregistry.v1+json"
+#define TOO_LARGE          "it has more than 32 MiB"
 #define NO_REGISTRY        "no broker has a schema registry: set schema.registry.listener on the brokers, or name one with --registry"
-#define NO_CERTIFICATE     " (a user of the console has no certificate: to let users in, set schema.registry.security.protocol=SASL_SSL)"
 
 struct registry_client {
     struct registry_options options;
@@ -36,6 +38,8 @@ struct registry_client {
     size_t brokers_asked;   /* in this round through the servers */
     const char *url;        /* of the server in use, or NULL */
     bool inherits_login;    /* this server gets the SASL login of the process */
+    char broker_host[HOST_MAX + 1]; /* of the broker that has this server */
+    uint16_t broker_port;
     bool is_absent;
     struct writer body;
     struct registry_response response;
@@ -94,17 +98,12 @@ static void set_registry_login(struct registry_client *registry)
     }
 }
 
-static bool withholds_certificate(const struct registry_client *registry)
-{
-    return registry->options.has_foreign_certificate && registry->pem.key && !registry->inherits_login;
-}
-
 static void set_registry_tls(struct registry_client *registry)
 {
     struct tls_pem *pem = &registry->pem;
     if (pem->trusted) (void)curl_set_trust(registry->lib, registry->curl, pem->trusted, &registry->trust_fd);
     if (!registry->checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
-    if (!pem->key || !pem->chain || withholds_certificate(registry)) return;
+    if (!pem->key || !pem->chain) return;
     SET(CURLOPT_SSLCERT_BLOB, (&(struct curl_blob){pem->chain, strlen(pem->chain), CURL_BLOB_COPY}));
     SET(CURLOPT_SSLKEY_BLOB, (&(struct curl_blob){pem->key, strlen(pem->key), CURL_BLOB_COPY}));
 }
@@ -132,19 +131,40 @@ static void forget_registry_response(struct registry_client *registry)
     registry->response = (struct registry_response){.body = SLICE_LITERAL("")};
 }
 
-/* Returns false if another server may be tried: this one has not got the request, or the request only reads. */
-static bool send_registry_request(struct registry_client *registry, const char *method, const char *path, struct slice body)
+enum registry_outcome { REGISTRY_RESPONDED, REGISTRY_UNREACHED, REGISTRY_SILENT };
+
+static enum registry_outcome fail_exchange(struct registry_client *registry, bool is_reached, const char *why)
 {
-    char error[CURL_ERROR_SIZE] = "", content_type[] = "Content-Type: application/vnd.schemaregistry.v1+json";
+    (void)fail_registry_request(registry, "no response from the schema registry at %s: %s", registry_url(registry), why);
+    return is_reached ? REGISTRY_SILENT : REGISTRY_UNREACHED;
+}
+
+/* The connector's side has the TLS and the login. */
+static enum registry_outcome exchange_by_connector(struct registry_client *registry, const char *method, const char *path,
+                                                   struct slice body)
+{
+    char why[TLS_REASON_MAX];
+    enum err err = ERR_OK;
+    int socket = client_get_connector()(registry->broker_host, registry->broker_port, true, CONNECT_TIMEOUT_MS, &err, why, sizeof why);
+    if (err) return fail_exchange(registry, false, *why ? why : err_text(err));
+    struct slice request = arena_printf(&registry->arena, "%s %s HTTP/1.0\r\n" CONTENT_TYPE "\r\nContent-Length: %zu\r\n\r\n%.*s", method,
+                                        path, body.n, (int)body.n, body.n > 0 ? (const char *)body.p : "");
+    err = socket_http_exchange(socket, request, (int)registry->options.timeout_ms, REGISTRY_RESPONSE_BYTES_MAX, &registry->response.status,
+                               &registry->body);
+    (void)close(socket);
+    return err ? fail_exchange(registry, true, err == ERR_LIMIT ? TOO_LARGE : err_text(err)) : REGISTRY_RESPONDED;
+}
+
+static enum registry_outcome exchange_by_curl(struct registry_client *registry, const char *method, const char *path, struct slice body)
+{
+    char error[CURL_ERROR_SIZE] = "", content_type[] = CONTENT_TYPE;
     struct curl_slist headers = {.data = content_type};
-    struct registry_response *response = &registry->response;
-    forget_registry_response(registry);
     registry->lib->curl_easy_reset(registry->curl);
     SET(CURLOPT_URL, ARENA_TEXT(&registry->arena, "%s%s", registry->url, path));
     SET(CURLOPT_PATH_AS_IS, 1L);
     SET(CURLOPT_CUSTOMREQUEST, method);
     SET(CURLOPT_NOSIGNAL, 1L);
-    SET(CURLOPT_TIMEOUT_MS, registry->options.timeout_ms ? (long)registry->options.timeout_ms : TIMEOUT_MS);
+    SET(CURLOPT_TIMEOUT_MS, (long)registry->options.timeout_ms);
     SET(CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
     SET(CURLOPT_ERRORBUFFER, error);
     SET(CURLOPT_WRITEFUNCTION, take_registry_body);
@@ -160,13 +180,20 @@ static bool send_registry_request(struct registry_client *registry, const char *
     set_registry_tls(registry);
     CURLcode result = registry->lib->curl_easy_perform(registry->curl);
     SET(CURLOPT_ERRORBUFFER, NULL);
-    if (result != CURLE_OK) {
-        (void)fail_registry_request(registry, "no response from the schema registry at %s: %s%s", registry_url(registry),
-                                    result == CURLE_WRITE_ERROR ? "it has more than 32 MiB" : error,
-                                    withholds_certificate(registry) ? NO_CERTIFICATE : "");
-        return strcmp(method, "GET") != 0 && result != CURLE_COULDNT_CONNECT && result != CURLE_COULDNT_RESOLVE_HOST;
-    }
-    (void)(registry->lib->curl_easy_getinfo)(registry->curl, CURLINFO_RESPONSE_CODE, &response->status);
+    if (result != CURLE_OK)
+        return fail_exchange(registry, result != CURLE_COULDNT_CONNECT && result != CURLE_COULDNT_RESOLVE_HOST,
+                             result == CURLE_WRITE_ERROR ? TOO_LARGE : error);
+    (void)(registry->lib->curl_easy_getinfo)(registry->curl, CURLINFO_RESPONSE_CODE, &registry->response.status);
+    return REGISTRY_RESPONDED;
+}
+
+/* Returns false if another server may be tried: this one has not got the request, or the request only reads. */
+static bool send_registry_request(struct registry_client *registry, const char *method, const char *path, struct slice body)
+{
+    struct registry_response *response = &registry->response;
+    forget_registry_response(registry);
+    enum registry_outcome outcome = (client_get_connector() ? exchange_by_connector : exchange_by_curl)(registry, method, path, body);
+    if (outcome != REGISTRY_RESPONDED) return outcome == REGISTRY_SILENT && strcmp(method, "GET") != 0;
     response->body = writer_slice(&registry->body);
     if (response->status == HTTP_OK)
         response->json = jansson()->json_loadb((const char *)response->body.p, response->body.n, JSON_DECODE_ANY, NULL);
@@ -215,6 +242,8 @@ static bool choose_broker_registry(struct registry_client *registry)
         bool has_tls = protocol_has_tls(protocol), is_ipv6 = strchr(node->host, ':') != NULL;
         registry->url = ARENA_TEXT(&registry->arena, "http%s://%s%s%s:%d", has_tls ? "s" : "", is_ipv6 ? "[" : "", node->host,
                                    is_ipv6 ? "]" : "", facts->skiff_registry_port);
+        memcpy(registry->broker_host, node->host, sizeof registry->broker_host);
+        registry->broker_port = node->port;
         /* A password that the brokers get only through TLS is not sent in the clear. */
         registry->inherits_login = protocol_has_sasl(protocol) && (has_tls || !own || !own->has_tls);
         if (is_registry_of_cluster(registry)) return true;
@@ -252,6 +281,7 @@ static bool load_registry_libraries(struct registry_client *registry)
     char reason[TLS_REASON_MAX];
     if (registry->curl) return true;
     if (!jansson()) return fail_registry_request(registry, JANSSON_MISSING);
+    if (client_get_connector()) return true;
     registry->lib = libcurl();
     struct tls_options tls = choose_registry_tls(registry);
     bool has_store = false;
@@ -284,6 +314,7 @@ struct registry_client *registry_client_create(const struct registry_options *op
 {
     struct registry_client *registry = mem_alloc(sizeof *registry);
     registry->options = *options;
+    if (!options->timeout_ms) registry->options.timeout_ms = TIMEOUT_MS;
     registry->trust_fd = -1;
     arena_init(&registry->arena, SIZE_MAX);
     return registry;

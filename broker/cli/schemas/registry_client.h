@@ -22,9 +22,6 @@ struct registry_options {
     const char *(*find)(const void *user, const char *name);
     const void *user;
     int64_t timeout_ms; /* of one request; 0: 10 s */
-    /* The process acts for the user of its SASL login, who does not own its certificate. Without a login the registry would take the
-     * certificate for the user's, so it is shown only together with the login. */
-    bool has_foreign_certificate;
 };
 
 /* Valid until the next request. */

@@ -1,14 +1,27 @@
 """Nodes with TLS, SASL and ACLs on every port, and HTTP to their consoles."""
 
+import contextlib
 import http.client
 import json
 import os
+import re
 from urllib.parse import urlencode
 
 from caller import logged_in, tls_context
-from rig import AUTHORIZER, Node, certificate, eventually, jaas, properties, reserve_port, tool
+from rig import AUTHORIZER, Node, certificate, eventually, jaas, properties, read, reserve_port, tool
 
 PLAIN_USERS = {"admin": "admin-secret", "viewer": "viewer-secret"}
+
+
+def is_in_memory(pid, text):
+    """Of a process that this test has started, or of its child."""
+    with open(f"/proc/{pid}/mem", "rb", 0) as memory:
+        for first, last in re.findall(r"(?m)^(\w+)-(\w+) (?:rw|.*memfd:)", read(f"/proc/{pid}/maps")):
+            start, size = int(first, 16), int(last, 16) - int(first, 16)
+            with contextlib.suppress(OSError):
+                if size < 1 << 28 and text.encode() in os.pread(memory.fileno(), size, start):
+                    return True
+    return False
 
 
 class SecuredCluster:

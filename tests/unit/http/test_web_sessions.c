@@ -14,8 +14,8 @@ static void end_all_sessions(void)
 
 static struct web_session begin_as(size_t user, int64_t now_ms)
 {
-    struct page_login login = {.password = "secret"};
-    (void)snprintf(login.user, sizeof login.user, "user%zu", user);
+    struct console_user login = {.password = "secret"};
+    (void)snprintf(login.name, sizeof login.name, "user%zu", user);
     return *web_sessions_begin(&sessions, &login, now_ms);
 }
 
@@ -27,7 +27,7 @@ static bool is_alive(const struct web_session *session, int64_t now_ms)
 START_TEST(a_session_needs_both_of_its_own_secrets)
 {
     struct web_session one = begin_as(1, 0), other = begin_as(2, 0);
-    ck_assert_str_eq(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.token), false, 0)->login.user, "user1");
+    ck_assert_str_eq(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.token), false, 0)->user.name, "user1");
     ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(other.token), false, 0));
     ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), slice_str(one.id), false, 0));
     ck_assert_ptr_null(web_sessions_use(&sessions, slice_str(one.id), SLICE_LITERAL(""), false, 0));

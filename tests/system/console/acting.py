@@ -1,0 +1,125 @@
+"""See acting.sh."""
+
+import contextlib
+import http.client
+import os
+import re
+import shutil
+import struct
+
+from caller import Closed, logged_in, tls_context
+from rig import check, eventually, finish, matches, same, write
+from secured import PLAIN_USERS, SecuredCluster, Visitor, is_in_memory
+
+HOME, AWAY, PROXY = "127.0.0.2", "127.0.0.4", "127.0.0.3"
+ACT_AS = 20203
+PASSWORD = "a-password-that-only-ann-knows"
+
+# Without HTTPS, whose buffers keep what they have decrypted until they are used again.
+cluster = SecuredCluster(2, {"admin.http.trusted.proxies": PROXY, "admin.http.tls": "false", "admin.http.login.without": "tls"}).start()
+node = cluster.nodes[0]
+
+
+def visit(user, source, password=None, **headers):
+    visitor = Visitor(node, source, **headers)
+    assert eventually(lambda: visitor.log_in(user, password) == 200)
+    return visitor
+
+
+def add_acl(user, *words):
+    cluster.skiff("acl", "add", user, *words)
+
+
+def sends(visitor):
+    """To the partitions of both brokers."""
+    return [visitor.ask(f"/topics/t/records?partition={partition}", b"x")[0] for partition in (0, 1)]
+
+
+def hosts():
+    cluster.skiff("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
+    add_acl("viewer", "--topic", "t", "--topic", "new", "--operation", "Write", "--operation", "Create", "--host", HOME)
+    home, away, local = (visit("viewer", source) for source in (HOME, AWAY, "127.0.0.1"))
+    check("an ACL with a host lets the visitor at that address in, at each broker", eventually(lambda: sends(home) == [200, 200]))
+    same("and nobody else, not even at the node's address", [[403, 403]] * 2, [sends(away), sends(local)])
+    same("a trusted proxy gives the address", [200, 200], sends(visit("viewer", PROXY, X_Forwarded_For=HOME)))
+    same("the controller sees it", [403, 200], [each.ask("/commands/topic/create?name=new", {})[0] for each in (away, home)])
+    changes = cluster.audit(event="change", principal="User:viewer")
+    same("and so does the audit log", {HOME}, {line["address"] for line in changes})
+    register = "/schemas/register?name=t-value", {"schema": '"int"'}
+    check("the registry lets it in", eventually(lambda: home.ask(*register)[0] == 200))
+    same("but no other", 403, away.ask(*register)[0])
+    same("a good login is no failed authentication", [], cluster.audit(event="authentication"))
+    nodes = visit("admin", HOME).ask("/cluster")[1]["nodes"]
+    same("a user is shown the clients' addresses", [each.ports["CLIENT"] for each in cluster.nodes], [each["port"] for each in nodes])
+
+
+def passwords():
+    cluster.skiff("user", "create", "ann", "--password-file", write("password", PASSWORD))
+    ann = visit("ann", HOME, PASSWORD)
+    same("a SCRAM user has a session", 200, ann.ask("/topics")[0])
+    if os.access(f"/proc/{node.process.pid}/mem", os.R_OK):
+        same("for which the node keeps no password", [True, False], [is_in_memory(node.process.pid, each) for each in (PLAIN_USERS["admin"], PASSWORD)])
+    cluster.skiff("user", "set-password", "ann", "--password-file", write("password", "another"))
+    check("and which ends with the password all the same", eventually(lambda: ann.ask("/topics")[0] == 401))
+
+
+def act_as(caller, principal="User:viewer", address=HOME):
+    """The ticket, or None if the connection is closed."""
+    body = b"".join(bytes([tag << 3 | 2, len(text)]) + text.encode() for tag, text in ((1, principal), (2, address)))
+    try:
+        return re.sub(rb"^[^A-Za-z]*", b"", caller.exchange(struct.pack(">hhih", ACT_AS, 0, 1, 0) + body)[6:]).decode()
+    except Closed:
+        return None
+
+
+def connect(listener, user):
+    return logged_in(node.ports[listener], user, PLAIN_USERS[user], tls_context())
+
+
+def status_at_registry(server, ticket):
+    connection = http.client.HTTPSConnection(server.settings["schema.registry.listener"], timeout=60, context=tls_context())
+    with contextlib.closing(connection):
+        connection.request("GET", "/subjects", headers={"Authorization": "Skiff " + ticket})
+        return connection.getresponse().status
+
+
+def only_nodes():
+    tries = [act_as(connect("BROKER", "viewer"), "User:admin"), act_as(connect("CONTROLLER", "viewer"), "User:admin")]
+    same("a user without ClusterAction cannot act for another", [None, None], tries)
+    same("nor can anybody on a listener for clients", None, act_as(connect("CLIENT", "admin")))
+    tries = [act_as(connect("BROKER", "admin"), "viewer"), act_as(connect("BROKER", "admin"), address="home")]
+    same("a principal and an address are checked", [None, None], tries)
+    caller = connect("BROKER", "admin")
+    ticket = act_as(caller, "User:admin")
+    same("a connection changes its user once", None, act_as(caller))
+    changed = ticket.split(".")[0] + "." + act_as(connect("BROKER", "admin")).split(".")[1]
+    statuses = [status_at_registry(*each) for each in ((node, ticket), (node, changed), (cluster.nodes[1], ticket))]
+    same("a ticket counts unchanged, and only at its node", [200, 401, 401], statuses)
+
+
+def before_the_upgrade():
+    for each in cluster.nodes:
+        each.stop()
+        shutil.rmtree(each.settings["log.dirs"])
+        each.settings["initial.features"] = "skiff.version=8"
+    cluster.start()
+    cluster.skiff("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
+    cluster.skiff("user", "create", "ann", "--password-file", write("password", PASSWORD))
+    add_acl("ann", "--topic", "t", "--operation", "Write")
+    ann = visit("ann", HOME, PASSWORD)
+    check("below skiff.version 9 the node logs in with the password", eventually(lambda: sends(ann) == [200, 200]))
+    check("also at the registry", eventually(lambda: ann.ask("/schemas/register?name=t-value", {"schema": '"int"'})[0] == 200))
+    add_acl("ann", "--topic", "t", "--operation", "Write", "--deny", "--host", AWAY)
+    check("but not for a user with an ACL for a host", eventually(lambda: sends(ann) == [403, 403]))
+    error = Visitor(node).send_login({"user": "ann", "password": PASSWORD})[1]["error"]
+    matches("whose login is refused with the remedies", "skiff cluster upgrade.*admin.http.login.without=address", error)
+    cluster.skiff("cluster", "upgrade", "--yes")
+    check("after the upgrade the session goes on", eventually(lambda: sends(ann) == [200, 200]))
+    same("and the ACL holds", [403, 403], sends(visit("ann", AWAY, PASSWORD)))
+
+
+for part in hosts, passwords, only_nodes, before_the_upgrade:
+    part()
+for each in cluster.nodes:
+    each.stop()
+finish()
