@@ -7,6 +7,7 @@
  *
  *   stdin            a file with the order: a struct page_order, parameters, and the body of the request up to the end
  *   stdout           a file for the answer, which is JSON
+ *   stderr           a file whose beginning the node logs
  *   PAGE_NODE_FD     a socket for one struct page_call at a time. All but the last get a struct page_reply, with a socket unless it fails.
  *
  * A parameter is two texts, name and value, and a text is an int32 size followed by the bytes. */
@@ -64,6 +65,7 @@ struct page_order {
     uint32_t parameter_count;
     enum page_access access;
     int32_t node_id;
+    size_t memory_bytes;                /* the most that the worker may take */
     char host[HOST_MAX + 1];            /* where the broker of this node listens */
     uint16_t port;                      /* 0: the node has no broker */
     char not_ready[256];                /* why the node does not serve; empty: it does */

@@ -24,8 +24,9 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define WORKERS_MAX    3
+#define FOUR_WORKERS_FROM    ((size_t)256 << 20)
 #define BODY_BYTES_MAX ((size_t)1 << 20)
+#define LAST_WORDS_BYTES_MAX 4096
 #define UPLOAD_MS_MAX  15000
 #define STACK_BYTES    ((size_t)262144)
 
@@ -83,6 +84,7 @@ struct visit {
     int64_t began_ms, wait_us, cpu_us;
     struct console_user user; /* of the session, or who tries to log in; otherwise its name is empty */
     uint8_t *login_form;
+    bool has_lacked_memory;
     bool is_charged; /* as a failed login */
     pthread_t thread;
     bool has_thread;
@@ -163,6 +165,9 @@ static void record_visit(struct visit *visit)
         site_limits_refund_login(&site->limits, network, visit->user.name);
     if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, visit->user.name);
     if (visit->place.kind == PLACE_OF_VISITOR) site_limits_charge_visitor(&site->limits, network, visit->cpu_us, admin_now_ms() * 1000);
+    if (visit->has_lacked_memory)
+        site_limit_reached(&site->limits, BUDGET_CONSOLE_WORKER_BYTES, admin_now_ms() * 1000, "%s of %s has needed more than %zu MiB",
+                           route->path, visit->place.party, site->order.memory_bytes >> 20);
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
     if (status == HTTP_OK) web_sessions_update(&site->sessions, visit->session_id, &visit->user);
     if (route->need < PAGE_NEEDS_READ || !visit->has_thread) return;
@@ -184,6 +189,7 @@ static enum MHD_Result answer_visit(struct visit *visit)
         return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->user, admin_now_ms()), true);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
     struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
+    visit->place.answer_bytes = size;
     if (response) visit->answer_file = -1; /* the response closes it */
     return site_send(visit->connection, visit->status, HTTP_JSON, response);
 }
@@ -259,21 +265,36 @@ static void begin_visit_order(struct visit *visit, struct slice name)
 
 /* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
 
+/* The worker does not get the node's log itself, where it could forge lines. */
+static void log_last_words(struct visit *visit, int file)
+{
+    char text[LAST_WORDS_BYTES_MAX] = "";
+    struct logger logger = io_stderr_logger(LOG_ERROR);
+    if (pread(file, text, sizeof text - 1, 0) <= 0) return;
+    visit->has_lacked_memory = strstr(text, "out of memory") != NULL;
+    for (struct slice rest = str_trim(slice_str(text)), line; !visit->has_lacked_memory && str_split(&rest, '\n', &line);)
+        log_line(&logger, LOG_ERROR, "admin", "a worker of the console says: %.*s", SLICE_ARG(line));
+}
+
 static void run_visit_worker(struct visit *visit, struct worker *worker)
 {
     struct site *site = visit->site;
     enum page_need need = site_routes[visit->order.route].need;
     const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
     struct worker_relay *relay = worker_relay_create(&site->options.node, *visit->user.name ? &visit->user : NULL, visit->address.text);
+    int files[] = {visit->order_file, visit->answer_file, os_anonymous_file("errors")};
     site->options.describe(site->options.user, &visit->order);
     if (relay) worker_relay_describe(relay, &visit->order);
-    if (!relay || pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
-        !workers_spawn(&site->workers, worker, visit->order_file, visit->answer_file))
+    if (!relay || files[2] < 0 || pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
+        !workers_spawn(&site->workers, worker, files))
         settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
     else
         visit->status = worker_relay_run(relay, worker->socket);
     if (!visit->status) settle_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
     worker_relay_destroy(relay);
+    if (files[2] < 0) return;
+    log_last_words(visit, files[2]);
+    (void)close(files[2]);
 }
 
 static void serve_visit(struct visit *visit)
@@ -286,7 +307,7 @@ static void serve_visit(struct visit *visit)
     if (kind != PLACE_OF_VISITOR && !verdict.error) verdict = login_check_standing(&site->options.node, &visit->user);
     if (kind == PLACE_OF_LOGIN || verdict.error) {
         settle_visit(visit, verdict.status, verdict.error);
-    } else if (workers_pause(&site->workers, visit->wait_us) && workers_await_turn(&site->workers, &worker, kind == PLACE_OF_SESSION)) {
+    } else if (workers_pause(&site->workers, visit->wait_us) && workers_await_turn(&site->workers, &worker, visit->user.name)) {
         run_visit_worker(visit, &worker);
         visit->cpu_us = workers_end_turn(&site->workers, &worker);
     } else {
@@ -573,7 +594,9 @@ struct site *site_create(const struct site_options *options)
     uint64_t seed = 0;
     (void)!getentropy(&seed, sizeof seed);
     site_limits_init(&site->limits, options->node.config, io_stderr_logger(LOG_WARN), seed);
-    workers_init(&site->workers, WORKERS_MAX);
+    size_t worker_bytes = config_budget(options->node.config, BUDGET_CONSOLE_WORKER_BYTES);
+    workers_init(&site->workers, worker_bytes >= FOUR_WORKERS_FROM ? 4 : 2);
+    site->order.memory_bytes = worker_bytes / site->workers.count;
     return site;
 }
 

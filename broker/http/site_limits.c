@@ -14,6 +14,7 @@ void site_limits_init(struct site_limits *limits, const struct config *config, s
     limits->seed = seed;
     limits->places_max = config_budget(config, BUDGET_CONSOLE_REQUESTS);
     limits->body_bytes_max = config_budget(config, BUDGET_CONSOLE_BODY_BYTES);
+    limits->answer_bytes_max = config_budget(config, BUDGET_CONSOLE_ANSWER_BYTES);
     limits->visitor_cpu_share = (double)config_number(config, CONFIG_ADMIN_HTTP_VISITOR_CPU_PERCENT) / 100;
     list_init(&limits->places);
     for (size_t i = 0; i < LIMIT_BUCKETS; i++) limits->visitor_cpu[i].seconds = VISITOR_BURST_S;
@@ -34,6 +35,22 @@ static uint64_t hash_party(const struct site_limits *limits, const char *party) 
 
 /* ---- places and bodies ---- */
 
+static bool has_room_for_answer(struct site_limits *limits, const struct place *place, int64_t now_us)
+{
+    size_t bytes = 0;
+    size_t own_bytes = 0;
+    LIST_FOR_EACH (&limits->places, node) {
+        const struct place *other = CONTAINER_OF(node, struct place, node);
+        bool is_own = other->kind == place->kind && (place->kind == PLACE_OF_VISITOR || strcmp(other->party, place->party) == 0);
+        bytes += other->answer_bytes;
+        own_bytes += is_own ? other->answer_bytes : 0;
+    }
+    if (place->kind == PLACE_OF_LOGIN || (bytes < limits->answer_bytes_max && own_bytes < limits->answer_bytes_max / 2)) return true;
+    site_limit_reached(limits, BUDGET_CONSOLE_ANSWER_BYTES, now_us, "a request of %s is refused: responses of %zu bytes are not read yet",
+                       place->party, bytes);
+    return false;
+}
+
 bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us)
 {
     static const char *const KINDS[] = {
@@ -49,6 +66,7 @@ bool site_limits_take_place(struct site_limits *limits, struct place *place, int
                            place->party, count, KINDS[place->kind], count_of_party);
         return false;
     }
+    if (!has_room_for_answer(limits, place, now_us)) return false;
     list_push_back(&limits->places, &place->node);
     return true;
 }

@@ -21,13 +21,14 @@ struct place {
     struct list_node node;
     enum place_kind kind;
     const char *party;
+    size_t answer_bytes; /* that wait to be read */
 };
 
 /* Parties share buckets, so that many of them neither need memory nor get more than all buckets have. */
 struct site_limits {
     struct logger logger;
     uint64_t seed;
-    size_t places_max, body_bytes_max, body_bytes;
+    size_t places_max, body_bytes_max, body_bytes, answer_bytes_max;
     double visitor_cpu_share;
     struct list places;
     struct token_bucket visitor_cpu[LIMIT_BUCKETS];

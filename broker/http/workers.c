@@ -1,7 +1,9 @@
 #include "broker/http/workers.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/os/os.h"
+#include "common/str.h"
 
 #include <spawn.h>
 #include <sys/wait.h>
@@ -11,12 +13,13 @@
 
 void workers_init(struct workers *workers, size_t count)
 {
-    *workers = (struct workers){.free_count = count};
+    *workers = (struct workers){.count = count};
     int failed = uv_mutex_init(&workers->mutex) | uv_cond_init(&workers->changed);
     ASSERT(!failed);
     list_init(&workers->waiting[0]);
     list_init(&workers->waiting[1]);
     list_init(&workers->running);
+    list_init(&workers->turns);
 }
 
 void workers_deinit(struct workers *workers)
@@ -55,21 +58,34 @@ bool workers_pause(struct workers *workers, int64_t us)
     return goes_on;
 }
 
-static bool is_turn_of_worker(struct workers *workers, const struct worker *worker)
+static bool has_free_turn(struct workers *workers, const char *user)
 {
-    const struct list_node *next = list_first(&workers->waiting[list_is_empty(&workers->waiting[0])]);
-    return next == &worker->node && workers->free_count > 0 && !workers->is_stopping;
+    size_t count = 0;
+    size_t count_of_user = 0;
+    LIST_FOR_EACH (&workers->turns, node) {
+        count++;
+        count_of_user += strcmp(CONTAINER_OF(node, struct worker, turn)->user, user) == 0;
+    }
+    return count < workers->count && count_of_user < workers->count - 1;
 }
 
-bool workers_await_turn(struct workers *workers, struct worker *worker, bool is_of_user)
+static bool is_turn_of_worker(struct workers *workers, const struct worker *worker)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(workers->waiting) && !workers->is_stopping; i++)
+        LIST_FOR_EACH (&workers->waiting[i], node)
+            if (has_free_turn(workers, CONTAINER_OF(node, struct worker, node)->user)) return node == &worker->node;
+    return false;
+}
+
+bool workers_await_turn(struct workers *workers, struct worker *worker, const char *user)
 {
     uint64_t until_ns = uv_hrtime() + TURN_WAIT_NS;
-    *worker = (struct worker){.socket = -1};
+    *worker = (struct worker){.user = user, .socket = -1};
     uv_mutex_lock(&workers->mutex);
-    list_push_back(&workers->waiting[!is_of_user], &worker->node);
+    list_push_back(&workers->waiting[!*user], &worker->node);
     while (!is_turn_of_worker(workers, worker) && await_workers_change(workers, until_ns)) continue;
     bool has_turn = is_turn_of_worker(workers, worker);
-    workers->free_count -= has_turn;
+    if (has_turn) list_push_back(&workers->turns, &worker->turn);
     list_remove(&worker->node);
     uv_cond_broadcast(&workers->changed);
     uv_mutex_unlock(&workers->mutex);
@@ -78,28 +94,37 @@ bool workers_await_turn(struct workers *workers, struct worker *worker, bool is_
 
 /* ---- processes ---- */
 
+/* The node's environment may have passwords and the keys of its object store. */
+static const char *const PASSED_VARIABLES[] = {
+    "LD_LIBRARY_PATH=", "DYLD_LIBRARY_PATH=", "TZ=", "ASAN_OPTIONS=", "LSAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS="};
+
 /* posix_spawn() copies no page tables and holds up only this thread. */
-static bool spawn_worker(int order, int answer, int socket, pid_t *pid)
+static bool spawn_worker(const int files[static 3], int socket, pid_t *pid)
 {
     char program[] = "skiff";
     char command[] = "internal";
     char what[] = PAGE_WORKER_COMMAND;
     char *arguments[] = {program, command, what, NULL};
-    posix_spawn_file_actions_t files;
-    if (posix_spawn_file_actions_init(&files)) return false;
-    bool has_failed = posix_spawn_file_actions_adddup2(&files, order, STDIN_FILENO) ||
-                      posix_spawn_file_actions_adddup2(&files, answer, STDOUT_FILENO) ||
-                      posix_spawn_file_actions_adddup2(&files, socket, PAGE_NODE_FD) ||
-                      posix_spawn(pid, os_program_path(), &files, NULL, arguments, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    return !has_failed;
+    char *variables[ARRAY_COUNT(PASSED_VARIABLES) + 1] = {NULL};
+    size_t count = 0;
+    for (char **each = environ; *each; each++)
+        for (size_t i = 0; i < ARRAY_COUNT(PASSED_VARIABLES) && count < ARRAY_COUNT(PASSED_VARIABLES); i++)
+            if (str_begins_with(slice_str(*each), PASSED_VARIABLES[i])) variables[count++] = *each;
+    posix_spawn_file_actions_t actions;
+    if (posix_spawn_file_actions_init(&actions)) return false;
+    int failed = 0;
+    for (int fd = 0; fd <= PAGE_NODE_FD; fd++)
+        failed |= posix_spawn_file_actions_adddup2(&actions, fd < PAGE_NODE_FD ? files[fd] : socket, fd);
+    if (!failed) failed = posix_spawn(pid, os_program_path(), &actions, NULL, arguments, variables);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return !failed;
 }
 
-bool workers_spawn(struct workers *workers, struct worker *worker, int order, int answer)
+bool workers_spawn(struct workers *workers, struct worker *worker, const int files[static 3])
 {
     int ends[2];
     if (os_socket_pair(ends) != 0) return false;
-    bool is_started = spawn_worker(order, answer, ends[1], &worker->pid);
+    bool is_started = spawn_worker(files, ends[1], &worker->pid);
     (void)close(ends[1]);
     if (!is_started) {
         (void)close(ends[0]);
@@ -126,7 +151,7 @@ int64_t workers_end_turn(struct workers *workers, struct worker *worker)
         (void)OS_RETRY(wait4(worker->pid, NULL, 0, &usage));
     }
     uv_mutex_lock(&workers->mutex);
-    workers->free_count++;
+    list_remove(&worker->turn);
     uv_cond_broadcast(&workers->changed);
     uv_mutex_unlock(&workers->mutex);
     return ((int64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000000) + usage.ru_utime.tv_usec + usage.ru_stime.tv_usec;

@@ -10,13 +10,15 @@
 struct workers {
     uv_mutex_t mutex;
     uv_cond_t changed;
-    size_t free_count;
+    size_t count;
+    struct list turns;
     struct list waiting[2]; /* of users, who come first, and of visitors without a login */
     struct list running;
     bool is_stopping;
 };
 struct worker {
-    struct list_node node;
+    struct list_node node, turn;
+    const char *user; /* empty: a visitor without a login */
     pid_t pid;
     int socket; /* the node's end; the worker has PAGE_NODE_FD */
 };
@@ -28,10 +30,11 @@ void workers_stop(struct workers *workers);
 /* Returns false if the node stops. */
 bool workers_pause(struct workers *workers, int64_t us);
 
-/* Returns false if the others have taken too long, or the node stops. After true, call workers_end_turn(). */
-NODISCARD bool workers_await_turn(struct workers *workers, struct worker *worker, bool is_of_user);
-/* `order` and `answer` are files. The caller closes worker->socket. Returns false if the system refuses. */
-NODISCARD bool workers_spawn(struct workers *workers, struct worker *worker, int order, int answer);
+/* One user never has all turns, nor do the visitors together. Returns false if the others have taken too long, or the node stops. After
+ * true, call workers_end_turn(). */
+NODISCARD bool workers_await_turn(struct workers *workers, struct worker *worker, const char *user);
+/* `files` become stdin, stdout and stderr. The caller closes worker->socket. Returns false if the system refuses. */
+NODISCARD bool workers_spawn(struct workers *workers, struct worker *worker, const int files[static 3]);
 /* Kills the process if it still runs. Returns the CPU time that it has used, in microseconds. */
 int64_t workers_end_turn(struct workers *workers, struct worker *worker);
 

@@ -181,6 +181,7 @@ int os_limit_file_size(pid_t pid, const struct rlimit *limit)
     return fail_as_unsupported();
 }
 
+void os_confine(void) {}
 int64_t os_core_count(void) { return sysconf(_SC_NPROCESSORS_ONLN); }
 void os_prefer_huge_pages(void *mapping, size_t size) { (void)mapping, (void)size; }
 #endif

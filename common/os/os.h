@@ -1,4 +1,4 @@
-/* The calls that differ between Linux (linux.c) and macOS (macos.c). Any thread.
+/* The calls that differ between Linux (linux*.c) and macOS (macos.c). Any thread.
  *
  * A function that returns a number fails like a system call: with -1 and errno. Every new descriptor is closed on exec. Code that only
  * reads /proc or /sys needs nothing from here, because it must also work in a root without them. */
@@ -102,6 +102,9 @@ const char *os_program_path(void);
 void os_name_thread(const char *name);
 /* Kills this process when the thread ends that started it. Has no effect on macOS. */
 void os_die_with_parent(void);
+/* For good, and before there are threads: the process can use the descriptors that it has or is sent, make anonymous files, and load shared
+ * libraries. It can open no other file, and reach no address and no other process. Each part that the kernel lacks is left out. */
+void os_confine(void);
 void os_close_from(int first_fd);
 /* Takes one of these blocked signals and returns it, or -1 after the timeout. */
 int os_await_signal(const sigset_t *signals, int64_t timeout_ms);

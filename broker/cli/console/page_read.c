@@ -213,8 +213,10 @@ void page_read_records(struct page_job *job)
         !page_number(job, "scan_ms", SCAN_MS_MIN, PAGE_WORK_MS, &time_ms))
         return;
     group_measure_logs(job->client, &rows);
-    struct record_scan scan = {
-        .client = job->client, .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL, .user = &filter};
+    struct record_scan scan = {.client = job->client,
+                               .batch_bytes_max = job->order.memory_bytes / 4,
+                               .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL,
+                               .user = &filter};
     if (!plan_record_scan(job, &rows, &scan)) return;
     record_scan_run(&scan, time_ms);
     if (scan.is_denied)

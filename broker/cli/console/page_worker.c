@@ -17,7 +17,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define MEMORY_BYTES_MAX ((rlim_t)256 << 20)
 #define OUTPUT_BYTES_MAX ((rlim_t)8 << 20)
 
 static const struct worker_route {
@@ -70,20 +69,30 @@ static bool add_form_parameters(struct page_job *job)
 
 /* ---- the process --------------------------------------------------------------------------------------------------- */
 
-static void limit_worker(void)
+/* If the machine runs out of memory, the kernel is to end the worker rather than the node. */
+static void offer_worker_to_oom_killer(void)
 {
-    os_name_thread("skiff-http");
-    os_die_with_parent();
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-    (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){OUTPUT_BYTES_MAX, OUTPUT_BYTES_MAX});
-#ifndef SKIFF_VERIFY /* sanitizers reserve terabytes */
-    (void)setrlimit(RLIMIT_DATA, &(struct rlimit){MEMORY_BYTES_MAX, MEMORY_BYTES_MAX});
-#endif
-    /* If the machine runs out of memory, the kernel is to end the worker rather than the node. */
     int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
     if (score < 0) return;
     (void)dprintf(score, "1000");
     (void)close(score);
+}
+
+static void limit_worker(const struct page_order *order)
+{
+    os_name_thread("skiff-http");
+    os_die_with_parent();
+    os_close_from(PAGE_NODE_FD + 1); /* those that the node has inherited */
+    offer_worker_to_oom_killer();
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){OUTPUT_BYTES_MAX, OUTPUT_BYTES_MAX});
+    tzset();        /* reads a file */
+#ifdef SKIFF_VERIFY /* sanitizers reserve terabytes and read /proc, and coverage writes files */
+    (void)order;
+#else
+    (void)setrlimit(RLIMIT_DATA, &(struct rlimit){order->memory_bytes, order->memory_bytes});
+    os_confine();
+#endif
 }
 
 /* An empty file instead of /dev/null, which a root with only the binary in it does not have. */
@@ -141,7 +150,7 @@ int page_worker_main(int (*run_verb)(int argc, char **argv))
     arena_init(&job->texts, SIZE_MAX);
     bool is_ordered = read_page_order(job);
     if (is_ordered)
-        limit_worker();
+        limit_worker(&job->order);
     else
         (void)fprintf(stderr, "skiff internal %s: only a node starts this, for a request to admin.http.listener\n", PAGE_WORKER_COMMAND);
     bool is_answered = is_ordered && answer_page_order(job);

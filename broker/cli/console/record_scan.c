@@ -7,7 +7,6 @@
 
 #define PICKED_BYTES_MAX  ((size_t)1 << 20) /* but always one record */
 #define SCANNED_BYTES_MAX ((size_t)256 << 20)
-#define BATCH_BYTES_MAX   ((size_t)64 << 20) /* decompressed */
 #define HEADER_JSON_BYTES 32
 #define FIRST_FETCH_BYTES (32 << 10) /* often enough for a page */
 #define FETCH_BYTES       (1 << 20)
@@ -76,7 +75,7 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
 {
     struct record_iterator it;
     struct record record;
-    enum err err = record_iterator_init(&it, batch, BATCH_BYTES_MAX);
+    enum err err = record_iterator_init(&it, batch, scan->batch_bytes_max);
     if (!record_batch_is_crc_valid(batch)) err = ERR_CORRUPT;
     scan->scanned_bytes += it.decompressed ? it.decompressed->size : record_batch_size(batch);
     bool is_enough = false;
@@ -91,9 +90,9 @@ static void scan_page_batch(struct record_scan *scan, struct scan_range *range, 
     if (!err && !is_enough && !record_iterator_is_whole(&it)) err = ERR_CORRUPT;
     record_iterator_deinit(&it);
     if (!err) return;
-    const char *why = err == ERR_LIMIT       ? "expand to more than 64 MiB"
-                      : err == ERR_NOT_FOUND ? "need libsnappy on this node"
-                                             : "are damaged";
+    char too_large[64];
+    (void)snprintf(too_large, sizeof too_large, "expand to more than %zu MiB", scan->batch_bytes_max >> 20);
+    const char *why = err == ERR_LIMIT ? too_large : err == ERR_NOT_FOUND ? "need libsnappy on this node" : "are damaged";
     (void)snprintf(range->trouble, sizeof range->trouble, "offsets %lld to %lld are left out: they %s", (long long)batch->base_offset,
                    (long long)record_batch_last_offset(batch), why);
 }
@@ -140,7 +139,10 @@ static void scan_whole_range(struct record_scan *scan, struct scan_range *range)
  * cross a gap, and halve once one of them has met too many records. */
 static int64_t step_back_over_gaps(struct record_scan *scan, const struct scan_range *range, int64_t missing)
 {
-    struct record_scan count = {.client = scan->client, .wants_markers = scan->wants_markers, .counted_max = STEP_RECORDS_MAX};
+    struct record_scan count = {.client = scan->client,
+                                .batch_bytes_max = scan->batch_bytes_max,
+                                .wants_markers = scan->wants_markers,
+                                .counted_max = STEP_RECORDS_MAX};
     size_t held_back = (SCANNED_BYTES_MAX - min_size(scan->scanned_bytes, SCANNED_BYTES_MAX)) / 2;
     count.scanned_bytes = scan->scanned_bytes + held_back;
     count.until_ns = scan->until_ns / 2 + env_clock_ns(client_env(scan->client)) / 2;

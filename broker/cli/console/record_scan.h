@@ -29,6 +29,7 @@ struct record_scan {
     bool (*matches)(void *user, const struct record *record); /* NULL: all do */
     void *user;
     size_t limit;
+    size_t batch_bytes_max; /* decompressed */
     bool wants_newest, wants_markers;
     /* Results: */
     struct scan_pick *picks; /* by rank */

@@ -60,9 +60,9 @@ class SecuredCluster:
         login = {"sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas("Plain", username="admin", password=PLAIN_USERS["admin"])}
         self.admin_config = properties("admin.properties", {"security.protocol": "SASL_SSL", **trust, **login})
 
-    def start(self):
+    def start(self, **environment):
         for node in self.nodes:
-            node.launch()
+            node.launch(**environment)
         for node in self.nodes:
             node.await_start()
         assert eventually(lambda: all(len(peer.ask("Metadata", 12, {"Topics": []})["Brokers"]) == len(self.nodes) for peer in self.peers()))

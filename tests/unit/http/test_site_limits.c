@@ -41,6 +41,21 @@ START_TEST(no_party_and_no_kind_takes_all_places)
 }
 END_TEST
 
+START_TEST(unread_responses_hold_up_only_their_party)
+{
+    struct place places[5];
+    ck_assert_uint_eq(take_places(&places[0], 1, PLACE_OF_VISITOR, "192.0.2.1"), 1);
+    places[0].answer_bytes = limits.answer_bytes_max / 2;
+    ck_assert_uint_eq(take_places(&places[1], 1, PLACE_OF_VISITOR, "192.0.2.2"), 0);
+    ck_assert_uint_eq(take_places(&places[2], 1, PLACE_OF_SESSION, "ann"), 1);
+    places[2].answer_bytes = limits.answer_bytes_max / 2;
+    ck_assert_uint_eq(take_places(&places[3], 1, PLACE_OF_SESSION, "bob"), 0);
+    site_limits_leave_place(&places[0]);
+    ck_assert_uint_eq(take_places(&places[3], 1, PLACE_OF_SESSION, "bob"), 1);
+    ck_assert_uint_eq(take_places(&places[4], 1, PLACE_OF_SESSION, "ann"), 0);
+}
+END_TEST
+
 START_TEST(a_visitor_waits_for_the_cpu_time_beyond_its_share)
 {
     site_limits_charge_visitor(&limits, "192.0.2.1", 5000000, 0);
@@ -106,6 +121,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(no_party_and_no_kind_takes_all_places),
+        TEST(unread_responses_hold_up_only_their_party),
         TEST(a_visitor_waits_for_the_cpu_time_beyond_its_share),
         TEST(guesses_are_slowed_and_a_good_login_buys_none),
         TEST(one_address_cannot_lock_a_name),
