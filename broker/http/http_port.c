@@ -13,7 +13,7 @@
 static void serve_decrypted(void *user, int socket, const struct env_stream *client)
 {
     struct http_port *port = user;
-    http_server_adopt(&port->server, socket, env_stream_peer(client));
+    http_server_adopt(&port->server, socket, env_stream_peer(client), env_stream_subject(client));
 }
 
 /* Without a socket the connections come from the relay. */

@@ -1,16 +1,16 @@
 #include "broker/http/login_check.h"
 
-#include "common/config/console_door.h"
 #include "common/mem.h"
 #include "controller/metadata/features.h"
 #include "proto/net/gate.h"
 #include "proto/pb.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
 #define SCRAM_MECHANISMS 2
 
-static const struct login_verdict ADMITTED = {HTTP_OK, NULL};
+static const struct login_verdict ADMITTED = {HTTP_OK, ""};
 static const struct login_verdict NOT_READY = {HTTP_UNAVAILABLE,
                                                "this node cannot check a login now: try again in a moment, or at another"};
 static const struct login_verdict WRONG_PASSWORD = {HTTP_UNAUTHORIZED, "the name or the password is wrong"};
@@ -19,11 +19,29 @@ static const struct login_verdict LOSES_ADDRESS = {
     HTTP_FORBIDDEN, "an ACL for this user names a host, and below skiff.version 9 brokers see the console's node in the visitor's place: "
                     "run skiff cluster upgrade, or allow it with admin.http.login.without=address"};
 
+static const struct login_verdict NEEDS_UPGRADE = {HTTP_FORBIDDEN, "this login needs skiff.version 9: run skiff cluster upgrade"};
+static const struct login_verdict NEW_TRUSTSTORE = {
+    HTTP_FORBIDDEN, "the listener's truststore has been changed in the running node, and the console's has not: put it into the node's "
+                    "config file, and restart the node"};
+static const uint8_t NO_NONCE[SCRAM_RANDOM_BYTES];
+
+struct login_verdict login_refuse(enum http_status status, const char *format, ...)
+{
+    struct login_verdict verdict = {status, ""};
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(verdict.error, sizeof verdict.error, format, arguments);
+    va_end(arguments);
+    return verdict;
+}
+
 struct login_inquiry {
     struct site_node node;
     struct console_user user;
     struct login_verdict verdict;
     struct arena arena;
+    struct slice proof; /* a subject, or the message with a token */
+    int64_t expiry_ms;
     struct scram_account accounts[SCRAM_MECHANISMS]; /* iterations 0: the listener lacks the mechanism */
 };
 
@@ -56,7 +74,6 @@ static struct login_verdict finish_login_inquiry(struct login_inquiry *inquiry, 
 
 static bool is_plain_user(const struct sasl_rules *rules, const struct console_user *user)
 {
-    static const uint8_t NO_NONCE[SCRAM_RANDOM_BYTES];
     char message[PAGE_USER_MAX + CONSOLE_PASSWORD_MAX + 3];
     struct sasl_server server;
     struct slice reply;
@@ -90,7 +107,7 @@ static void look_up_password(void *subject)
     const struct sasl_rules *rules = node_security_gate(inquiry->node.broker_security, inquiry->user.listener->name)->sasl;
     inquiry->user.mechanism = SASL_PLAIN;
     inquiry->verdict = is_plain_user(rules, &inquiry->user) ? ADMITTED : WRONG_PASSWORD;
-    if (!inquiry->verdict.error) return;
+    if (!*inquiry->verdict.error) return;
     copy_scram_account(inquiry, rules, SCRAM_SHA_256);
     copy_scram_account(inquiry, rules, SCRAM_SHA_512);
 }
@@ -107,6 +124,63 @@ struct login_verdict login_check_password(const struct site_node *node, struct c
         inquiry->user.mechanism = (enum sasl_mechanism)mechanism;
         inquiry->user.account = crypto_hash(DIGEST_SHA256, account->stored_key);
     }
+    return finish_login_inquiry(inquiry, user);
+}
+
+/* ---- a certificate or a token, on the broker's loop ---- */
+
+static struct login_verdict admit_by_name(struct console_user *user, struct slice name)
+{
+    if (name.n == 0 || name.n > PAGE_USER_MAX || memchr(name.p, 0, name.n))
+        return login_refuse(HTTP_UNAUTHORIZED, "the user's name has %zu bytes, and the console takes 1 to %d", name.n, PAGE_USER_MAX);
+    (void)snprintf(user->name, sizeof user->name, "%.*s", SLICE_ARG(name));
+    return ADMITTED;
+}
+
+static void look_up_subject(void *subject)
+{
+    struct login_inquiry *inquiry = subject;
+    const struct gate *gate = node_security_gate(inquiry->node.broker_security, inquiry->user.listener->name);
+    char *name = principal_rules_apply(gate->principal_rules, (const char *)inquiry->proof.p);
+    inquiry->verdict = name ? admit_by_name(&inquiry->user, slice_str(name))
+                            : login_refuse(HTTP_UNAUTHORIZED, "none of ssl.principal.mapping.rules makes a name of %s", inquiry->proof.p);
+    mem_free(name);
+}
+
+struct login_verdict login_check_certificate(const struct site_node *node, const char *subject, struct console_user *user)
+{
+    static const struct inquiry_type TYPE = {look_up_subject, destroy_login_inquiry};
+    struct login_inquiry *inquiry = create_login_inquiry(node, user);
+    inquiry->proof = arena_printf(&inquiry->arena, "%s", subject);
+    inquiry->user.subject = crypto_hash(DIGEST_SHA256, inquiry->proof);
+    return question_inquire(node->gate, node->broker_loop, &TYPE, inquiry) ? finish_login_inquiry(inquiry, user) : NOT_READY;
+}
+
+static void look_up_token(void *subject)
+{
+    struct login_inquiry *inquiry = subject;
+    const char *listener = inquiry->user.listener->name;
+    struct sasl_server server;
+    struct slice reply;
+    sasl_server_init(&server, node_security_gate(inquiry->node.broker_security, listener)->sasl, SASL_OAUTHBEARER, NO_NONCE);
+    enum sasl_verdict verdict = sasl_server_step(&server, inquiry->proof, env_wall_ms(inquiry->node.broker_loop), &reply);
+    inquiry->expiry_ms = server.expiry_ms;
+    if (verdict == SASL_ACCEPTED)
+        inquiry->verdict = admit_by_name(&inquiry->user, server.user);
+    else if (verdict == SASL_UNDECIDED)
+        inquiry->verdict = NOT_READY;
+    else
+        inquiry->verdict = login_refuse(HTTP_UNAUTHORIZED, "listener %s refuses the issuer's access token: %s", listener, server.wrong);
+    sasl_server_deinit(&server);
+}
+
+struct login_verdict login_check_token(const struct site_node *node, const char *token, struct console_user *user, int64_t *expiry_ms)
+{
+    static const struct inquiry_type TYPE = {look_up_token, destroy_login_inquiry};
+    struct login_inquiry *inquiry = create_login_inquiry(node, user);
+    inquiry->proof = arena_printf(&inquiry->arena, "n,,\1auth=Bearer %s\1\1", token);
+    if (!question_inquire(node->gate, node->broker_loop, &TYPE, inquiry)) return NOT_READY;
+    *expiry_ms = inquiry->expiry_ms;
     return finish_login_inquiry(inquiry, user);
 }
 
@@ -135,15 +209,20 @@ static void look_up_standing(void *subject)
 {
     struct login_inquiry *inquiry = subject;
     struct console_user *user = &inquiry->user;
-    const struct authorizer *authorizer = node_security_authorizer(controller_node_security(*inquiry->node.controller));
+    struct node_security *security = controller_node_security(*inquiry->node.controller);
+    const struct authorizer *authorizer = node_security_authorizer(security);
     uint32_t level = image_feature_level(authorizer->image, FEATURE_SKIFF);
     inquiry->verdict = ADMITTED;
     if (level == 0)
         inquiry->verdict = NOT_READY;
     else if (!has_same_account(authorizer->image, user))
         inquiry->verdict = OLD_PASSWORD;
+    else if (user->relies_on_certificate && node_security_has_new_truststore(security, user->listener->name))
+        inquiry->verdict = NEW_TRUSTSTORE;
     else if (level >= SKIFF_LEVEL_ACT_AS)
         secret_wipe(user->password, sizeof user->password);
+    else if (user->method != CONSOLE_PASSWORD)
+        inquiry->verdict = NEEDS_UPGRADE;
     else if (!config_console_goes_without(inquiry->node.config, "address") &&
              has_acl_with_host(authorizer, arena_printf(&inquiry->arena, "User:%s", user->name)))
         inquiry->verdict = LOSES_ADDRESS;

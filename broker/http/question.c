@@ -59,6 +59,14 @@ void gate_close(struct question_gate *gate)
     unlock_question(gate);
 }
 
+bool gate_is_closed(struct question_gate *gate)
+{
+    lock_question(gate);
+    bool is_closed = gate->is_closed;
+    unlock_question(gate);
+    return is_closed;
+}
+
 void gate_unref(struct question_gate *gate)
 {
     lock_question(gate);

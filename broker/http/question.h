@@ -36,6 +36,7 @@ struct question_gate;
 struct question_gate *gate_create(void);
 /* Ends all waiting, now and later. */
 void gate_close(struct question_gate *gate);
+bool gate_is_closed(struct question_gate *gate);
 void gate_unref(struct question_gate *gate);
 
 struct question;

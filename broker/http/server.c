@@ -9,9 +9,15 @@
 #include <strings.h>
 #include <sys/socket.h>
 
+struct http_certificate {
+    int socket;
+    char subject[];
+};
+
 struct http_connection {
     struct list_node node; /* not linked: it is being closed */
     struct MHD_Connection *connection;
+    struct http_certificate *certificate; /* may be NULL */
     bool was_used;
     char address[INET6_ADDRSTRLEN];
 };
@@ -19,6 +25,17 @@ struct http_connection {
 LIBRARY_DEFINE(, microhttpd, struct microhttpd, HTTP_LIBRARY_FILE, HTTP_FUNCTIONS)
 
 /* ---- connections ---- */
+
+/* Returns what the socket's number had before, which may be left from a connection that was refused. `certificate` may be NULL. */
+static struct http_certificate *swap_http_certificate(struct http_server *server, int socket, struct http_certificate *certificate)
+{
+    pthread_mutex_lock(&server->mutex);
+    struct http_certificate *before = map_get(&server->certificates, MAP_KEY(&socket));
+    if (before) (void)map_remove(&server->certificates, MAP_KEY(&socket));
+    if (certificate) map_put(&server->certificates, MAP_KEY(&certificate->socket), certificate);
+    pthread_mutex_unlock(&server->mutex);
+    return before;
+}
 
 static void note_http_address(struct http_connection *one)
 {
@@ -61,11 +78,14 @@ static void on_http_connection(void *user, struct MHD_Connection *connection, vo
     struct http_connection *one = *context;
     if (code != MHD_CONNECTION_NOTIFY_STARTED) {
         if (one && list_is_linked(&one->node)) list_remove(&one->node);
+        if (one) mem_free(one->certificate);
         mem_free(one);
         return;
     }
     *context = one = mem_alloc(sizeof *one);
     one->connection = connection;
+    one->certificate = swap_http_certificate(
+        server, microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd, NULL);
     note_http_address(one);
     list_push_back(&server->by_use, &one->node);
     close_idlest_beyond(server, one->address, (server->connections_max + 1) / 2);
@@ -86,6 +106,13 @@ const char *http_connection_address(struct MHD_Connection *connection)
     const struct http_connection *one =
         microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     return one ? one->address : "";
+}
+
+const char *http_connection_certificate(struct MHD_Connection *connection)
+{
+    const struct http_connection *one =
+        microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    return one && one->certificate ? one->certificate->subject : NULL;
 }
 
 /* ---- requests ---- */
@@ -149,6 +176,8 @@ bool http_server_start(struct http_server *server, int socket)
     size_t stack_bytes = server->stack_bytes ? server->stack_bytes : (size_t)8 << 20; /* macOS would give too little for schemas */
     unsigned flags = MHD_USE_AUTO_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME | (socket < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
     list_init(&server->by_use);
+    server->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    map_init(&server->certificates, 0);
     server->daemon = microhttpd()->MHD_start_daemon(
         flags, 0, NULL, NULL, on_http_access, server, MHD_OPTION_CONNECTION_LIMIT, http_server_hard_limit(server),
         MHD_OPTION_NOTIFY_CONNECTION, on_http_connection, server, MHD_OPTION_CONNECTION_MEMORY_LIMIT, server->connection_bytes,
@@ -160,11 +189,18 @@ bool http_server_start(struct http_server *server, int socket)
 
 void http_server_stop(struct http_server *server)
 {
-    if (server->daemon) microhttpd()->MHD_stop_daemon(server->daemon);
+    if (!server->daemon) return;
+    microhttpd()->MHD_stop_daemon(server->daemon);
+    MAP_FOR_EACH (&server->certificates, struct http_certificate, left) mem_free(left);
+    map_deinit(&server->certificates);
 }
 
-void http_server_adopt(struct http_server *server, int socket, const char *peer)
+void http_server_adopt(struct http_server *server, int socket, const char *peer, const char *certificate)
 {
+    struct http_certificate *copy = certificate ? mem_alloc(sizeof *copy + strlen(certificate) + 1) : NULL;
+    if (copy) copy->socket = socket;
+    if (copy) memcpy(copy->subject, certificate, strlen(certificate) + 1);
+    mem_free(swap_http_certificate(server, socket, copy));
     struct sockaddr_in v4 = {.sin_family = AF_INET};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
     bool is_v4 = inet_pton(AF_INET, peer, &v4.sin_addr) == 1 || inet_pton(AF_INET6, peer, &v6.sin6_addr) != 1;

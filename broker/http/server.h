@@ -10,9 +10,11 @@
 #include "common/library.h"
 #include "common/list.h"
 #include "common/log_limit.h"
+#include "common/map.h"
 #include "common/writer.h"
 
 #include <microhttpd.h>
+#include <pthread.h>
 
 #define HTTP_LIBRARY_FILE "libmicrohttpd.so.12"
 #define HTTP_JSON         "application/json"
@@ -53,6 +55,8 @@ struct http_server {
     /* The owner sets the fields above, and leaves these zero. */
     struct MHD_Daemon *daemon;
     struct list by_use;
+    pthread_mutex_t mutex;
+    struct map certificates; /* under the mutex: by socket, from http_server_adopt() until the connection starts */
     struct log_limit lines;
     _Atomic uint64_t closed_count; /* any thread may read it */
 };
@@ -61,12 +65,15 @@ struct http_server {
 NODISCARD bool http_server_start(struct http_server *server, int socket);
 /* Closes the socket and ends the thread, if the server has started. No connection may be suspended. */
 void http_server_stop(struct http_server *server);
-/* Takes a connected socket whose client has the address `peer`, and closes it also when it refuses it. Any thread. */
-void http_server_adopt(struct http_server *server, int socket, const char *peer);
+/* Takes a connected socket whose client has the address `peer`, and closes it also when it refuses it. `certificate` is the subject of the
+ * client's, or NULL. Any thread. */
+void http_server_adopt(struct http_server *server, int socket, const char *peer, const char *certificate);
 /* The most connections that can be open: the library takes a moment to notice those that were closed. */
 static inline unsigned http_server_hard_limit(const struct http_server *server) { return 2 * (unsigned)server->connections_max; }
 
 const char *http_connection_address(struct MHD_Connection *connection);
+/* The subject of the client's certificate, or NULL. */
+const char *http_connection_certificate(struct MHD_Connection *connection);
 /* NULL: the request has no such header. */
 const char *http_header(struct MHD_Connection *connection, const char *name);
 /* Appends the values of all headers of this name, separated by commas. */

@@ -53,7 +53,8 @@ static const struct site_route {
 #define ROUTE(method, path, need, function, parameters) {(method), (path), PAGE_NEEDS_##need},
 #include "broker/http/routes.def"
 #undef ROUTE
-    {"POST", "/session", PAGE_NEEDS_LOGIN}, /* the node answers it itself */
+    {"POST", "/session", PAGE_NEEDS_LOGIN}, /* the node answers these two itself */
+    {"POST", SITE_OIDC_PATH, PAGE_NEEDS_LOGIN},
 };
 #define ROUTE_COUNT ARRAY_COUNT(site_routes)
 
@@ -61,6 +62,7 @@ struct site {
     struct site_options options;
     struct page_order order; /* what all orders have in common */
     struct site_access access;
+    struct oidc *oidc;            /* NULL: nobody logs in that way */
     struct web_sessions sessions; /* libmicrohttpd's thread */
     char *names;
     const char *faults_refusal; /* NULL: /faults is served */
@@ -83,7 +85,8 @@ struct visit {
     struct place place;
     int64_t began_ms, wait_us, cpu_us;
     struct console_user user; /* of the session, or who tries to log in; otherwise its name is empty */
-    uint8_t *login_form;
+    struct login_attempt *attempt; /* NULL: it is no login */
+    struct login_verdict verdict;
     bool has_lacked_memory;
     bool is_charged; /* as a failed login */
     pthread_t thread;
@@ -150,6 +153,9 @@ static enum MHD_Result send_session(struct site *site, struct MHD_Connection *co
     return site_send(connection, HTTP_OK, HTTP_JSON, response);
 }
 
+/* Other ways to log in have no name that could be guessed at. */
+static const char *guessed_name(const struct visit *visit) { return visit->user.method == CONSOLE_PASSWORD ? visit->user.name : ""; }
+
 /* Writes the audit line, and updates the sessions. Runs once, before the response, or without one if the client has gone. */
 static void record_visit(struct visit *visit)
 {
@@ -162,15 +168,15 @@ static void record_visit(struct visit *visit)
     visit->is_recorded = true;
     const char *network = visit->address.network;
     if (visit->is_charged && (status != HTTP_UNAUTHORIZED || !visit->has_thread))
-        site_limits_refund_login(&site->limits, network, visit->user.name);
-    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, visit->user.name);
+        site_limits_refund_login(&site->limits, network, guessed_name(visit));
+    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, guessed_name(visit));
     if (visit->place.kind == PLACE_OF_VISITOR) site_limits_charge_visitor(&site->limits, network, visit->cpu_us, admin_now_ms() * 1000);
     if (visit->has_lacked_memory)
         site_limit_reached(&site->limits, BUDGET_CONSOLE_WORKER_BYTES, admin_now_ms() * 1000, "%s of %s has needed more than %zu MiB",
                            route->path, visit->place.party, site->order.memory_bytes >> 20);
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
     if (status == HTTP_OK) web_sessions_update(&site->sessions, visit->session_id, &visit->user);
-    if (route->need < PAGE_NEEDS_READ || !visit->has_thread) return;
+    if (route->need < PAGE_NEEDS_READ || !visit->has_thread || (is_login && visit->attempt->only_begins)) return;
     audit_http(&site->audit, admin_now_ms() * 1000,
                &(struct audit_http_request){.address = visit->address.text,
                                             .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
@@ -185,7 +191,9 @@ static enum MHD_Result answer_visit(struct visit *visit)
     struct site *site = visit->site;
     record_visit(visit);
     if (visit->error) return site_refuse(visit->connection, visit->status, visit->error);
-    if (site_routes[visit->order.route].need == PAGE_NEEDS_LOGIN && visit->status == HTTP_OK)
+    if (visit->attempt && visit->attempt->only_begins)
+        return site_send(visit->connection, HTTP_OK, HTTP_JSON, take_json_response(&visit->attempt->answer));
+    if (visit->attempt)
         return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->user, admin_now_ms()), true);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
     struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
@@ -243,9 +251,10 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
     visit->address = *address;
     visit->place.kind = site_routes[route].need == PAGE_NEEDS_LOGIN ? PLACE_OF_LOGIN : PLACE_OF_VISITOR;
     visit->place.party = visit->address.network;
-    if (visit->place.kind == PLACE_OF_LOGIN) visit->login_form = mem_alloc(SMALL_BODY_BYTES_MAX);
+    if (visit->place.kind == PLACE_OF_LOGIN) visit->attempt = mem_alloc(sizeof *visit->attempt);
     if (!session) return visit;
     visit->user = session->user;
+    oidc_grant_ref(visit->user.grant);
     visit->place = (struct place){.kind = PLACE_OF_SESSION, .party = visit->user.name};
     visit->order.access = PAGE_ACCESS_WRITE;
     memcpy(visit->order.user, session->user.name, sizeof visit->order.user);
@@ -297,16 +306,24 @@ static void run_visit_worker(struct visit *visit, struct worker *worker)
     (void)close(files[2]);
 }
 
+static struct login_verdict check_visit_user(struct visit *visit)
+{
+    struct site *site = visit->site;
+    struct login_verdict verdict = {HTTP_OK, ""};
+    if (visit->attempt)
+        verdict = site_login_try(&site->options.node, site->oidc, visit->attempt, &visit->user);
+    else if (visit->user.grant)
+        verdict = oidc_renew(site->oidc, &visit->user);
+    return *verdict.error || !*visit->user.name ? verdict : login_check_standing(&site->options.node, &visit->user);
+}
+
 static void serve_visit(struct visit *visit)
 {
     struct site *site = visit->site;
-    enum place_kind kind = visit->place.kind;
-    struct login_verdict verdict = {HTTP_OK, NULL};
     struct worker worker;
-    if (kind == PLACE_OF_LOGIN) verdict = login_check_password(&site->options.node, &visit->user);
-    if (kind != PLACE_OF_VISITOR && !verdict.error) verdict = login_check_standing(&site->options.node, &visit->user);
-    if (kind == PLACE_OF_LOGIN || verdict.error) {
-        settle_visit(visit, verdict.status, verdict.error);
+    visit->verdict = check_visit_user(visit);
+    if (visit->attempt || *visit->verdict.error) {
+        settle_visit(visit, visit->verdict.status, *visit->verdict.error ? visit->verdict.error : NULL);
     } else if (workers_pause(&site->workers, visit->wait_us) && workers_await_turn(&site->workers, &worker, visit->user.name)) {
         run_visit_worker(visit, &worker);
         visit->cpu_us = workers_end_turn(&site->workers, &worker);
@@ -469,20 +486,30 @@ static void take_visit_body(struct visit *visit, struct slice upload)
         visit->body_bytes = 0;
     }
     if (visit->error) (void)!ftruncate(visit->order_file, 0);
-    if (!visit->login_form)
+    if (!visit->attempt)
         append_to_order(visit, upload);
     else if (!visit->error)
-        memcpy(visit->login_form + before, upload.p, upload.n);
+        memcpy(visit->attempt->form + before, upload.p, upload.n);
 }
 
 static void begin_visit_login(struct visit *visit, int64_t now_us)
 {
-    const char *wrong = site_login_read_form(slice_make(visit->login_form, visit->body_bytes), &visit->user);
-    const char *refusal = wrong ? NULL : site_limits_charge_login(&visit->site->limits, visit->address.network, visit->user.name, now_us);
-    visit->user.listener = visit->site->access.door.listener;
-    visit->is_charged = !wrong && !refusal;
-    if (wrong) settle_visit(visit, HTTP_BAD_REQUEST, wrong);
-    if (refusal) settle_visit(visit, HTTP_TOO_MANY, refusal);
+    struct site *site = visit->site;
+    struct console_user *user = &visit->user;
+    visit->attempt->only_begins = strcmp(site_routes[visit->order.route].path, SITE_OIDC_PATH) == 0;
+    visit->attempt->certificate = visit->address.is_proxied ? NULL : http_connection_certificate(visit->connection);
+    const char *refusal = site_login_read_form(visit->attempt, visit->body_bytes, user);
+    if (refusal) {
+        settle_visit(visit, HTTP_BAD_REQUEST, refusal);
+    } else if ((refusal = site_access_login_refusal(&site->access, user->method))) {
+        settle_visit(visit, HTTP_FORBIDDEN, refusal);
+    } else if ((refusal = site_limits_charge_login(&site->limits, visit->address.network, guessed_name(visit), now_us))) {
+        settle_visit(visit, HTTP_TOO_MANY, refusal);
+    } else {
+        visit->is_charged = true;
+        user->listener = site->access.doors[user->method].listener;
+        user->relies_on_certificate = site->access.doors[user->method].checks_certificate;
+    }
 }
 
 /* Only a request that is whole counts against these limits, so that unfinished ones keep nobody out. */
@@ -505,7 +532,7 @@ enum MHD_Result site_continue(void *request, struct slice upload)
     struct visit *visit = request;
     if (upload.n > 0) {
         take_visit_body(visit, upload);
-        if (visit->login_form) http_wipe(upload);
+        if (visit->attempt) http_wipe(upload);
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
     if (!visit->status) check_visit_limits(visit);
@@ -524,9 +551,9 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
     site_limits_leave_place(&visit->place);
     (void)site_limits_resize_body(&visit->site->limits, visit->body_bytes, 0, "", 0);
-    if (visit->login_form) secret_wipe(visit->login_form, SMALL_BODY_BYTES_MAX);
+    site_login_destroy(visit->attempt);
+    oidc_grant_unref(visit->user.grant);
     secret_wipe(&visit->user, sizeof visit->user);
-    mem_free(visit->login_form);
     mem_free(visit->resource);
     mem_free(visit);
     *request = NULL;
@@ -588,6 +615,8 @@ struct site *site_create(const struct site_options *options)
     site->names = list_site_names(options);
     fill_common_order(&site->order, options);
     site_access_init(&site->access, options->node.config, options->node.listeners);
+    const struct listener_config *of_tokens = site->access.doors[CONSOLE_OIDC].listener;
+    if (of_tokens) site->oidc = oidc_create(&site->options.node, of_tokens);
     site->order.access = site->access.records;
     pthread_mutex_init(&site->mutex, NULL);
     pthread_cond_init(&site->resumed, NULL);
@@ -617,6 +646,7 @@ void site_destroy(struct site *site)
     pthread_cond_destroy(&site->resumed);
     pthread_mutex_destroy(&site->mutex);
     web_sessions_deinit(&site->sessions);
+    oidc_destroy(site->oidc);
     mem_free(site->names);
     mem_free(site);
 }

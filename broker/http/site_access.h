@@ -11,7 +11,9 @@ struct site_access {
     enum page_access records;
     bool allows_changes;
     bool is_secured;      /* so that a visitor without a login must not see ACLs, users and settings */
-    struct console_door door;
+    struct console_door doors[CONSOLE_METHOD_COUNT];
+    bool has_login;
+    const char *login_refusal; /* of the first door that has one, or NULL */
     bool has_metrics;     /* on the same port */
     bool requires_login;  /* admin.http.login=required */
     bool shuts_out_guest; /* the brokers would not let a worker without a login in */
@@ -20,6 +22,8 @@ struct site_access {
 void site_access_init(struct site_access *access, const struct config *config, const struct listeners *listeners);
 /* NULL, or why a visitor without a login is refused. */
 const char *site_access_refusal(const struct site_access *access, enum page_need need);
+/* NULL, or why nobody can log in this way. */
+const char *site_access_login_refusal(const struct site_access *access, enum console_method method);
 /* Writes the members of GET /session. `user` is NULL without a login. */
 void site_access_describe(const struct site_access *access, const char *user, struct json *json);
 

@@ -1,34 +1,90 @@
 #include "broker/http/site_login.h"
 
 #include "broker/http/http_form.h"
-#include "common/config/console_door.h"
+#include "common/array.h"
+#include "common/mem.h"
 #include "common/str.h"
 
 #include <stdio.h>
 
 #define COOKIE_NAME "skiff_session_%d" /* with the node's id, because nodes on one host share their cookies */
 
-static bool take_login_field(struct slice value, char *into, size_t size_max)
+/* ---- the form ---- */
+
+static bool take_login_field(struct login_attempt *attempt, struct console_user *user, struct slice name, struct slice value)
 {
-    if (*into || value.n == 0 || value.n > size_max || memchr(value.p, 0, value.n)) return false;
-    memcpy(into, value.p, value.n);
-    return true;
+    const struct {
+        const char *name;
+        char *into;
+        size_t size;
+    } fields[] = {{"user", user->name, sizeof user->name},
+                  {"password", user->password, sizeof user->password},
+                  {"method", attempt->method, sizeof attempt->method},
+                  {"redirect_uri", attempt->redirect_uri, sizeof attempt->redirect_uri},
+                  {"code", attempt->code, sizeof attempt->code},
+                  {"verifier", attempt->verifier, sizeof attempt->verifier}};
+    for (size_t i = 0; i < ARRAY_COUNT(fields); i++) {
+        if (!slice_equal_str(name, fields[i].name)) continue;
+        if (*fields[i].into || value.n == 0 || value.n >= fields[i].size || memchr(value.p, 0, value.n)) return false;
+        memcpy(fields[i].into, value.p, value.n);
+        return true;
+    }
+    return false;
 }
 
-const char *site_login_read_form(struct slice form, struct console_user *user)
+static const char *check_login_fields(const struct login_attempt *attempt, const struct console_user *user, bool are_good)
+{
+    if (user->method == CONSOLE_PASSWORD)
+        return are_good && *user->name && *user->password ? NULL
+                                                          : "send one user of 1 to 255 bytes and one password of 1 to 511, without NUL";
+    are_good &= !*user->name && !*user->password;
+    if (attempt->only_begins) return are_good && *attempt->redirect_uri ? NULL : "send one redirect_uri";
+    if (user->method == CONSOLE_OIDC)
+        return are_good && *attempt->redirect_uri && *attempt->code && *attempt->verifier ? NULL : "send redirect_uri, code and verifier";
+    return are_good && user->method == CONSOLE_CERTIFICATE ? NULL : "the method is password, oidc, or certificate without other fields";
+}
+
+const char *site_login_read_form(struct login_attempt *attempt, size_t size, struct console_user *user)
 {
     struct arena arena;
-    bool is_good = true;
+    bool are_good = true;
     arena_init(&arena, SIZE_MAX);
-    for (struct slice name, value; http_form_next(&form, &arena, &name, &value);) {
-        if (slice_equal_str(name, "user"))
-            is_good &= take_login_field(value, user->name, PAGE_USER_MAX);
-        else
-            is_good &= slice_equal_str(name, "password") && take_login_field(value, user->password, CONSOLE_PASSWORD_MAX);
+    for (struct slice form = slice_make(attempt->form, size), name, value; http_form_next(&form, &arena, &name, &value);) {
+        are_good &= take_login_field(attempt, user, name, value);
         http_wipe(value);
     }
     arena_deinit(&arena);
-    return is_good && *user->name && *user->password ? NULL : "send one user of 1 to 255 bytes and one password of 1 to 511, without NUL";
+    user->method = attempt->only_begins ? CONSOLE_OIDC : CONSOLE_PASSWORD;
+    while (*attempt->method && user->method < CONSOLE_METHOD_COUNT && strcmp(attempt->method, console_method_name(user->method)) != 0)
+        user->method++;
+    return check_login_fields(attempt, user, are_good && (!attempt->only_begins || !*attempt->method));
+}
+
+struct login_verdict site_login_try(const struct site_node *node, struct oidc *oidc, struct login_attempt *attempt,
+                                    struct console_user *user)
+{
+    if (user->method == CONSOLE_PASSWORD) return login_check_password(node, user);
+    if (attempt->only_begins) return oidc_begin(oidc, attempt->redirect_uri, &(struct json){.buffer = &attempt->answer});
+    if (user->method == CONSOLE_OIDC) return oidc_redeem(oidc, attempt->redirect_uri, attempt->code, attempt->verifier, user);
+    if (attempt->certificate) return login_check_certificate(node, attempt->certificate, user);
+    return login_refuse(HTTP_UNAUTHORIZED, "this connection has no client certificate, or only that of a proxy");
+}
+
+void site_login_destroy(struct login_attempt *attempt)
+{
+    if (!attempt) return;
+    writer_deinit(&attempt->answer);
+    secret_wipe(attempt, sizeof *attempt);
+    mem_free(attempt);
+}
+
+/* ---- the cookie ---- */
+
+static bool has_certificate_of(struct MHD_Connection *connection, const struct console_user *user)
+{
+    const char *subject = http_connection_certificate(connection);
+    struct digest hash = subject ? crypto_hash(DIGEST_SHA256, slice_str(subject)) : (struct digest){0};
+    return secret_equal(digest_slice(&hash), digest_slice(&user->subject));
 }
 
 const struct web_session *site_login_find_session(const struct config *config, struct MHD_Connection *connection,
@@ -39,7 +95,9 @@ const struct web_session *site_login_find_session(const struct config *config, s
     const char *id = microhttpd()->MHD_lookup_connection_value(connection, MHD_COOKIE_KIND, name);
     const char *token = http_header(connection, SITE_TOKEN_HEADER);
     bool is_poll = http_header(connection, SITE_POLL_HEADER) != NULL;
-    return web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
+    const struct web_session *session =
+        web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
+    return session && (session->user.method != CONSOLE_CERTIFICATE || has_certificate_of(connection, &session->user)) ? session : NULL;
 }
 
 void site_login_set_cookie(const struct config *config, struct MHD_Connection *connection, struct MHD_Response *response, const char *id)

@@ -59,6 +59,7 @@ bool visitor_address_find(struct slice proxies, const char *peer, struct slice f
 {
     struct ip_prefix parsed = {0};
     if (!ip_text_canonical(slice_str(peer), address->text)) return false;
+    address->is_proxied = is_trusted_proxy(proxies, address->text);
     while (forwarded.n > 0 && is_trusted_proxy(proxies, address->text))
         if (!take_last_forwarded(&forwarded, address->text)) return false;
     memcpy(address->network, address->text, sizeof address->network);

@@ -9,6 +9,7 @@ struct visitor_address {
     char text[IP_TEXT_MAX];
     /* For limits: an IPv4 address, or the first 64 bits of an IPv6 address, since one machine can use all of the others. */
     char network[IP_TEXT_MAX];
+    bool is_proxied; /* the connection, and so its certificate, is a trusted proxy's */
 };
 
 /* `proxies` is the setting, and `forwarded` has the values of all X-Forwarded-For headers, separated by commas, or is null. Returns false

@@ -1,5 +1,6 @@
 #include "broker/http/web_sessions.h"
 
+#include "broker/http/oidc.h"
 #include "common/assert.h"
 #include "common/crypto/crypto.h"
 #include "common/mem.h"
@@ -19,6 +20,7 @@ static void draw_session_secret(char secret[static SESSION_SECRET_CHARS + 1])
 static void drop_session(struct web_session **slot)
 {
     if (!*slot) return;
+    oidc_grant_unref((*slot)->user.grant);
     secret_wipe(*slot, sizeof **slot);
     mem_free(*slot);
     *slot = NULL;
@@ -57,6 +59,7 @@ const struct web_session *web_sessions_begin(struct web_sessions *sessions, cons
     drop_session(slot);
     *slot = mem_alloc(sizeof **slot);
     (*slot)->user = *user;
+    oidc_grant_ref(user->grant);
     (*slot)->began_ms = (*slot)->used_ms = now_ms;
     draw_session_secret((*slot)->id);
     draw_session_secret((*slot)->token);

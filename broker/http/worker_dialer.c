@@ -185,7 +185,8 @@ static struct credentials visitor_credentials(struct worker_dialer *dialer)
     if (!credentials.has_tls) {
         credentials.tls = (struct tls_options){.name = "the console"};
         tls_options_fill(&credentials.tls, find_user_tls_setting, dialer);
-        if (!config_requires_certificate(dialer->node->config, user->listener->name)) drop_tls_key(&credentials.tls);
+        if (user->method != CONSOLE_CERTIFICATE && !config_requires_certificate(dialer->node->config, user->listener->name))
+            drop_tls_key(&credentials.tls);
     }
     credentials.has_tls = protocol_has_tls(user->listener->protocol);
     credentials.login = (struct sasl_login){.mechanism = user->mechanism, .user = user->name, .password = user->password};
@@ -223,7 +224,8 @@ bool worker_dialer_for_registry(struct worker_dialer *dialer, enum security_prot
 {
     struct credentials credentials = visitor_credentials(dialer);
     bool has_tls = protocol_has_tls(protocol);
-    bool logs_in = protocol_has_sasl(protocol) && (has_tls || !credentials.has_tls);
+    bool has_certificate = dialer->user && dialer->user->method == CONSOLE_CERTIFICATE;
+    bool logs_in = (protocol_has_sasl(protocol) || has_certificate) && (has_tls || !credentials.has_tls);
     *login = (struct registry_login){.authorization = logs_in ? write_authorization(&dialer->arena, &credentials.login, ticket) : NULL};
     if (!has_tls) return true;
     bool shows_key = login->authorization || !dialer->user;

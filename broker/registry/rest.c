@@ -160,7 +160,6 @@ static struct rest *create_rest(const struct rest_options *options)
     pthread_mutex_init(&rest->mutex, NULL);
     list_init(&rest->inbox);
     list_init(&rest->taken);
-    map_init(&rest->clients, 0);
     image_init(&rest->image, env_random64(rest->env));
     image_delta_init(&rest->delta, &rest->image);
     rest->topic = (struct schemas_topic){.env = rest->env, .config = options->config, .image = &rest->image};
@@ -223,7 +222,6 @@ void rest_close(struct rest *rest)
     io_destroy(rest->io);
     image_delta_deinit(&rest->delta);
     image_deinit(&rest->image);
-    map_deinit(&rest->clients);
     pthread_mutex_destroy(&rest->mutex);
     mem_free(rest);
 }

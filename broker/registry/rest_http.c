@@ -14,13 +14,6 @@
 #define CONNECTION_TIMEOUT_S 30u
 #define UPLOAD_MS_MAX        30000
 
-/* What only the relay knows of a connection. It stays until another connection gets the descriptor. */
-struct rest_client {
-    int socket;
-    char peer[ENV_ADDRESS_MAX];
-    char *certificate;
-};
-
 /* ---- memory ---- */
 
 /* Counts `bytes` for the visit, in place of what it had. */
@@ -116,14 +109,9 @@ static enum MHD_Result send_visit_answer(struct rest_visit *visit)
 
 static void identify_visitor(struct rest_visit *visit)
 {
-    struct rest *rest = visit->rest;
-    int socket = microhttpd()->MHD_get_connection_info(visit->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    pthread_mutex_lock(&rest->mutex);
-    const struct rest_client *client = map_get(&rest->clients, MAP_KEY(&socket));
-    ASSERT(client != NULL);
-    memcpy(visit->peer, client->peer, sizeof visit->peer);
-    if (client->certificate) visit->certificate = mem_strdup(client->certificate);
-    pthread_mutex_unlock(&rest->mutex);
+    const char *certificate = http_connection_certificate(visit->connection);
+    (void)snprintf(visit->peer, sizeof visit->peer, "%s", http_connection_address(visit->connection));
+    if (certificate) visit->certificate = mem_strdup(certificate);
 }
 
 /* Only browsers send these headers. Other clients may use any name for this node, such as that of a load balancer. */
@@ -210,20 +198,8 @@ static void destroy_rest_visit(void *user, struct MHD_Connection *connection, vo
 static void serve_rest_client(void *user, int socket, const struct env_stream *stream)
 {
     struct rest *rest = user;
-    const char *certificate = env_stream_subject(stream);
-    pthread_mutex_lock(&rest->mutex);
-    struct rest_client *client = map_get(&rest->clients, MAP_KEY(&socket));
-    if (!client) {
-        client = mem_alloc(sizeof *client);
-        client->socket = socket;
-        map_put(&rest->clients, MAP_KEY(&client->socket), client);
-    }
-    mem_free(client->certificate);
-    client->certificate = certificate ? mem_strdup(certificate) : NULL;
-    (void)snprintf(client->peer, sizeof client->peer, "%s", env_stream_peer(stream));
-    pthread_mutex_unlock(&rest->mutex);
     if (rest->gate && rest->gate->tls && !env_stream_is_encrypted(stream)) rest->numbers.lenient_logins++;
-    http_server_adopt(&rest->server, socket, env_stream_peer(stream));
+    http_server_adopt(&rest->server, socket, env_stream_peer(stream), env_stream_subject(stream));
 }
 
 uint64_t rest_closed_connections(const struct rest *rest) { return rest->server.closed_count; }
@@ -267,8 +243,4 @@ void rest_http_close(struct rest *rest)
     }
     pthread_mutex_unlock(&rest->mutex);
     http_server_stop(&rest->server);
-    MAP_FOR_EACH (&rest->clients, struct rest_client, client) {
-        mem_free(client->certificate);
-        mem_free(client);
-    }
 }

@@ -83,7 +83,6 @@ struct rest {
     struct list inbox, taken;
     struct env_message doorbell;
     bool is_ringing, is_stopping;
-    struct map clients; /* by the descriptor that libmicrohttpd has */
     struct rest_numbers published;
 };
 

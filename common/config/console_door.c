@@ -9,11 +9,13 @@
 
 static struct http_port_config describe_http_port(const struct config *config, const char *name, enum config_key key, enum config_key tls)
 {
+    const struct config_value *demand = config_own_of_listener(config, name, NULL, CONFIG_SSL_CLIENT_AUTH);
     return (struct http_port_config){.name = name,
                                      .setting = config_table[key].name,
                                      .tls_setting = config_table[tls].name,
                                      .address = config->values[key].text.n > 0 ? config_text(config, key) : "",
                                      .has_tls = config_flag(config, tls),
+                                     .asks_for_certificate = demand && !slice_equal_str(demand->text, "none"),
                                      .requires_certificate = config_requires_certificate(config, name)};
 }
 
@@ -43,13 +45,36 @@ static bool has_scram_users(const struct config *config, const struct listener_c
     return config_has_mechanism(config, listener, "SCRAM-SHA-256") || config_has_mechanism(config, listener, "SCRAM-SHA-512");
 }
 
-static const struct listener_config *choose_login_listener(const struct config *config, const struct listeners *listeners)
+const char *console_method_name(enum console_method method)
 {
-    struct slice name = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text;
+    static const char *const NAMES[] = {[CONSOLE_PASSWORD] = "password", [CONSOLE_CERTIFICATE] = "certificate", [CONSOLE_OIDC] = "oidc"};
+    return NAMES[method];
+}
+
+static bool offers_method(const struct config *config, const struct listener_config *listener, enum console_method method)
+{
+    struct http_port_config port = config_console_port(config);
+    if (method == CONSOLE_PASSWORD) return config_has_mechanism(config, listener, "PLAIN") || has_scram_users(config, listener);
+    if (method == CONSOLE_OIDC)
+        return config->values[CONFIG_ADMIN_HTTP_OIDC_CLIENT_ID].text.n > 0 && config_has_mechanism(config, listener, "OAUTHBEARER");
+    return port.has_tls && port.asks_for_certificate && listener->protocol == PROTOCOL_SSL &&
+           !slice_equal_str(config_of_listener(config, listener->name, NULL, CONFIG_SSL_CLIENT_AUTH)->text, "none");
+}
+
+static bool is_named_for_logins(const struct config *config, const struct listener_config *listener)
+{
+    for (struct slice rest = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text, name; str_split(&rest, ',', &name);)
+        if (listener_names_equal(str_trim(name), slice_str(listener->name))) return true;
+    return false;
+}
+
+static const struct listener_config *choose_login_listener(const struct config *config, const struct listeners *listeners,
+                                                           enum console_method method)
+{
+    bool has_names = config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n > 0;
     const struct listener_config *found = NULL;
     for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
-        bool is_wanted = !each->is_controller && (name.n == 0 || listener_names_equal(name, slice_str(each->name)));
-        if (!is_wanted || !(config_has_mechanism(config, each, "PLAIN") || has_scram_users(config, each))) continue;
+        if (each->is_controller || (has_names && !is_named_for_logins(config, each)) || !offers_method(config, each, method)) continue;
         if (!found || found == &listeners->items[listeners->inter_broker]) found = each;
     }
     return found;
@@ -79,16 +104,29 @@ static bool has_same_truststore(const struct config *config, const char *one, co
     return true;
 }
 
-/* Returns false after it has written the refusal. */
-static bool check_console_guards(const struct config *config, const struct listener_config *listener, char refusal[static CONFIG_LINE_MAX])
+/* These two fill in the door, except for its listener. Another truststore cannot be waived here: its subjects would become principals. */
+static void check_certificate_guards(const struct config *config, const struct listener_config *listener, struct console_door *door)
 {
+    const char *name = config_console_port(config).name;
+    door->checks_certificate = true;
+    if (!has_same_truststore(config, name, listener->name))
+        (void)snprintf(door->refusal, sizeof door->refusal,
+                       "listener %s has another truststore than the console: give listener.name.%s.ssl.truststore.location the same value",
+                       listener->name, name);
+}
+
+static void check_sasl_guards(const struct config *config, const struct listener_config *listener, bool takes_scram,
+                              struct console_door *door)
+{
+    char *refusal = door->refusal;
     struct http_port_config port = config_console_port(config);
     bool demands_tls = protocol_has_tls(listener->protocol) &&
                        slice_equal_str(config_of_listener(config, listener->name, NULL, CONFIG_SSL_TRANSITION)->text, "off");
-    bool lacks_tls = (demands_tls || has_scram_users(config, listener)) && !port.has_tls;
+    bool lacks_tls = (demands_tls || takes_scram) && !port.has_tls;
     bool has_certificates = port.has_tls && port.requires_certificate && has_same_truststore(config, port.name, listener->name);
-    bool lacks_certificates = demands_tls && config_requires_certificate(config, listener->name) && !has_certificates;
-    if (lacks_certificates && !config_console_goes_without(config, "certificate"))
+    door->checks_certificate =
+        demands_tls && config_requires_certificate(config, listener->name) && !config_console_goes_without(config, "certificate");
+    if (door->checks_certificate && !has_certificates)
         (void)snprintf(refusal, CONFIG_LINE_MAX,
                        "listener %s also demands a client certificate, and the console does not demand the same: set %s=true and "
                        "listener.name.%s.ssl.client.auth=required with that listener's truststore, or allow it with "
@@ -99,18 +137,20 @@ static bool check_console_guards(const struct config *config, const struct liste
                        "listener %s %s, and the console has no TLS: set %s=true, or allow it with admin.http.login.without=tls, as "
                        "behind a proxy that ends TLS",
                        listener->name, demands_tls ? "demands TLS" : "has SCRAM, which sends no password", port.tls_setting);
-    return !*refusal;
 }
 
-struct console_door config_console_door(const struct config *config, const struct listeners *listeners)
+struct console_door config_console_door(const struct config *config, const struct listeners *listeners, enum console_method method)
 {
     struct console_door door = {0};
-    const struct listener_config *listener = choose_login_listener(config, listeners);
+    const struct listener_config *listener = choose_login_listener(config, listeners, method);
     if (!listener || slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off")) return door;
-    if (is_only_for_brokers(listeners, listener) && config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n == 0)
+    if (is_only_for_brokers(listeners, listener) && !is_named_for_logins(config, listener))
         (void)snprintf(door.refusal, sizeof door.refusal,
                        "only the listener between brokers has such users: allow them with admin.http.login.listener=%s", listener->name);
-    else if (check_console_guards(config, listener, door.refusal))
-        door.listener = listener;
+    else if (method == CONSOLE_CERTIFICATE)
+        check_certificate_guards(config, listener, &door);
+    else
+        check_sasl_guards(config, listener, method == CONSOLE_PASSWORD && has_scram_users(config, listener), &door);
+    if (!*door.refusal) door.listener = listener;
     return door;
 }

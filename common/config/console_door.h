@@ -11,7 +11,7 @@ struct http_port_config {
     const char *name;                  /* for its ssl settings */
     const char *setting, *tls_setting; /* for messages */
     const char *address;               /* HOST:PORT; empty: the node has no such port */
-    bool has_tls, requires_certificate;
+    bool has_tls, asks_for_certificate, requires_certificate;
 };
 /* admin.http.listener */
 struct http_port_config config_monitoring_port(const struct config *config);
@@ -21,11 +21,17 @@ bool config_has_own_console_port(const struct config *config);
 /* A port that requires certificates but has no TLS refuses every request. */
 static inline bool http_port_is_closed(struct http_port_config port) { return port.requires_certificate && !port.has_tls; }
 
+enum console_method { CONSOLE_PASSWORD, CONSOLE_CERTIFICATE, CONSOLE_OIDC, CONSOLE_METHOD_COUNT };
+/* As in POST /session. */
+const char *console_method_name(enum console_method method);
+
+/* One way to log in. */
 struct console_door {
     const struct listener_config *listener; /* whose users log in; NULL: nobody does */
+    bool checks_certificate;                /* the console does that for the listener */
     char refusal[CONFIG_LINE_MAX];          /* why those of a listener may not, and which setting allows it; otherwise empty */
 };
-struct console_door config_console_door(const struct config *config, const struct listeners *listeners);
+struct console_door config_console_door(const struct config *config, const struct listeners *listeners, enum console_method method);
 /* Whether admin.http.login.without has this item. */
 bool config_console_goes_without(const struct config *config, const char *guard);
 

@@ -120,25 +120,41 @@ static bool review_port_with_certificates(struct config *config, struct http_por
     return http.requires_certificate;
 }
 
+static void review_console_door(struct config *config, const struct console_door *door, enum console_method method, const char *port)
+{
+    static const char *const WAYS[] = {
+        [CONSOLE_PASSWORD] = "passwords", [CONSOLE_CERTIFICATE] = "certificates", [CONSOLE_OIDC] = "OpenID Connect"};
+    struct slice without = config->values[CONFIG_ADMIN_HTTP_LOGIN_WITHOUT].text;
+    if (door->listener)
+        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
+                           ARENA_TEXT(&config->arena, "%s: the users of listener %s log in to the console with %s%s%.*s", port,
+                                      door->listener->name, WAYS[method], without.n ? ", under admin.http.login.without=" : "",
+                                      SLICE_ARG(without)),
+                           NULL);
+    else if (method == CONSOLE_OIDC && config->values[CONFIG_ADMIN_HTTP_OIDC_CLIENT_ID].text.n > 0)
+        config_add_finding(config, CONFIG_PORT_SURPRISING, ARENA_TEXT(&config->arena, "%s: the console refuses OpenID Connect", port),
+                           *door->refusal ? ARENA_TEXT(&config->arena, "%s", door->refusal)
+                                          : "admin.http.oidc.client.id needs a listener for clients with OAUTHBEARER");
+    else if (*door->refusal)
+        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
+                           ARENA_TEXT(&config->arena, "%s: the console refuses %s, because %s", port, WAYS[method], door->refusal), NULL);
+}
+
 /* A refusal is a warning only if the config asks for logins: most nodes have the port for their metrics. */
 static void review_console_login(struct config *config, const struct listeners *listeners, const char *port)
 {
-    struct console_door door = config_console_door(config, listeners);
-    struct slice without = config->values[CONFIG_ADMIN_HTTP_LOGIN_WITHOUT].text;
-    bool wants_login = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required") ||
+    const char *advice =
+        "admin.http.login and admin.http.login.listener need a listener for clients with PLAIN, SCRAM, OAUTHBEARER or mTLS";
+    bool lacks_login = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "required") ||
                        config->values[CONFIG_ADMIN_HTTP_LOGIN_LISTENER].text.n > 0;
-    if (door.listener)
-        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
-                           ARENA_TEXT(&config->arena, "%s: the users of listener %s log in to the console with their passwords%s%.*s", port,
-                                      door.listener->name, without.n ? ", with admin.http.login.without=" : "", SLICE_ARG(without)),
-                           NULL);
-    else if (wants_login)
-        add_port(config, port, "nobody can log in to the console",
-                 *door.refusal ? ARENA_TEXT(&config->arena, "%s", door.refusal)
-                               : "admin.http.login and admin.http.login.listener need a listener for clients with PLAIN or SCRAM");
-    else if (*door.refusal)
-        config_add_finding(config, CONFIG_PORT_AS_EXPECTED,
-                           ARENA_TEXT(&config->arena, "%s: the console refuses passwords, because %s", port, door.refusal), NULL);
+    bool has_logins_off = slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off");
+    for (enum console_method method = CONSOLE_METHOD_COUNT; method-- > 0 && !has_logins_off && config_has_role(config, "broker");) {
+        struct console_door door = config_console_door(config, listeners, method);
+        review_console_door(config, &door, method, port);
+        lacks_login &= !door.listener;
+        if (*door.refusal) advice = ARENA_TEXT(&config->arena, "%s", door.refusal);
+    }
+    if (lacks_login) add_port(config, port, "nobody can log in to the console", advice);
 }
 
 static void review_console_port(struct config *config, const struct listeners *listeners, struct http_port_config http)

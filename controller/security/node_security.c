@@ -241,6 +241,23 @@ struct gate *node_security_gate(struct node_security *security, const char *list
     return NULL;
 }
 
+const struct tls_options *node_security_issuer_trust(struct node_security *security, const char *listener)
+{
+    return &CONTAINER_OF(node_security_gate(security, listener), struct guarded_listener, gate)->issuer.download.trust;
+}
+
+bool node_security_has_new_truststore(const struct node_security *security, const char *listener)
+{
+    static const enum config_key KEYS[] = {CONFIG_SSL_TRUSTSTORE_LOCATION, CONFIG_SSL_TRUSTSTORE_CERTIFICATES};
+    const struct image_configs *stored = own_stored_settings(security);
+    for (uint32_t i = 0; stored && i < stored->count; i++)
+        for (size_t k = 0; k < sizeof KEYS / sizeof *KEYS; k++)
+            if (names_listener_setting(slice_str(stored->items[i].name), listener, KEYS[k]) &&
+                !slice_equal_str(config_of_listener(security->config, listener, NULL, KEYS[k])->text, stored->items[i].value))
+                return true;
+    return false;
+}
+
 /* ---- dialers ---- */
 
 static bool open_dialer(struct node_security *security, const struct remote_listener *remote, enum config_key mechanism_key,

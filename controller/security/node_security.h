@@ -40,6 +40,10 @@ struct dialer *node_security_to_seeds(struct node_security *security);
 struct dialer *node_security_to_own_controller(struct node_security *security);
 /* What the node logs in with at brokers or at controllers, for a dialer on another loop. The texts live as long as `arena` and this. */
 struct credentials node_security_credentials(const struct node_security *security, bool is_for_controllers, struct arena *arena);
+/* How the listener reaches the issuer of its OAUTHBEARER tokens. It does not change, so any thread may read it. */
+const struct tls_options *node_security_issuer_trust(struct node_security *security, const char *listener);
+/* Whether a dynamic config has given the listener another truststore than the file does. */
+bool node_security_has_new_truststore(const struct node_security *security, const char *listener);
 
 /* The brokers or the features in the image have changed, or the image has caught up. */
 void node_security_on_cluster(struct node_security *security);

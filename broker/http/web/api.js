@@ -5,13 +5,14 @@ import { sentence } from './format.js';
 /** @typedef {'details' | 'read' | 'write' | 'change'} Need */
 
 const PATIENCE_MS = 40000; // longer than a node works on a request
+const OIDC_KEY = 'skiff login';
 const TOKEN_KEY = `skiff token ${location.pathname}`;
 
 /**
- * @type {{login: string, login_refusal: string | null, metrics: boolean, user: string | null, refused: Partial<Record<Need, string>>,
- *   hasEnded?: boolean}}
+ * @type {{login: string, login_refusal: string | null, methods: string[], metrics: boolean, user: string | null,
+ *   refused: Partial<Record<Need, string>>, hasEnded?: boolean}}
  */
-export const session = { login: 'off', login_refusal: null, metrics: true, user: null, refused: {} };
+export const session = { login: 'off', login_refusal: null, methods: [], metrics: true, user: null, refused: {} };
 
 export class Refusal extends Error {
   /** @param {string} message @param {number} status 0 without a response */
@@ -62,8 +63,29 @@ function takeSession({ token, ...described }) {
 }
 
 export const loadSession = async () => takeSession(await ask('session'));
-/** @type {(user: string, password: string) => Promise<void>} */
-export const logIn = async (user, password) => takeSession(await post('session', { user, password }));
+/** @type {(values: Record<string, string>) => Promise<void>} */
+export const logIn = async (values) => takeSession(await post('session', values));
+
+const redirectUri = () => location.origin + location.pathname;
+
+/** Leaves for the issuer's login page. `next` is the view to come back to. @type {(next: string) => Promise<void>} */
+export async function beginOidcLogin(next) {
+  const { url, state, verifier } = await post('session/oidc', { redirect_uri: redirectUri() });
+  sessionStorage.setItem(OIDC_KEY, JSON.stringify({ state, verifier, next }));
+  location.assign(url);
+}
+
+/** Does nothing unless the issuer has sent the browser back. The state shows that this tab has begun the login, and not another site. */
+export async function finishOidcLogin() {
+  const { code, state, error, error_description: why } = Object.fromEntries(new URLSearchParams(location.search));
+  if (!state) return;
+  const begun = JSON.parse(sessionStorage.getItem(OIDC_KEY) ?? '{}');
+  sessionStorage.removeItem(OIDC_KEY);
+  history.replaceState(null, '', location.pathname + (begun.next ?? ''));
+  if (state !== begun.state) throw new Refusal('This login was not begun in this tab.', 0);
+  if (!code) throw new Refusal(`The issuer has refused the login: ${why ?? error}`, 0);
+  await logIn({ method: 'oidc', code, verifier: begun.verifier, redirect_uri: redirectUri() });
+}
 
 export async function logOut() {
   takeSession(await ask('session', { method: 'DELETE' }));

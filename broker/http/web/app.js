@@ -1,7 +1,7 @@
 // The frame: shows the page that the address names, the account, and the theme.
 import { accessPage } from './access.js';
 import { currentAddress, hrefOf } from './address.js';
-import { loadSession, logIn, logOut, messageOf, session } from './api.js';
+import { beginOidcLogin, finishOidcLogin, loadSession, logIn, logOut, messageOf, session } from './api.js';
 import { field, guardedForm, input } from './forms.js';
 import { groupPage, groupsPage } from './groups.js';
 import { linksPage } from './links.js';
@@ -28,23 +28,51 @@ const SECTIONS = new Map([
   ['runbook', [runbookPage, runbookPage]],
 ]);
 
-/** @type {() => Page} */
-function loginPage() {
-  const form = guardedForm(async ({ user, password }) => {
-    await logIn(user, password);
-    const { section, values } = currentAddress();
-    if (section === 'login') history.replaceState(null, '', values.next?.startsWith('#') ? values.next : '#overview');
-    open();
-  });
+function viewAfterLogin() {
+  const { section, values } = currentAddress();
+  if (section !== 'login') return location.hash;
+  return values.next?.startsWith('#') ? values.next : '#overview';
+}
+
+/** @type {(values: Record<string, string>) => Promise<void>} */
+async function logInAndOpen(values) {
+  await logIn(values);
+  history.replaceState(null, '', viewAfterLogin());
+  open();
+}
+
+/** @type {(title: string, run: () => Promise<void>) => HTMLElement} */
+function loginButton(title, run) {
+  const form = guardedForm(run);
+  fill(form, el('button.primary', title));
+  return form;
+}
+
+function passwordForm() {
+  const form = guardedForm(logInAndOpen);
   fill(
     form,
-    session.hasEnded ? notice('warning', 'Your session has ended.') : el('p.soft', 'Use a PLAIN or SCRAM user of this cluster.'),
+    el('p.soft', 'Use a PLAIN or SCRAM user of this cluster.'),
     !isSecureContext && notice('warning', 'This port has no TLS, so your password crosses the network unencrypted.'),
     field('User', input('user', { required: true, autocomplete: 'username' })),
     field('Password', input('password', { type: 'password', required: true, autocomplete: 'current-password' })),
-    el('div.buttons', session.login === 'optional' && button('Go on without a login', goOnAsVisitor), el('button.primary', 'Log in')),
+    el('div.buttons', el('button.primary', 'Log in')),
   );
-  return { title: 'Log in', content: el('div.card.login', form) };
+  return form;
+}
+
+/** @type {() => Page} */
+function loginPage() {
+  const { methods } = session;
+  const content = el(
+    'div.card.login',
+    session.hasEnded && notice('warning', 'Your session has ended.'),
+    methods.includes('oidc') && loginButton('Log in with single sign-on', () => beginOidcLogin(viewAfterLogin())),
+    methods.includes('certificate') && loginButton('Log in with your certificate', () => logInAndOpen({ method: 'certificate' })),
+    methods.includes('password') && passwordForm(),
+    session.login === 'optional' && button('Go on without a login', goOnAsVisitor),
+  );
+  return { title: 'Log in', content };
 }
 
 function goOnAsVisitor() {
@@ -107,4 +135,4 @@ addEventListener('sessionend', () => {
   session.hasEnded = true;
   start();
 });
-start();
+finishOidcLogin().then(start, showFailure);

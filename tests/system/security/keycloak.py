@@ -4,15 +4,18 @@ import atexit
 import base64
 import json
 import os
+import shutil
 import subprocess
 import urllib.parse
 import urllib.request
 
 from caller import Caller
+from console_tab import ConsoleTab
 from rig import AUTHORIZER, Node, check, eventually, finish, read, reserve_port, same, write
 
 PORT = reserve_port()
 BASE = f"http://127.0.0.1:{PORT}"
+CONSOLE = f"127.0.0.1:{reserve_port()}"
 REFUSED, TOPIC_DENIED = 58, 29
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -25,6 +28,11 @@ def start_keycloak():
     """A client without roles gets tokens without aud."""
     curve = client("curve", attributes={"access.token.signed.response.alg": "ES256"})
     realm = {"realm": "test", "enabled": True, "clients": [client("app"), client("bare", fullScopeAllowed=False), curve]}
+    attributes = {"pkce.code.challenge.method": "S256", "access.token.lifespan": "5"}
+    realm["clients"].append(client("console", redirectUris=[f"http://{CONSOLE}/"], attributes=attributes))
+    person = {"username": "olga", "enabled": True, "firstName": "Olga", "lastName": "Berg", "email": "olga@example.com"}
+    realm["users"] = [{**person, "credentials": [{"type": "password", "value": "sesame"}], "realmRoles": ["default-roles-test"]}]
+    realm["revokeRefreshToken"] = True
     os.makedirs("keycloak/data/import")
     write("keycloak/data/import/test-realm.json", json.dumps(realm))
     command = ["keycloak/bin/kc.sh", "start-dev", "--http-host", "127.0.0.1", "--http-port", str(PORT), "--import-realm"]
@@ -59,10 +67,50 @@ def create_topic(name):
     return caller.ask("CreateTopics", 4, {"Topics": [topic], "TimeoutMs": 30000})["Topics"][0]["ErrorCode"]
 
 
+def use_console(tab):
+    tab.visit(f"http://{CONSOLE}/#topics", "Log in with single sign-on")
+    tab.activate("Log in with single sign-on")
+    tab.sees("Sign in to your account")
+    tab.fill(username="olga", password="sesame")
+    tab.press("Enter")
+    tab.sees("olga", "Log out")
+    same("Keycloak's login leads back to the view", f"http://{CONSOLE}/#topics", tab.js("location.href"))
+    tab.submit("Create a topic", "Create", "olga-made-this", name="olga-made-this")
+    check("a change is made as Keycloak's user", [line for line in node.audit() if line.get("principal") == "User:olga" and "change" in line])
+    renewed_at = tab.js("Date.now()") + 11_000
+    tab.until(lambda: tab.js("Date.now()") > renewed_at, "two tokens to expire")
+    tab.visit(f"http://{CONSOLE}/#topics", "olga-made-this")
+    check("the session outlives its first tokens", "Log out" in tab.text())
+    tab.visit(f"{BASE}/realms/test/protocol/openid-connect/logout", "Do you want to log out?")
+    tab.js("document.querySelector('#kc-logout').click()")
+    tab.sees("You are logged out")
+    tab.visit(f"http://{CONSOLE}/#topics", "Your session has ended")
+    check("and ends after a logout at Keycloak", "olga-made-this" not in tab.text())
+    tab.visit(f"http://{CONSOLE}/?code=x&state=y", "This login was not begun in this tab")
+    same("no script has failed", [], [each for each in tab.complaints() if each["method"] == "Runtime.exceptionThrown"])
+
+
+def show_console():
+    if not shutil.which(os.environ.get("CHROMIUM", "chromium")):
+        print("ok - keycloak: the console # SKIP chromium is not installed")
+        return
+    with open("chromium.log", "wb") as log:
+        tab = ConsoleTab(log)
+        try:
+            use_console(tab)
+        finally:
+            tab.close()
+
+
 start_keycloak()
 settings = {
     **AUTHORIZER,
-    "super.users": "User:ANONYMOUS;User:service-account-app",
+    "super.users": "User:ANONYMOUS;User:service-account-app;User:olga",
+    "audit.log.file": os.path.abspath("audit.log"),
+    "admin.http.listener": CONSOLE,
+    "admin.http.login": "required",
+    "admin.http.oidc.client.id": "console",
+    "admin.http.oidc.client.secret": "secret",
     "sasl.enabled.mechanisms": "OAUTHBEARER",
     "sasl.oauthbearer.jwks.endpoint.url": f"{BASE}/realms/test/protocol/openid-connect/certs",
     "sasl.oauthbearer.expected.issuer": f"{BASE}/realms/test",
@@ -82,5 +130,6 @@ signed_by_curve = token_of("curve")
 same("Keycloak signs with another key", "ES256", part_of(signed_by_curve, 0)["alg"])
 check("which the node finds", eventually(lambda: log_in("USUAL", signed_by_curve) == 0))
 same("rights go by the user of the token", (0, TOPIC_DENIED), (create_topic("app"), create_topic("curve")))
+show_console()
 node.stop()
 finish()

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# OAUTHBEARER with a real Keycloak, from Maven. It runs in a network of its own, and with an empty /run, where it would look for D-Bus.
+# OAUTHBEARER, and the console's OpenID Connect in Chromium, with a real Keycloak from Maven. It runs in a network of its own, and with an
+# empty /run, where it would look for D-Bus.
 # shellcheck source=tests/support/rig.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 version=26.7.3
@@ -12,4 +13,4 @@ reason=$("${apart[@]}" true 2>&1) || skip_all "no namespaces can be made here: $
   "-DoutputDirectory=${archive%/*}") || skip_all "Maven could not fetch Keycloak $version"
 mkdir "$work/keycloak"
 must "Keycloak is unpacked" tar -xzf "$archive" -C "$work/keycloak" --strip-components 1 --no-same-owner
-"${apart[@]}" python3 -B "$root/tests/system/security/keycloak.py" "$work" "$skiff" "$skiff"
+PYTHONPATH=$PYTHONPATH:$root/tests/system/console "${apart[@]}" python3 -B "$root/tests/system/security/keycloak.py" "$work" "$skiff" "$skiff"
