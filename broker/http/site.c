@@ -41,6 +41,7 @@
 #define NO_SESSION   "the session has ended: log in again"
 #define NO_TOKEN     "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
 #define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
+#define TOO_BIG      "the request needs more than a worker's %zu MiB: ask for less, use the command line, or give the node more memory"
 #define TOO_FAST     "this address has used more than admin.http.visitor.cpu.percent allows: log in, or ask less often"
 #define BAD_FORWARD  "the proxy has put something into X-Forwarded-For that is no IP address"
 #define NOT_SMALL    "the body of this request may have 8192 bytes at most"
@@ -304,6 +305,9 @@ static void run_visit_worker(struct visit *visit, struct worker *worker)
     if (files[2] < 0) return;
     log_last_words(visit, files[2]);
     (void)close(files[2]);
+    if (!visit->has_lacked_memory || need > PAGE_NEEDS_READ) return;
+    visit->verdict = login_refuse(HTTP_TIMED_OUT, TOO_BIG, site->order.memory_bytes >> 20);
+    settle_visit(visit, visit->verdict.status, visit->verdict.error);
 }
 
 static struct login_verdict check_visit_user(struct visit *visit)

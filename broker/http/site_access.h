@@ -10,13 +10,13 @@
 struct site_access {
     enum page_access records;
     bool allows_changes;
-    bool is_secured;      /* so that a visitor without a login must not see ACLs, users and settings */
+    bool is_secured; /* so that a visitor without a login must not see ACLs, users and settings */
     struct console_door doors[CONSOLE_METHOD_COUNT];
     bool has_login;
     const char *login_refusal; /* of the first door that has one, or NULL */
-    bool has_metrics;     /* on the same port */
-    bool requires_login;  /* admin.http.login=required */
-    bool shuts_out_guest; /* the brokers would not let a worker without a login in */
+    bool has_metrics;          /* on the same port */
+    bool requires_login;       /* admin.http.login=required */
+    bool shuts_out_guest;      /* the brokers would not let a worker without a login in */
 };
 
 void site_access_init(struct site_access *access, const struct config *config, const struct listeners *listeners);

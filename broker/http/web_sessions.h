@@ -7,11 +7,11 @@
 
 #include "broker/http/login_check.h"
 
-#define SESSIONS_MAX          256
-#define SESSIONS_OF_USER_MAX  16
-#define SESSION_IDLE_MS       (INT64_C(60) * 60 * 1000)
-#define SESSION_LIFETIME_MS   (12 * SESSION_IDLE_MS)
-#define SESSION_SECRET_CHARS  32
+#define SESSIONS_MAX         256
+#define SESSIONS_OF_USER_MAX 16
+#define SESSION_IDLE_MS      (INT64_C(60) * 60 * 1000)
+#define SESSION_LIFETIME_MS  (12 * SESSION_IDLE_MS)
+#define SESSION_SECRET_CHARS 32
 
 struct web_session {
     char id[SESSION_SECRET_CHARS + 1], token[SESSION_SECRET_CHARS + 1];

@@ -31,7 +31,8 @@ LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
-CHECK_RUN += 'tests/system/security/costs.sh Batches Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics'
+CHECK_RUN += 'tests/system/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
+             'tests/system/security/costs.sh Batches'
 DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \

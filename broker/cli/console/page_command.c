@@ -12,6 +12,7 @@
 #define ARGUMENTS_MAX  (PAGE_PARAMETERS_MAX + 16)
 #define CLIENT_CONFIG  "default.api.timeout.ms=8000\n" /* so that a command gives up before the node ends the worker */
 #define NO_FILES       "this node has no room for a few more open files"
+#define MESSAGES_READ  65536
 #define MESSAGES_SHOWN 900
 
 struct command_line {
@@ -92,10 +93,20 @@ static bool begin_capture(struct captured_stream *captured, FILE *stream)
 static struct slice end_capture(const struct captured_stream *captured)
 {
     (void)fflush(captured->stream);
+    clearerr(captured->stream);
     (void)dup2(captured->saved, fileno(captured->stream));
     off_t size = lseek(captured->file, 0, SEEK_END);
     const void *text = size > 0 ? mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, captured->file, 0) : MAP_FAILED;
     return text == MAP_FAILED ? SLICE_LITERAL("") : str_trim(slice_make(text, (size_t)size));
+}
+
+/* stderr stays the node's file, so that the node sees why a command has ended the process. Otherwise it must not log these messages. */
+static struct slice take_command_messages(struct page_job *job)
+{
+    uint8_t *text = arena_alloc(&job->texts, MESSAGES_READ);
+    ssize_t size = pread(STDERR_FILENO, text, MESSAGES_READ, 0);
+    if (ftruncate(STDERR_FILENO, 0) == 0) rewind(stderr);
+    return str_trim(slice_make(text, size > 0 ? (size_t)size : 0));
 }
 
 /* Leaves out the "skiff NOUN VERB: " in front of each line, and the hint at --help behind it. */
@@ -148,15 +159,15 @@ static void put_command_output(struct page_job *job, struct slice output, struct
 void page_run_command(struct page_job *job)
 {
     struct command_line line = {0};
-    struct captured_stream output, errors;
+    struct captured_stream output;
     if (!page_connect(job, PAGE_QUESTION_MS) || !build_command_line(job, &line)) return;
     const char *command = ARENA_TEXT(job->arena, "%s", line.at[0]);
-    if (!begin_capture(&errors, stderr) || !begin_capture(&output, stdout)) {
+    if (!begin_capture(&output, stdout)) {
         page_fail(job, HTTP_UNAVAILABLE, NO_FILES);
         return;
     }
     int status = job->run_verb(line.count, line.at);
-    struct slice printed = end_capture(&output), messages = tidy_command_messages(job, command, end_capture(&errors));
+    struct slice printed = end_capture(&output), messages = tidy_command_messages(job, command, take_command_messages(job));
     if (status == CLI_OK)
         put_command_output(job, printed, messages);
     else

@@ -86,6 +86,7 @@ static void limit_worker(const struct page_order *order)
     offer_worker_to_oom_killer();
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){OUTPUT_BYTES_MAX, OUTPUT_BYTES_MAX});
+    (void)signal(SIGXFSZ, SIG_IGN); /* a command with a longer output goes on, and the answer has its beginning */
     tzset();        /* reads a file */
 #ifdef SKIFF_VERIFY /* sanitizers reserve terabytes and read /proc, and coverage writes files */
     (void)order;

@@ -33,11 +33,11 @@ struct registry_client {
     struct tls_pem pem;
     bool checks_host;
     int trust_fd;
-    struct slice urls_left; /* of the URLs that were given; null if these are used up, or were not given */
-    bool has_urls;          /* otherwise the brokers are asked */
-    size_t brokers_asked;   /* in this round through the servers */
-    const char *url;        /* of the server in use, or NULL */
-    bool inherits_login;    /* this server gets the SASL login of the process */
+    struct slice urls_left;         /* of the URLs that were given; null if these are used up, or were not given */
+    bool has_urls;                  /* otherwise the brokers are asked */
+    size_t brokers_asked;           /* in this round through the servers */
+    const char *url;                /* of the server in use, or NULL */
+    bool inherits_login;            /* this server gets the SASL login of the process */
     char broker_host[HOST_MAX + 1]; /* of the broker that has this server */
     uint16_t broker_port;
     bool is_absent;

@@ -58,7 +58,8 @@ def passwords():
     ann = visit("ann", HOME, PASSWORD)
     same("a SCRAM user has a session", 200, ann.ask("/topics")[0])
     if os.access(f"/proc/{node.process.pid}/mem", os.R_OK):
-        same("for which the node keeps no password", [True, False], [is_in_memory(node.process.pid, each) for each in (PLAIN_USERS["admin"], PASSWORD)])
+        found = [is_in_memory(node.process.pid, each) for each in (PLAIN_USERS["admin"], PASSWORD)]
+        same("for which the node keeps no password, unlike those of its config", [True, False], found)
     cluster.skiff("user", "set-password", "ann", "--password-file", write("password", "another"))
     check("and which ends with the password all the same", eventually(lambda: ann.ask("/topics")[0] == 401))
 

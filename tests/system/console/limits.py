@@ -36,7 +36,8 @@ def unfinished_requests():
             begin_request(stack, stranger, method, path, 9)
         statuses = [admin.ask("/topics")[0], Visitor(node).ask("/topics")[0], Visitor(node).log_in("viewer")]
         same("requests whose body never comes keep out no session, visitor or login", [200] * 3, statuses)
-    same("a stranger's body is small", [413, 413], [stranger.ask("/session", b"x" * 9000)[0], stranger.ask("/topics", b"x" * 9000, "GET")[0]])
+    statuses = [stranger.ask("/session", b"x" * 9000)[0], stranger.ask("/topics", b"x" * 9000, "GET")[0]]
+    same("a stranger's body is small", [413, 413], statuses)
 
 
 def large_bodies():

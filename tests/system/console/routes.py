@@ -354,7 +354,7 @@ def case_slow_requests_hold_up_neither_monitoring_nor_the_end_of_the_node():
     cluster("stop", 0)
     assert time.monotonic() - began < 15, "the node has waited for the 20 s of its workers"
     assert not any(os.path.exists(f"/proc/{worker}") for worker in stuck)
-    same(re.findall(r"(?m)^(?!\[20|skiff \d).+", (DIR / "0/log").read_text(errors="replace")), [])  # no last words of a crash
+    same(re.findall(r"(?m)^(?!\[20|skiff \d).+|a worker of the console says.*", (DIR / "0/log").read_text(errors="replace")), [])  # no last words of a crash
 
 
 def case_a_node_that_starts_without_the_others():

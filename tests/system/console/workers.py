@@ -22,9 +22,13 @@ IS_SANITIZED = "san.so" in read(f"/proc/{node.process.pid}/maps")
 
 def workers():
     """Those that have a connection, and so have confined themselves."""
-    tasks = f"/proc/{node.process.pid}/task"
-    children = (pid for task in os.listdir(tasks) for pid in read(f"{tasks}/{task}/children").split())
-    return [int(pid) for pid in children if sum("socket" in os.readlink(fd) for fd in os.scandir(f"/proc/{pid}/fd")) > 1]
+    found = []
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            is_worker = re.search(rf"\(skiff-http\) . {node.process.pid} ", read(f"/proc/{pid}/stat"))
+            if is_worker and sum("socket" in os.readlink(fd) for fd in os.scandir(f"/proc/{pid}/fd")) > 1:
+                found.append(int(pid))
+    return found
 
 
 @contextlib.contextmanager
@@ -82,9 +86,12 @@ def large_records():
     matches("a batch that would not fit is left out", f"expand to more than {WORKER_MB // 4} MiB", warnings)
     if IS_SANITIZED:
         return
-    same("a worker that needs more memory costs only its request", [504, 200], [admin.ask(p)[0] for p in ("/topics/plain/records", "/topics")])
-    metric = 'skiff_limit_reached_total{limit="console_worker_bytes"} 1'
-    check("which the log and the metric show", eventually(lambda: metric.encode() in admin.ask("/metrics")[1]) and "more than 32 MiB" in node.log())
+    statuses = [admin.ask(path)[0] for path in ("/topics/plain/records", "/topics")]
+    same("a worker that needs more memory costs only its request", [504, 200], statuses)
+    matches("whose error has the limit", f"more than a worker's {WORKER_MB} MiB", admin.ask("/topics/plain/records")[1]["error"])
+    metric = 'skiff_limit_reached_total{limit="console_worker_bytes"} 2'
+    check("which the metric shows", eventually(lambda: metric.encode() in admin.ask("/metrics")[1]))
+    matches("and the log", "console_worker_bytes: /topics/NAME/records of admin", node.log())
 
 
 for part in secrets, shares, large_records:

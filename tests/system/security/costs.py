@@ -7,6 +7,7 @@ import threading
 import time
 
 import costly_batches
+import costly_routes
 import kmsg
 from caller import Closed, logged_in, to_base64
 from large_requests import NAME, PARTITIONS, Requests
@@ -82,6 +83,7 @@ class Bench:
             **AUTHORIZER, **sessions, "super.users": "User:admin", "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": users,
             "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "log.flush.policy": "os",
             "delegation.token.secret.key": "x", "auto.create.topics.enable": "false", "audit.log.file": "audit.log",
+            **(costly_routes.settings() if kind is Node else {}),
         }).start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M")
         self.pid = self.node.process.pid
         if group := os.environ.get("COSTS_GROUP"):
@@ -226,6 +228,9 @@ def main():
     bench.world = build_world(bench.connect("admin"))
     served = [(listener, *row) for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
               for row in announced_apis(bench.connect("admin", listener))]
+    paths = [word for word in chosen if word.startswith("/")]
+    if paths or "Routes" in chosen or not chosen:
+        costly_routes.try_routes(bench, (HELD_MS_MAX, MEMORY_MB, TRIES, PING), paths)
     for listener, api, first, last in sorted(served, key=lambda row: destructiveness(row[1])):
         if api in chosen or not chosen:
             try_api(bench, listener, api, versions_to_try(api, max(first, Requests(api, last, {}).message.versions.first), last))

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# No request ends a node, takes it beyond its memory, or holds its loop: every list of every API, on a node with much state.
-#   costs.sh [--all] [API...]    --all: every version whose lists differ, both listeners, and more sizes
-# "Batches" as an API stands for compressed batches and checked topics. The node runs in a control group where one can be made.
+# No request ends a node, takes it beyond its memory, or holds its loop: every list of every API, and every HTTP route, on a node with much
+# state.
+#   costs.sh [--all] [API...] [Batches] [Routes | /PATH...]    --all: every version whose lists differ, both listeners, and more sizes
+# "Batches" stands for compressed batches and checked topics. The node runs in a control group where one can be made.
 # shellcheck source=tests/support/rig.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
 # shellcheck source=tests/support/cgroup.sh

@@ -76,7 +76,7 @@ def use_console(tab):
     tab.sees("olga", "Log out")
     same("Keycloak's login leads back to the view", f"http://{CONSOLE}/#topics", tab.js("location.href"))
     tab.submit("Create a topic", "Create", "olga-made-this", name="olga-made-this")
-    check("a change is made as Keycloak's user", [line for line in node.audit() if line.get("principal") == "User:olga" and "change" in line])
+    check("a change is made as Keycloak's user", any(line.get("principal") == "User:olga" and "change" in line for line in node.audit()))
     renewed_at = tab.js("Date.now()") + 11_000
     tab.until(lambda: tab.js("Date.now()") > renewed_at, "two tokens to expire")
     tab.visit(f"http://{CONSOLE}/#topics", "olga-made-this")
