@@ -2,15 +2,8 @@
 
 #include "broker/http/http_form.h"
 #include "broker/http/http_guard.h"
-#include "broker/http/question.h"
-#include "broker/http/site_access.h"
-#include "broker/http/site_limits.h"
-#include "broker/http/site_login.h"
-#include "broker/http/visitor_address.h"
+#include "broker/http/site_internal.h"
 #include "broker/http/web_files.h"
-#include "broker/http/web_sessions.h"
-#include "broker/http/worker_relay.h"
-#include "broker/http/workers.h"
 #include "common/array.h"
 #include "common/config/console_door.h"
 #include "common/io/io.h"
@@ -19,29 +12,21 @@
 #include "common/os/os.h"
 #include "common/str.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #define FOUR_WORKERS_FROM    ((size_t)256 << 20)
 #define BODY_BYTES_MAX ((size_t)1 << 20)
-#define LAST_WORDS_BYTES_MAX 4096
 #define UPLOAD_MS_MAX  15000
-#define STACK_BYTES    ((size_t)262144)
 
 /* Nothing but this port's own files may run or load, and no script may turn text into markup. */
 #define CONTENT_POLICY                                                                                                                     \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "   \
     "frame-ancestors 'none'; require-trusted-types-for 'script'"
 
-#define BUSY         "this node is busy with other requests, or is stopping: try again in a moment"
-#define NO_RESOURCES "this node cannot start a worker: it needs /proc, and room for a process and a few open files"
-#define MAY_BE_DONE  "the request took too much time, or the node is stopping: the change may or may not have been made"
 #define NO_SESSION   "the session has ended: log in again"
 #define NO_TOKEN     "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
-#define CUT_SHORT    "the request took too much time or memory, or the node is stopping: ask for less, or try again"
-#define TOO_BIG      "the request needs more than a worker's %zu MiB: ask for less, use the command line, or give the node more memory"
 #define TOO_FAST     "this address has used more than admin.http.visitor.cpu.percent allows: log in, or ask less often"
 #define BAD_FORWARD  "the proxy has put something into X-Forwarded-For that is no IP address"
 #define NOT_SMALL    "the body of this request may have 8192 bytes at most"
@@ -58,48 +43,6 @@ static const struct site_route {
     {"POST", SITE_OIDC_PATH, PAGE_NEEDS_LOGIN},
 };
 #define ROUTE_COUNT ARRAY_COUNT(site_routes)
-
-struct site {
-    struct site_options options;
-    struct page_order order; /* what all orders have in common */
-    struct site_access access;
-    struct oidc *oidc;            /* NULL: nobody logs in that way */
-    struct web_sessions sessions; /* libmicrohttpd's thread */
-    char *names;
-    const char *faults_refusal; /* NULL: /faults is served */
-    struct audit audit; /* libmicrohttpd's thread */
-    struct workers workers;
-    struct site_limits limits; /* libmicrohttpd's thread */
-    pthread_mutex_t mutex;
-    pthread_cond_t resumed;
-    size_t suspended; /* this and the next: under the mutex */
-    bool is_stopping;
-};
-
-/* Belongs to its own thread while the connection is suspended, otherwise to libmicrohttpd's. */
-struct visit {
-    struct site *site;
-    struct MHD_Connection *connection;
-    struct page_order order;
-    int order_file, answer_file;
-    size_t body_bytes;
-    struct place place;
-    int64_t began_ms, wait_us, cpu_us;
-    struct console_user user; /* of the session, or who tries to log in; otherwise its name is empty */
-    struct login_attempt *attempt; /* NULL: it is no login */
-    struct login_verdict verdict;
-    bool has_lacked_memory;
-    bool is_charged; /* as a failed login */
-    pthread_t thread;
-    bool has_thread;
-    unsigned status;           /* 0: not decided yet */
-    const char *error;         /* NULL: the answer is in its file */
-    /* For the end of the visit, at which the client may be gone. */
-    char session_id[SESSION_SECRET_CHARS + 1];
-    struct visitor_address address;
-    char *resource;
-    bool is_recorded;
-};
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
 
@@ -203,13 +146,6 @@ static enum MHD_Result answer_visit(struct visit *visit)
     return site_send(visit->connection, visit->status, HTTP_JSON, response);
 }
 
-/* `error` NULL: the login is good. */
-static void settle_visit(struct visit *visit, unsigned status, const char *error)
-{
-    visit->status = status;
-    visit->error = error;
-}
-
 /* ---- the order of a visit ------------------------------------------------------------------------------------------ */
 
 static void append_to_order(struct visit *visit, struct slice bytes)
@@ -247,6 +183,7 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
     visit->connection = connection;
     visit->order = site->order;
     visit->order.route = (uint32_t)route;
+    visit->need = site_routes[route].need;
     visit->order_file = visit->answer_file = -1;
     visit->began_ms = admin_now_ms();
     visit->address = *address;
@@ -271,103 +208,6 @@ static void begin_visit_order(struct visit *visit, struct slice name)
         settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
     if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
     (void)microhttpd()->MHD_get_connection_values_n(visit->connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
-}
-
-/* ---- the thread of a visit ----------------------------------------------------------------------------------------- */
-
-/* The worker does not get the node's log itself, where it could forge lines. */
-static void log_last_words(struct visit *visit, int file)
-{
-    char text[LAST_WORDS_BYTES_MAX] = "";
-    struct logger logger = io_stderr_logger(LOG_ERROR);
-    if (pread(file, text, sizeof text - 1, 0) <= 0) return;
-    visit->has_lacked_memory = strstr(text, "out of memory") != NULL;
-    for (struct slice rest = str_trim(slice_str(text)), line; !visit->has_lacked_memory && str_split(&rest, '\n', &line);)
-        log_line(&logger, LOG_ERROR, "admin", "a worker of the console says: %.*s", SLICE_ARG(line));
-}
-
-static void run_visit_worker(struct visit *visit, struct worker *worker)
-{
-    struct site *site = visit->site;
-    enum page_need need = site_routes[visit->order.route].need;
-    const char *uncertain = need == PAGE_NEEDS_CHANGE ? MAY_BE_DONE : CUT_SHORT;
-    struct worker_relay *relay = worker_relay_create(&site->options.node, *visit->user.name ? &visit->user : NULL, visit->address.text);
-    int files[] = {visit->order_file, visit->answer_file, os_anonymous_file("errors")};
-    site->options.describe(site->options.user, &visit->order);
-    if (relay) worker_relay_describe(relay, &visit->order);
-    if (!relay || files[2] < 0 || pwrite(visit->order_file, &visit->order, sizeof visit->order, 0) != (ssize_t)sizeof visit->order ||
-        !workers_spawn(&site->workers, worker, files))
-        settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
-    else
-        visit->status = worker_relay_run(relay, worker->socket);
-    if (!visit->status) settle_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
-    worker_relay_destroy(relay);
-    if (files[2] < 0) return;
-    log_last_words(visit, files[2]);
-    (void)close(files[2]);
-    if (!visit->has_lacked_memory || need > PAGE_NEEDS_READ) return;
-    visit->verdict = login_refuse(HTTP_TIMED_OUT, TOO_BIG, site->order.memory_bytes >> 20);
-    settle_visit(visit, visit->verdict.status, visit->verdict.error);
-}
-
-static struct login_verdict check_visit_user(struct visit *visit)
-{
-    struct site *site = visit->site;
-    struct login_verdict verdict = {HTTP_OK, ""};
-    if (visit->attempt)
-        verdict = site_login_try(&site->options.node, site->oidc, visit->attempt, &visit->user);
-    else if (visit->user.grant)
-        verdict = oidc_renew(site->oidc, &visit->user);
-    return *verdict.error || !*visit->user.name ? verdict : login_check_standing(&site->options.node, &visit->user);
-}
-
-static void serve_visit(struct visit *visit)
-{
-    struct site *site = visit->site;
-    struct worker worker;
-    visit->verdict = check_visit_user(visit);
-    if (visit->attempt || *visit->verdict.error) {
-        settle_visit(visit, visit->verdict.status, *visit->verdict.error ? visit->verdict.error : NULL);
-    } else if (workers_pause(&site->workers, visit->wait_us) && workers_await_turn(&site->workers, &worker, visit->user.name)) {
-        run_visit_worker(visit, &worker);
-        visit->cpu_us = workers_end_turn(&site->workers, &worker);
-    } else {
-        settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
-    }
-}
-
-static void *run_visit(void *user)
-{
-    struct visit *visit = user;
-    struct site *site = visit->site;
-    serve_visit(visit);
-    struct timespec used = {0};
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    visit->cpu_us += (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
-    pthread_mutex_lock(&site->mutex);
-    microhttpd()->MHD_resume_connection(visit->connection);
-    site->suspended--;
-    pthread_cond_signal(&site->resumed);
-    pthread_mutex_unlock(&site->mutex);
-    return NULL;
-}
-
-/* The mutex keeps the new thread from resuming the connection before it is suspended. */
-static bool start_visit_thread(struct visit *visit)
-{
-    struct site *site = visit->site;
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    pthread_mutex_lock(&site->mutex);
-    visit->has_thread = !site->is_stopping && pthread_create(&visit->thread, &attributes, run_visit, visit) == 0;
-    if (visit->has_thread) {
-        microhttpd()->MHD_suspend_connection(visit->connection);
-        site->suspended++;
-    }
-    pthread_mutex_unlock(&site->mutex);
-    pthread_attr_destroy(&attributes);
-    return visit->has_thread;
 }
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */

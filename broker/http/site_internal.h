@@ -1,0 +1,71 @@
+/* Shared by site.c, which runs on libmicrohttpd's thread, and visit_thread.c. */
+#ifndef SKIFF_BROKER_HTTP_SITE_INTERNAL_H
+#define SKIFF_BROKER_HTTP_SITE_INTERNAL_H
+
+#include "broker/http/site.h"
+#include "broker/http/site_access.h"
+#include "broker/http/site_limits.h"
+#include "broker/http/site_login.h"
+#include "broker/http/visitor_address.h"
+#include "broker/http/web_sessions.h"
+#include "broker/http/workers.h"
+
+#include <pthread.h>
+
+#define BUSY         "this node is busy with other requests, or is stopping: try again in a moment"
+#define NO_RESOURCES "this node cannot start a worker: it needs /proc, and room for a process and a few open files"
+
+struct site {
+    struct site_options options;
+    struct page_order order; /* what all orders have in common */
+    struct site_access access;
+    struct oidc *oidc;            /* NULL: nobody logs in that way */
+    struct web_sessions sessions; /* libmicrohttpd's thread */
+    char *names;
+    const char *faults_refusal; /* NULL: /faults is served */
+    struct audit audit;         /* libmicrohttpd's thread */
+    struct workers workers;
+    struct site_limits limits; /* libmicrohttpd's thread */
+    pthread_mutex_t mutex;
+    pthread_cond_t resumed;
+    size_t suspended; /* this and the next: under the mutex */
+    bool is_stopping;
+};
+
+/* Belongs to its own thread while the connection is suspended, otherwise to libmicrohttpd's. */
+struct visit {
+    struct site *site;
+    struct MHD_Connection *connection;
+    enum page_need need; /* of its route */
+    struct page_order order;
+    int order_file, answer_file;
+    size_t body_bytes;
+    struct place place;
+    int64_t began_ms, wait_us, cpu_us;
+    struct console_user user;      /* of the session, or who tries to log in; otherwise its name is empty */
+    struct login_attempt *attempt; /* NULL: it is no login */
+    struct login_verdict verdict;
+    bool has_lacked_memory;
+    bool is_charged; /* as a failed login */
+    pthread_t thread;
+    bool has_thread;
+    unsigned status;   /* 0: not decided yet */
+    const char *error; /* NULL: the answer is in its file */
+    /* For the end of the visit, at which the client may be gone. */
+    char session_id[SESSION_SECRET_CHARS + 1];
+    struct visitor_address address;
+    char *resource;
+    bool is_recorded;
+};
+
+/* `error` NULL: the login is good. */
+static inline void settle_visit(struct visit *visit, unsigned status, const char *error)
+{
+    visit->status = status;
+    visit->error = error;
+}
+
+/* Suspends the connection until the visit has its status. False: the node stops, or has no thread left. */
+bool start_visit_thread(struct visit *visit);
+
+#endif
