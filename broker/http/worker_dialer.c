@@ -3,6 +3,7 @@
 #include "common/base64.h"
 #include "common/config/listener_settings.h"
 #include "common/mem.h"
+#include "common/str.h"
 #include "controller/security/act_as.h"
 
 #include <stdio.h>
@@ -54,8 +55,18 @@ static bool set_target(struct dial_target *target, const char *host, uint16_t po
 {
     (void)snprintf(target->host, sizeof target->host, "%s", host);
     (void)snprintf(target->advertised_host, sizeof target->advertised_host, "%s", advertised_host);
+    (void)snprintf(target->registry_host, sizeof target->registry_host, "%s", host);
     target->port = port;
     return true;
+}
+
+static void aim_at_own_registry(const struct config *config, struct dial_target *target)
+{
+    struct listener_config registry = {0};
+    struct slice host;
+    if (!str_parse_host_port(config->values[CONFIG_SCHEMA_REGISTRY_LISTENER].text, &host, &registry.port)) return;
+    (void)snprintf(registry.host, sizeof registry.host, "%.*s", SLICE_ARG(host));
+    (void)snprintf(target->registry_host, sizeof target->registry_host, "%s", site_own_host(&registry));
 }
 
 static const struct image_broker *find_target_broker(const struct image *image, const struct dial_target *target)
@@ -95,6 +106,7 @@ static void look_up_target(void *subject)
                          : is_target(target, site_own_host(first), node->ports[node->listeners->inter_broker]);
     if (is_own && node->broker_security) {
         inquiry->is_found = set_target(target, site_own_host(own), node->ports[own - node->listeners->items], own->advertised_host);
+        aim_at_own_registry(node->config, target);
     } else if (broker) {
         const struct image_listener *listener = inquiry->listener ? image_broker_listener(broker, slice_str(own->name)) : broker->listeners;
         inquiry->is_found = listener && set_target(target, listener->host, listener->port, listener->host);

@@ -13,7 +13,8 @@
 struct dial_target {
     char host[HOST_MAX + 1];
     uint16_t port;
-    char advertised_host[HOST_MAX + 1]; /* what its certificate names */
+    char advertised_host[HOST_MAX + 1]; /* what its certificate and its Kerberos principal name */
+    char registry_host[HOST_MAX + 1];
     bool is_controller;
 };
 

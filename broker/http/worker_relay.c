@@ -179,7 +179,7 @@ static void connect_to_registry(struct worker_relay *relay)
         fail_call(relay, ERR_TLS, relay->dialer.failure);
         return;
     }
-    relay->registry = env_connect(relay->env, relay->target.host, relay->registry_port, WORKER_US, on_registry_event, relay);
+    relay->registry = env_connect(relay->env, relay->target.registry_host, relay->registry_port, WORKER_US, on_registry_event, relay);
     if (relay->registry_login.tls) env_stream_start_tls(relay->registry, relay->registry_login.tls, host, false);
 }
 
@@ -265,11 +265,12 @@ static void on_node_closed(void *user, struct channel *channel, enum err err, in
 static void connect_to_node(struct worker_relay *relay)
 {
     struct channel_handler handler = {on_node_connected, on_node_closed, relay};
+    const char *host = relay->target.host;
     struct dialer *dialer = worker_dialer_for(&relay->dialer, &relay->target);
     relay->registry_port = 0;
+    if (dialer && dialer->login.mechanism == SASL_GSSAPI) host = relay->target.advertised_host; /* the ticket is for the dialed name */
     if (dialer)
-        relay->channel =
-            channel_open(relay->env, dialer, relay->target.host, relay->target.port, CLIENT_ID, WORKER_US, FRAME_BYTES_MAX, &handler);
+        relay->channel = channel_open(relay->env, dialer, host, relay->target.port, CLIENT_ID, WORKER_US, FRAME_BYTES_MAX, &handler);
     else
         fail_call(relay, ERR_TLS, relay->dialer.failure);
 }

@@ -67,6 +67,7 @@ node.settings.update(
         "listener.name.http.ssl.client.auth": "requested",
         "listener.name.registry.ssl.client.auth": "required",
         "schema.registry.security.protocol": "SSL",
+        "schema.registry.listener": f"{HOME}:0",  # not where the broker listens
         "admin.http.trusted.proxies": PROXY,
         "admin.http.oidc.client.id": "console",
         "admin.http.oidc.client.secret": SECRET,

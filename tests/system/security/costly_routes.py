@@ -118,8 +118,8 @@ class RouteBench:
         print(f"# at most {max(r[0] for r in results):.0f} ms and {max(r[1] for r in results)} MB; {sorted({r[2] for r in results})}")
 
 
-def log_in(address, user):
-    response, text = exchange(address, "POST", "/session", f"user={user}&password=x", {"X-Skiff-Token": "none"})
+def log_in(address, user, password="x"):
+    response, text = exchange(address, "POST", "/session", f"user={user}&password={password}", {"X-Skiff-Token": "none"})
     same(f"{user} logs in at the console", 200, response.status)
     return {"Cookie": response.headers["Set-Cookie"].split(";")[0], "X-Skiff-Token": json.loads(text)["token"]}
 

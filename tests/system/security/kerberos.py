@@ -6,10 +6,11 @@ import subprocess
 import sys
 
 from caller import Caller, Closed
+from costly_routes import exchange, log_in
 from gssapi_client import MUTUAL, Initiator
 from kdc import Kdc
 from linked_copy import check_link_login
-from rig import AUTHORIZER, SERVER, Node, check, eventually, finish, matches, properties, read, same, tool, write
+from rig import AUTHORIZER, SERVER, Node, check, eventually, finish, jaas, matches, properties, read, reserve_port, same, tool, write
 
 COMPAT = sys.argv[4] if sys.argv[4:] else None
 MODULE = "com.sun.security.auth.module.Krb5LoginModule required"
@@ -241,6 +242,21 @@ def check_cluster():
         node.abandon()
 
 
+def check_console():
+    """The node acts for a user of PLAIN with its own ticket, which is for its name and not for the address on which it listens."""
+    node = new_node("console")
+    address = f"127.0.0.1:{reserve_port()}"
+    node.settings["advertised.listeners"] = f"SASL://{node.address('SASL')}"
+    node.settings["listeners"] = node.settings["listeners"].replace("SASL://localhost", "SASL://")
+    node.settings["listener.name.sasl.sasl.enabled.mechanisms"] = "GSSAPI,PLAIN"
+    node.settings["listener.name.sasl.plain.sasl.jaas.config"] = jaas("Plain", user_ann="secret")
+    node.settings["admin.http.listener"] = address
+    node.start()
+    session = log_in(address, "ann", "secret")
+    same("the console works where nodes use Kerberos", 200, exchange(address, "GET", "/topics", None, session)[0].status)
+    node.stop()
+
+
 kdc = Kdc()
 JAVA_OPTIONS = f"-Djava.security.krb5.conf={kdc.profile}"
 for each in (*USERS, "kafka/localhost"):
@@ -255,5 +271,6 @@ check_logins(skiff)
 check_mistakes(skiff)
 skiff.stop()
 check_names()
+check_console()
 check_cluster()
 finish()
