@@ -105,7 +105,7 @@ static struct slice take_command_messages(struct page_job *job)
 {
     uint8_t *text = arena_alloc(&job->texts, MESSAGES_READ);
     ssize_t size = pread(STDERR_FILENO, text, MESSAGES_READ, 0);
-    if (ftruncate(STDERR_FILENO, 0) == 0) rewind(stderr);
+    if (ftruncate(STDERR_FILENO, 0) == 0) (void)fseek(stderr, 0, SEEK_SET);
     return str_trim(slice_make(text, size > 0 ? (size_t)size : 0));
 }
 
