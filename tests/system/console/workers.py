@@ -21,12 +21,12 @@ IS_SANITIZED = "san.so" in read(f"/proc/{node.process.pid}/maps")
 
 
 def workers():
-    """Those that have a connection, and so have confined themselves."""
+    """Those that have an event loop, and so have confined themselves."""
     found = []
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError):
             is_worker = re.search(rf"\(skiff-http\) . {node.process.pid} ", read(f"/proc/{pid}/stat"))
-            if is_worker and sum("socket" in os.readlink(fd) for fd in os.scandir(f"/proc/{pid}/fd")) > 1:
+            if is_worker and any("eventpoll" in os.readlink(fd) for fd in os.scandir(f"/proc/{pid}/fd")):
                 found.append(int(pid))
     return found
 
