@@ -10,6 +10,7 @@
  *
  * SIGTERM, SIGINT or SIGHUP: leaderships move away, logs are flushed and marked clean, another controller takes over the leadership of
  * Raft, and the process ends. A second signal ends it at once. */
+#include "broker/client/credentials.h"
 #include "broker/process/process.h"
 #include "broker/client/local_brokers.h"
 #include "broker/http/admin.h"
