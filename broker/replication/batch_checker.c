@@ -19,7 +19,7 @@
 #define SHORT_MEMORY_PARTS 16                  /* of a shard's part of the budget, for each short job */
 #define LONG_MEMORY_MAX    ((size_t)128 << 20) /* the largest batch, and as much for its values */
 #define LONG_WAIT_US       10000               /* between two looks whether another shard's long job has ended */
-#define JOB_BYTES_MAX      ((size_t)1 << 20) /* batches of one job, which are answered together; at least one batch */
+#define JOB_BYTES_MAX      ((size_t)1 << 20)   /* batches of one job, which are answered together; at least one batch */
 #define JOB_BATCHES_MAX    64
 #define JOB_NS             TURN_TIME_NS /* then a job hands back the batches that it has not begun; a batch that takes longer is slow */
 

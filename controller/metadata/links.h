@@ -7,10 +7,10 @@
 #include "controller/metadata/notes.h"
 #include "gen/link.pb-c.h"
 
-#define NOTE_LINK      NOTE_PREFIX "link."     /* of the cluster, followed by the link's name */
+#define NOTE_LINK      NOTE_PREFIX "link."      /* of the cluster, followed by the link's name */
 #define NOTE_LINK_ACLS NOTE_PREFIX "link-acls." /* the same, for the ACLs that it has copied */
-#define NOTE_LINKED    NOTE_PREFIX "linked"    /* of a topic */
-#define NOTE_READ_ONLY NOTE_PREFIX "read.only" /* of a topic whose copy in another cluster is promoted: the name of that link */
+#define NOTE_LINKED    NOTE_PREFIX "linked"     /* of a topic */
+#define NOTE_READ_ONLY NOTE_PREFIX "read.only"  /* of a topic whose copy in another cluster is promoted: the name of that link */
 
 #define LINKS_MAX             32
 #define LINK_NAME_MAX         64

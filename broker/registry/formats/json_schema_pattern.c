@@ -18,7 +18,7 @@
 #define COMPILE_STEPS_PER_BYTE 50u
 #define FOLDED_RANGE_STEPS     500000u /* without regard to case, PCRE2 visits each character of a range */
 #define BYTES_PER_STEP         4u
-#define ITEM_BYTES_PER_TRY     32u /* each character is compared with all ranges of a long class */
+#define ITEM_BYTES_PER_TRY     32u    /* each character is compared with all ranges of a long class */
 #define TRIAL_STEPS            20000u /* and those for each byte of the text: then the linear matcher is the cheaper one */
 #define TRIAL_STEPS_PER_BYTE   16u
 #define TRIAL_HEAP_KIB         256u
