@@ -6,6 +6,7 @@
 #include "common/pool.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/image_limits.h"
+#include "controller/security/node_security.h"
 #include "proto/net/connection_list.h"
 
 #define DESCRIPTORS_VALID_US   1000000 /* counting takes long when there are many, and any client may ask */
@@ -30,8 +31,9 @@ static void add_process_facts(struct call *call, struct api_versions_response *r
     response->skiff_clock_ms = env_wall_ms(env);
     const struct image_broker *self = image_broker_get(call->dispatch->image, call->dispatch->node_id);
     response->skiff_is_stopping = call->dispatch->is_stopping || !self || self->fenced || self->in_controlled_shutdown;
-    if (access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
-        config_describe_findings(call->dispatch->config, call->dispatch->image, &call->arena, response);
+    if (!access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS)) return;
+    config_describe_findings(call->dispatch->config, call->dispatch->image, &call->arena, response);
+    node_security_review(call->dispatch->security, &call->arena, response);
 }
 
 static void add_replica_facts(struct call *call, struct api_versions_response *response)

@@ -50,6 +50,7 @@ struct control {
     struct refusal_log refusals;          /* out */
     struct budget_watch *budgets;         /* out; may be NULL */
     struct controllers_level controllers; /* only for decisions about features */
+    const char *failed_login;             /* likewise: see node_security_failed_login() */
     const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
     int64_t wall_ms;                      /* only to be stored */

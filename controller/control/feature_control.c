@@ -122,6 +122,11 @@ static struct refusal update_one(struct control *control, struct slice name, int
                       "Invalid update version %d for feature %s. Controller %d supports no more than %u, or has not answered: upgrade it, "
                       "or start it.",
                       level, feature->name, control->controllers.node_id, control->controllers.level);
+    if (control->failed_login && strcmp(feature->name, FEATURE_SKIFF) == 0 && now < SKIFF_LEVEL_IMPLIED_LOGIN &&
+        wanted >= SKIFF_LEVEL_IMPLIED_LOGIN)
+        return REFUSE(control, INVALID_UPDATE_VERSION,
+                      "Invalid update version %d for feature %s. From level %d on, controllers demand TLS and SASL, but %s.", level,
+                      feature->name, SKIFF_LEVEL_IMPLIED_LOGIN, control->failed_login);
     struct refusal refusal = check_feature_direction(control, feature, now, wanted, type);
     if (!is_refused(refusal) && wanted != now) records_add_feature(control->records, feature->name, wanted);
     return refusal;

@@ -348,6 +348,7 @@ static void decide_update_features(struct operation *operation)
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
     const struct update_features_request *request = forwarded->kafka;
     control.controllers = voters_lowest_level(operation->controller);
+    control.failed_login = node_security_failed_login(operation->controller->security, &operation->arena);
     feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
     operation->change = change_features(&operation->arena, request);
     forward_answer(operation, &response);

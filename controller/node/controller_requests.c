@@ -429,6 +429,8 @@ enum request_progress controller_on_request(void *user, struct request *request)
     if (request->api_key == API_SASL_HANDSHAKE || request->api_key == API_SASL_AUTHENTICATE) return request_serve_sasl(request);
     if (request->api_key == PRIVATE_API_ACT_AS) return act_as_serve(node->env, NULL, node->authorizer, NULL, request);
     if (request->api_key >= PRIVATE_API_PROBE && !authorizer_admits_node(node->authorizer, request)) return REQUEST_DONE;
+    if (private_api_is_raft(request->api_key) || request->api_key == PRIVATE_API_BROKER_HEARTBEAT)
+        node_security_on_node(node->security, request->connection);
     if (private_api_is_raft(request->api_key)) return raft_node_on_request(node->raft, request);
     dispatch_private(node, request);
     return REQUEST_PARKED;

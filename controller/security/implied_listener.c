@@ -1,9 +1,12 @@
 /* The controller listener that a config implies, and the way of a node's own broker to its controller. DESIGN.md has the rules. */
 #include "common/array.h"
+#include "common/config/review.h"
 #include "controller/metadata/features.h"
 #include "controller/security/security_internal.h"
+#include "gen/kmsg.h"
 
-#define OWN_USER "own-broker"
+#define OWN_USER     "own-broker"
+#define REPAIR_LOGIN "correct the inter-broker TLS and SASL settings, and restart the node that cannot log in; its log has the reason"
 
 /* ---- the node's own broker ---- */
 
@@ -58,17 +61,21 @@ void implied_open_dialers(struct node_security *security, const char *own_passwo
 
 /* ---- the transition ---- */
 
+static const struct image_broker *find_plaintext_broker(const struct image *image)
+{
+    const struct image_broker *broker = NULL;
+    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
+        if (broker->listener_count > 0 && broker->listeners[0].security_protocol == PROTOCOL_PLAINTEXT) break;
+    return broker;
+}
+
 /* Returns NULL if no node of the cluster connects without TLS and SASL, and otherwise what must happen first. */
 static const char *find_transition_obstacle(const struct image *image)
 {
-    const struct image_broker *broker = NULL;
     if (!*image->cluster_id) return "this node has joined a cluster";
     if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_IMPLIED_LOGIN)
         return "all nodes are upgraded and you have run `skiff cluster upgrade`";
-    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
-        if (broker->listener_count > 0 && broker->listeners[0].security_protocol == PROTOCOL_PLAINTEXT)
-            return "no broker has a PLAINTEXT inter-broker listener: restart or remove those that have one";
-    return NULL;
+    return find_plaintext_broker(image) ? "no broker has a PLAINTEXT inter-broker listener: restart or remove those that have one" : NULL;
 }
 
 static void tell_of_transition(struct node_security *security, const char *obstacle, bool has_cluster)
@@ -98,4 +105,54 @@ void node_security_on_cluster(struct node_security *security)
     gate->is_sasl_optional = gate->sasl && (obstacle || security->implied->has_sasl_transition);
     gate->was_optional |= obstacle != NULL;
     tell_of_transition(security, obstacle, *image->cluster_id != '\0');
+}
+
+/* ---- logins that fail meanwhile ---- */
+
+static bool has_fallen_back(const struct dialer *dialer) { return dialer && dialer->fallen_back_count > 0; }
+
+void node_security_on_node(struct node_security *security, struct connection *connection)
+{
+    struct guarded_listener *implied = security->implied;
+    if (connection && security->obstacle && implied && !implied->has_tls_transition && !implied->has_sasl_transition)
+        gate_note_node(&implied->gate, connection);
+}
+
+static bool has_several_brokers(const struct image *image)
+{
+    size_t count = 0;
+    for (uint32_t at = 0; count < 2 && image_next_broker(image, &at);) count++;
+    return count > 1;
+}
+
+/* A single node needs no login, and a broker with PLAINTEXT keeps the ports open at any level. */
+const char *node_security_failed_login(const struct node_security *security, struct arena *arena)
+{
+    if (!security->obstacle || !security->implied || !has_several_brokers(security->image) || find_plaintext_broker(security->image))
+        return NULL;
+    const char *peer = gate_lenient_node(&security->implied->gate);
+    int32_t id = config_node_id(security->config);
+    if (has_fallen_back(security->to_controllers) || has_fallen_back(security->to_seeds))
+        return ARENA_TEXT(arena, "node %d, the active controller, reaches another node only without them: " REPAIR_LOGIN, id);
+    return peer ? ARENA_TEXT(arena, "the node at %s reaches controller %d only without them: " REPAIR_LOGIN, peer, id) : NULL;
+}
+
+/* ---- for skiff doctor ---- */
+
+static void add_port_warning(struct arena *arena, struct api_versions_response *response, const char *text, const char *advice)
+{
+    size_t count = (size_t)response->skiff_findings_count++;
+    struct api_versions_response_skiff_findings *all = arena_calloc(arena, count + 1, sizeof *all);
+    for (size_t i = 0; i < count; i++) all[i] = response->skiff_findings[i];
+    all[count] =
+        (struct api_versions_response_skiff_findings){.kind = CONFIG_PORT_SURPRISING, .text = slice_str(text), .advice = slice_str(advice)};
+    response->skiff_findings = all;
+}
+
+void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response)
+{
+    if (!security || !security->obstacle) return;
+    if (has_fallen_back(security->to_controllers))
+        add_port_warning(arena, response, "its login at the active controller has failed, so it is connected without TLS and SASL",
+                         "unless that controller is still to be upgraded, " REPAIR_LOGIN);
 }

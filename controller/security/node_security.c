@@ -214,6 +214,7 @@ static struct guarded_listener *add_guarded_listener(struct node_security *secur
     listener->name = security_text(security, "", name);
     listener->own_name = security_text(security, "", own_name);
     listener->gate.on_refused = on_gate_refused;
+    list_init(&listener->gate.lenient_nodes);
     return listener;
 }
 

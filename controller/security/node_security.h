@@ -12,6 +12,8 @@
 #define OWN_LISTENER_NAME "OWN_BROKER"
 
 struct node_security;
+struct api_versions_response;
+struct connection;
 struct gate;
 struct metrics;
 
@@ -47,6 +49,12 @@ bool node_security_has_new_truststore(const struct node_security *security, cons
 
 /* The brokers or the features in the image have changed, or the image has caught up. */
 void node_security_on_cluster(struct node_security *security);
+/* Another node has sent the controller a request on this connection, which may be NULL. */
+void node_security_on_node(struct node_security *security, struct connection *connection);
+/* Of the active controller: which connection between nodes SKIFF_LEVEL_IMPLIED_LOGIN would cut, and what to do. NULL: none. */
+const char *node_security_failed_login(const struct node_security *security, struct arena *arena);
+/* Adds what only a running node knows to the findings of its config, for `skiff doctor`. `security` may be NULL. */
+void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response);
 /* The settings of brokers in the image have changed. */
 void node_security_on_configs(struct node_security *security);
 /* The check_stores() of struct asked_node; `user` is the node_security. */

@@ -25,6 +25,7 @@ struct channel {
     struct env_stream *stream; /* NULL: broken or closed */
     struct channel_handler handler;
     struct dialer *dialer;        /* NULL: neither TLS nor SASL */
+    struct dialer *failed_dialer; /* the one that it had before it fell back, or NULL */
     struct login *login;          /* under way; meanwhile calls are held back */
     struct channel_call step;     /* the login's request; only its header fields are used */
     struct env_timer login_timer; /* the deadline of the login, or the time for the next one */
@@ -52,6 +53,7 @@ static void channel_free(struct channel *channel)
     mem_free(channel->early);
     env_timer_clear(channel->env, &channel->login_timer);
     login_destroy(channel->login);
+    if (channel->failed_dialer) channel->failed_dialer->fallen_back_count--;
     mem_free(channel->peer);
     assembler_deinit(&channel->assembler);
     mem_free(channel->client_id);
@@ -98,6 +100,8 @@ static bool fall_back(struct channel *channel, enum err err)
     env_timer_clear(channel->env, &channel->login_timer);
     login_destroy(channel->login);
     channel->login = NULL;
+    channel->failed_dialer = channel->dialer;
+    channel->failed_dialer->fallen_back_count++;
     channel->dialer = NULL;
     assembler_deinit(&channel->assembler);
     assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);

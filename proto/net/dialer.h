@@ -12,6 +12,7 @@ struct dialer {
     const char *tls_name;             /* what the certificate must name, read when a channel opens; NULL: the host that is dialed */
     struct sasl_login login;          /* user NULL: no SASL. The owner keeps the texts. */
     bool may_fall_back;               /* a channel whose TLS or login fails connects again without either */
+    uint32_t fallen_back_count;       /* of the channels that are open */
     char failure[2 * TLS_REASON_MAX]; /* the last one, in words; it is also logged as a warning */
     struct log_limit log_limit;
 };

@@ -41,6 +41,8 @@ struct passage {
     struct connection *connection;
     struct gate *gate;
     struct list_node stranger_node; /* linked while it is one */
+    struct list_node lenient_node;  /* in the gate's lenient_nodes */
+    bool is_lenient;                /* it got through without TLS or SASL */
     enum passage_phase phase;
     enum connection_proof proof;
     char *principal; /* NULL: anonymous */
@@ -76,6 +78,19 @@ enum connection_proof connection_proof(const struct connection *connection)
     return !passage ? PROOF_NONE : list_is_linked(&passage->stranger_node) ? PROOF_PENDING : passage->proof;
 }
 
+void gate_note_node(struct gate *gate, struct connection *connection)
+{
+    struct passage *passage = connection->passage;
+    if (passage && passage->gate == gate && passage->is_lenient && !list_is_linked(&passage->lenient_node))
+        list_push_back(&gate->lenient_nodes, &passage->lenient_node);
+}
+
+const char *gate_lenient_node(const struct gate *gate)
+{
+    struct list_node *first = list_first(&gate->lenient_nodes);
+    return first ? connection_peer(CONTAINER_OF(first, struct passage, lenient_node)->connection) : NULL;
+}
+
 /* ---- ends ---- */
 
 static void forget_stranger(struct passage *passage)
@@ -108,6 +123,7 @@ static void let_through(struct passage *passage)
     bool lacks_tls = passage->gate->tls && !env_stream_is_encrypted(connection->stream);
     if (lacks_tls || (passage->gate->sasl && !passage->has_logged_in)) {
         struct env *env = passage_env(passage);
+        passage->is_lenient = true;
         passage->gate->lenient_count++;
         if (log_limit_admits(env_logger(env), &passage->gate->lenient_lines, env_now_us(env), "clients without TLS or SASL", "connection"))
             log_line(env_logger(env), LOG_INFO, "connection", "a client at %s is let in without %s, during the transition",
@@ -185,6 +201,7 @@ void passage_close(struct connection *connection)
 {
     struct passage *passage = connection->passage;
     forget_stranger(passage);
+    if (list_is_linked(&passage->lenient_node)) list_remove(&passage->lenient_node);
     end_sasl_exchange(passage);
     env_timer_clear(passage_env(passage), &passage->timer);
     buf_unref(passage->refusal);

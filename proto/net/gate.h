@@ -4,6 +4,7 @@
 #define SKIFF_PROTO_NET_GATE_H
 
 #include "common/env.h"
+#include "common/list.h"
 #include "proto/auth/principal_rules.h"
 #include "proto/auth/sasl.h"
 
@@ -23,6 +24,12 @@ struct gate {
     uint64_t accepted_count, refused_count;
     uint64_t lenient_count; /* connections that got in without TLS or SASL, because that is optional */
     struct log_limit lenient_lines;
+    struct list lenient_nodes; /* see gate_note_node() */
 };
+
+/* Tells that a node uses the connection. If it has come through this gate without TLS or SASL, it is in lenient_nodes until it closes. */
+void gate_note_node(struct gate *gate, struct connection *connection);
+/* The peer of the first of those, or NULL. */
+const char *gate_lenient_node(const struct gate *gate);
 
 #endif

@@ -55,6 +55,24 @@ def upgraded_cluster() -> None:
     cluster.stop()
 
 
+def upgrade_with_wrong_password() -> None:
+    cluster = Cluster("typo", "SASL_PLAINTEXT", {**PLAIN, "initial.features": "skiff.version=8"}, 2)
+    upgrade = ["features", "upgrade", "--feature", "skiff.version=9"]
+    typo = jaas("Plain", username="ops", password="typo", user_ops="pw")
+    second = cluster.nodes[1]
+    second.settings["sasl.jaas.config"] = typo
+    cluster.nodes[0].start()  # so that it is the active controller
+    check("at level 8 a node with a wrong password joins", second.start() and cluster.is_whole())
+    matches("doctor names it", r"warning +node 1, its login at the active controller has failed", cluster.ask("doctor")[1])
+    matches("the level is not raised", "Could not upgrade.*reaches controller 0 only without them", cluster.ask(*upgrade)[1])
+    second.stop()
+    second.settings["sasl.jaas.config"] = PLAIN["sasl.jaas.config"]
+    second.start()
+    same("it is when the password is corrected", 0, cluster.ask(*upgrade)[0])
+    check("and the cluster goes on", eventually(lambda: cluster.open_ports() == 0) and cluster.is_whole())
+    cluster.stop()
+
+
 def single_node() -> None:
     wrong_login = {**PLAIN, "sasl.jaas.config": jaas("Plain", username="nobody", password="x", user_ops="pw")}
     cluster = Cluster("single", "SASL_SSL", {**TLS, **wrong_login, **OPEN_ACLS}, 1)
@@ -68,5 +86,6 @@ def single_node() -> None:
 new_cluster_with_passwords()
 nodes_that_are_no_super_users()
 upgraded_cluster()
+upgrade_with_wrong_password()
 single_node()
 finish()
