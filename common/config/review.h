@@ -6,6 +6,7 @@
 #include "common/config/listeners.h"
 
 #define REST_LISTENER_NAME "registry"
+#define LEGACY_PORTS       "the controller's port, and that of zookeeper.connect" /* begins the finding about them */
 
 /* The numbers are in ApiVersions. */
 enum config_finding_kind {

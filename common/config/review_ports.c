@@ -75,7 +75,7 @@ static void review_listener_port(struct config *config, const struct listeners *
 {
     const char *port = ARENA_TEXT(&config->arena, "listener %s (%s) on %s:%u", listener->name, protocol_name(listener->protocol),
                                   listener->host, listener->port);
-    if (config->is_legacy && listener->is_controller) port = "the controller's port, and that of zookeeper.connect";
+    if (config->is_legacy && listener->is_controller) port = LEGACY_PORTS;
     if (demands_login(config, listeners_settings_name(listeners, listener), listener->protocol)) {
         add_port(config, port, config->is_legacy && listener->is_implied ? "nothing is allowed, from skiff.version 9 on" : NULL, NULL);
         return;

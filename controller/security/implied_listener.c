@@ -1,6 +1,7 @@
 /* The controller listener that a config implies, and the way of a node's own broker to its controller. DESIGN.md has the rules. */
 #include "common/array.h"
 #include "common/config/review.h"
+#include "common/str.h"
 #include "controller/metadata/features.h"
 #include "controller/security/security_internal.h"
 #include "gen/kmsg.h"
@@ -149,9 +150,24 @@ static void add_port_warning(struct arena *arena, struct api_versions_response *
     response->skiff_findings = all;
 }
 
+/* The config alone says that the ports are closed. */
+static void correct_ports_finding(const struct node_security *security, struct arena *arena, struct api_versions_response *response)
+{
+    const struct image_broker *broker = find_plaintext_broker(security->image);
+    const char *which = broker ? ARENA_TEXT(arena, " (broker %d has PLAINTEXT)", broker->id) : "";
+    for (int32_t i = 0; i < response->skiff_findings_count; i++) {
+        struct api_versions_response_skiff_findings *finding = &response->skiff_findings[i];
+        if (finding->kind != CONFIG_PORT_AS_EXPECTED || !str_begins_with(finding->text, LEGACY_PORTS)) continue;
+        finding->kind = CONFIG_PORT_SURPRISING;
+        finding->text = arena_printf(arena, LEGACY_PORTS ": anybody is let in without TLS and SASL%s", which);
+        finding->advice = arena_printf(arena, "they stay open until %s", security->obstacle);
+    }
+}
+
 void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response)
 {
     if (!security || !security->obstacle) return;
+    correct_ports_finding(security, arena, response);
     if (has_fallen_back(security->to_controllers))
         add_port_warning(arena, response, "its login at the active controller has failed, so it is connected without TLS and SASL",
                          "unless that controller is still to be upgraded, " REPAIR_LOGIN);

@@ -5,6 +5,8 @@ import subprocess
 from legacy_nodes import OPEN_ACLS, PLAIN, TLS, Cluster, answers_stranger
 from rig import AUTHORIZER, SERVER, certificate, check, eventually, finish, jaas, matches, same
 
+OPEN_PORTS = "warning +node 0, the controller's port, and that of zookeeper.connect: anybody is let in without TLS and SASL"
+
 
 def new_cluster_with_passwords() -> None:
     cluster = Cluster("sasl", "SASL_SSL", {**TLS, **PLAIN, **AUTHORIZER, "super.users": "User:ops"})
@@ -30,6 +32,8 @@ def nodes_that_are_no_super_users() -> None:
         node.settings |= {**TLS, "ssl.client.auth": "required", "listener.security.protocol.map": "INNER:SSL,OUTER:PLAINTEXT"}
         node.settings["ssl.keystore.location"] = certificate(node.name, f"/CN={node.name}", "ca")
         check(f"{node.name} rejoins with TLS between brokers, before the others have it", node.start())
+        if node is cluster.nodes[0]:
+            matches("doctor says who keeps its ports open", OPEN_PORTS + r" \(broker [12] has PLAINTEXT", cluster.ask("doctor")[1])
     check("the ports close when the last one has it", eventually(lambda: cluster.open_ports() == 0))
     users = [word for node in cluster.nodes for word in ("--allow-principal", f"User:CN={node.name}")]
     same("an ACL makes them nodes", 0, cluster.ask("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
@@ -48,8 +52,10 @@ def upgraded_cluster() -> None:
     strangers = cluster.connect()
     check("at level 8 the ports serve nodes without a login", all(map(answers_stranger, strangers)))
     matches("the log says until when", "WARN.*let anybody in .*skiff cluster upgrade", cluster.nodes[1].log())
+    matches("and so does doctor", OPEN_PORTS + r"\s+cure +[^\n]*skiff cluster upgrade", cluster.ask("doctor")[1])
     same("the level is raised", 0, cluster.ask("cluster", "upgrade", "--yes")[0])
     check("the ports close without a restart", eventually(lambda: cluster.open_ports() == 0))
+    matches("which doctor sees", "ok +node 0, the controller's port", cluster.ask("doctor")[1])
     check("also for connections that were open", not any(map(answers_stranger, strangers)))
     check("the nodes come back after a full stop", cluster.restart())
     cluster.stop()
