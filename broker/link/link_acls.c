@@ -97,7 +97,7 @@ static void on_source_acls(struct link_job *job, void *context, const void *mess
     if (response->error_code) return;
     for (uint32_t at = 0; (topic = image_next_topic(image, &at));) {
         const struct link_topic *linked = map_get(&job->link->topics, slice_str(topic->name));
-        if (!linked || !linked->linked->has_ended) acl_scope_add_topic(&scope, slice_str(topic->name), linked != NULL);
+        acl_scope_add_topic(&scope, slice_str(topic->name), linked && !linked->linked->has_ended);
     }
     const struct acl *theirs = list_described_acls(&job->arena, response, &count);
     if (!acl_scope_choose(&scope, theirs, count))

@@ -30,7 +30,7 @@ struct acl_scope {
     size_t copied_count, copied_capacity, left_out_count, left_out_capacity;
 };
 
-/* For each topic of this cluster, except those that the link has copied and no longer does. */
+/* For each topic of this cluster. One that the link no longer copies is not linked. */
 void acl_scope_add_topic(struct acl_scope *scope, struct slice name, bool is_linked);
 /* An ACL may be among the results twice. False: there would be more than LINK_ACLS_MAX. */
 NODISCARD bool acl_scope_choose(struct acl_scope *scope, const struct acl *theirs, size_t count);

@@ -79,8 +79,10 @@ becomes("after a restart, what the source withdraws goes, unless it was here bef
 check("which is audited", is_audited("deleted ACL deny User:bob"))
 
 matches("one topic is failed over", "^0: ", west.link("failover old --topic shop.carts --yes"))
-edit(east, "--remove", "allow eve topic *", "allow ann topic shop.c*")
 KEPT = OWN | GROUPS | {"allow ann topic shop.carts", "allow eve topic shop.carts"}
+edit(east, "--add", "deny joe topic *", "allow joe topic shop.c*")
+becomes("the source's new ACLs do not cover it", KEPT | {"allow eve topic orders", "deny joe topic orders"})
+edit(east, "--remove", "allow eve topic *", "allow ann topic shop.c*", "allow joe topic shop.c*", "deny joe topic *")
 becomes("it keeps its rights when the source withdraws them", KEPT)
 
 matches("--no-acls", "^0: altered", west.link("alter old --no-acls"))
