@@ -315,6 +315,7 @@ static enum err open_controller_security(struct controller_node *node)
     }
     node->authorizer = node_security_authorizer(node->security);
     node->config.raft.dialer = node_security_to_controllers(node->security);
+    node->config.raft.refused_logins = node_security_refused_logins(node->security);
     node->config.raft.seed_dialer = node_security_to_seeds(node->security);
     return ERR_OK;
 }

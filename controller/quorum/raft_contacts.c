@@ -42,6 +42,7 @@ struct raft_contacts {
     int64_t lost_us;     /* since when no leader is known */
     int64_t interval_us; /* between the last line and the next */
     int64_t line_us;     /* when the next one is due */
+    uint64_t refused_logins; /* the config's count at the last line, or when the leader was lost */
     bool is_waiting;     /* for a leader: log lines come */
     bool has_asked;      /* has asked what listens there, for the next line */
     bool has_complained;
@@ -272,6 +273,14 @@ static void describe_contact(const struct contact *contact, char text[static DES
     (void)snprintf(text, DESCRIPTION_MAX, "%s %s:%u: %s", who, contact->address.host, contact->address.port, *what ? what : "it answers");
 }
 
+/* Returns how many there were since the last call. */
+static uint64_t take_refused_logins(struct raft_contacts *contacts)
+{
+    uint64_t before = contacts->refused_logins;
+    if (contacts->config->refused_logins) contacts->refused_logins = *contacts->config->refused_logins;
+    return contacts->refused_logins - before;
+}
+
 /* Names as many controllers in a line as fit. */
 static void complain(struct raft_contacts *contacts, int64_t now_us)
 {
@@ -287,6 +296,12 @@ static void complain(struct raft_contacts *contacts, int64_t now_us)
         contacts->has_complained = true;
         used = 0;
     }
+    uint64_t refused = take_refused_logins(contacts);
+    if (refused > 0)
+        log_line(env_logger(contacts->env), LOG_WARN, "raft",
+                 "this controller has refused %" PRIu64 " login(s) meanwhile, and a leader must log in to reach it. If the nodes' password "
+                 "has changed, go back to the old one, and change it through a second user (docs/operate/migrate.md)",
+                 refused);
     if (contacts->config->seeds && !contacts->config->meeting && contacts->is_unborn)
         log_line(env_logger(contacts->env), LOG_WARN, "raft",
                  "a new cluster begins when all of controller.quorum.bootstrap.servers run, each with that same list and a node.id of its "
@@ -313,6 +328,7 @@ static void on_contact_timer(struct env_timer *timer, int64_t now_us)
 static void begin_waiting(struct raft_contacts *contacts)
 {
     contacts->is_waiting = true;
+    (void)take_refused_logins(contacts);
     contacts->lost_us = env_now_us(contacts->env);
     contacts->interval_us = FIRST_LINE_US;
     contacts->line_us = contacts->lost_us + FIRST_LINE_US;

@@ -49,6 +49,7 @@ struct raft_node_config {
     struct raft_node_voter advertised;  /* where other controllers reach this one; port 0: see `voters`, or nowhere */
     struct dialer *dialer;              /* towards other controllers; must stay; NULL: neither TLS nor SASL */
     struct dialer *seed_dialer;         /* in its place towards the seeds; NULL: the same */
+    const uint64_t *refused_logins;     /* counts those at this controller's port; must stay; NULL: it demands none */
     const struct raft_meeting *meeting; /* must stay; NULL: the seeds are ordinary ones */
     bool is_founding;                   /* set by raft_meeting.c, for the card */
     bool only_joins;                    /* founds no cluster, even if it finds itself behind the seeds */

@@ -242,6 +242,11 @@ struct gate *node_security_gate(struct node_security *security, const char *list
     return NULL;
 }
 
+const uint64_t *node_security_refused_logins(const struct node_security *security)
+{
+    return security->listener_count > 0 ? &security->listeners[0]->gate.refused_count : NULL;
+}
+
 const struct tls_options *node_security_issuer_trust(struct node_security *security, const char *listener)
 {
     return &CONTAINER_OF(node_security_gate(security, listener), struct guarded_listener, gate)->issuer.download.trust;

@@ -40,6 +40,8 @@ struct dialer *node_security_to_controllers(struct node_security *security);
 struct dialer *node_security_to_seeds(struct node_security *security);
 /* Towards OWN_LISTENER_NAME; NULL: there is no such listener. */
 struct dialer *node_security_to_own_controller(struct node_security *security);
+/* The counter of the first listener that demands TLS or SASL, or NULL. */
+const uint64_t *node_security_refused_logins(const struct node_security *security);
 /* What the node logs in with at brokers or at controllers, for a dialer on another loop. The texts live as long as `arena` and this. */
 struct credentials node_security_credentials(const struct node_security *security, bool is_for_controllers, struct arena *arena);
 /* How the listener reaches the issuer of its OAUTHBEARER tokens. It does not change, so any thread may read it. */

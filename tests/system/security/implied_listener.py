@@ -41,6 +41,25 @@ def nodes_that_are_no_super_users() -> None:
     cluster.stop()
 
 
+def change_scram_password(cluster: Cluster) -> None:
+    def store(user: str, password: str) -> None:
+        assert cluster.ask("configs", "--alter", "--user", user, "--add-config", f"SCRAM-SHA-256=[password={password}]")[0] == 0
+
+    store("ops", "pw")
+    store("next", "new")
+    for node in cluster.nodes:
+        node.stop()
+        node.settings["sasl.jaas.config"] = jaas("Scram", username="next", password="new")
+        check(f"{node.name} rejoins as a second user", node.start() and cluster.is_whole())
+    same("the first one is deleted", 0, cluster.ask("configs", "--alter", "--user", "ops", "--delete-config", "SCRAM-SHA-256")[0])
+    store("next", "newer")
+    last = cluster.nodes[2]
+    last.stop()
+    last.settings["sasl.jaas.config"] = jaas("Scram", username="next", password="newer")
+    last.launch()
+    check("after a change in place, the log names the cause", eventually(lambda: "through a second user" in last.log()[last.log_start :]))
+
+
 def upgraded_cluster() -> None:
     scram = {
         "sasl.enabled.mechanisms": "SCRAM-SHA-256",
@@ -58,6 +77,7 @@ def upgraded_cluster() -> None:
     matches("which doctor sees", "ok +node 0, the controller's port", cluster.ask("doctor")[1])
     check("also for connections that were open", not any(map(answers_stranger, strangers)))
     check("the nodes come back after a full stop", cluster.restart())
+    change_scram_password(cluster)
     cluster.stop()
 
 
