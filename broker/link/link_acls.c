@@ -39,6 +39,51 @@ static void on_acls_synced(struct link_job *job, void *context, const void *mess
     link_job_note_error(job, "ACLs are not copied", response->error_code, response->error_message);
 }
 
+/* The ACLs in the link's note. */
+struct noted_acls {
+    const struct acl_set *stored;
+    const Skiff__LinkAcls *note;
+    struct map hashes;
+    size_t present_count;
+};
+
+static enum acl_copy find_noted_copy(const void *user, const struct acl *acl)
+{
+    const struct noted_acls *noted = user;
+    uint64_t hash = link_acl_hash(acl);
+    if (!map_get(&noted->hashes, MAP_KEY(&hash))) return ACL_COPY_NONE;
+    return acl_set_has(noted->stored, acl) ? ACL_COPY_PRESENT : ACL_COPY_REMOVED;
+}
+
+/* The caller frees the hashes. */
+static void read_noted_acls(struct link_job *job, struct noted_acls *noted)
+{
+    const struct image *image = job->link->links->options.image;
+    const Skiff__LinkAcls *note = link_acls_read(image, job->link->options->name, &job->arena);
+    *noted = (struct noted_acls){.stored = &image->acls, .note = note};
+    map_init(&noted->hashes, image_seed(image));
+    link_acls_put_hashes(&noted->hashes, note->made, note->n_made);
+    link_acls_put_hashes(&noted->hashes, note->found, note->n_found);
+    MAP_FOR_EACH (&image->acls.entries, const struct acl_entry, entry)
+        noted->present_count += find_noted_copy(noted, &entry->acl) == ACL_COPY_PRESENT;
+}
+
+static bool choose_acls(struct link_job *job, struct acl_scope *scope, const struct noted_acls *noted, const struct acl *theirs,
+                        size_t count)
+{
+    const struct image_topic *topic = NULL;
+    *scope = (struct acl_scope){.arena = &job->arena, .link = job->link->options, .user = noted};
+    if (noted->present_count < map_count(&noted->hashes)) scope->find_copy = find_noted_copy;
+    for (uint32_t at = 0; (topic = image_next_topic(job->link->links->options.image, &at));) {
+        const struct link_topic *linked = map_get(&job->link->topics, slice_str(topic->name));
+        acl_scope_add_topic(scope, slice_str(topic->name), linked && !linked->linked->has_ended);
+    }
+    if (acl_scope_choose(scope, theirs, count)) return true;
+    link_job_note(job,
+                  arena_printf(&job->arena, "ACLs are not copied: narrowed to the link's topics, they are more than %d", LINK_ACLS_MAX));
+    return false;
+}
+
 static uint64_t sum_of_hashes(const uint64_t *hashes, size_t count)
 {
     uint64_t sum = 0;
@@ -47,10 +92,9 @@ static uint64_t sum_of_hashes(const uint64_t *hashes, size_t count)
 }
 
 /* Sends the whole list, and only if it is not the one that the controller has noted. */
-static void sync_acls(struct link_job *job, const struct acl_scope *scope)
+static void sync_acls(struct link_job *job, const struct acl_scope *scope, const Skiff__LinkAcls *noted)
 {
     const struct image *image = job->link->links->options.image;
-    const Skiff__LinkAcls *noted = link_acls_read(image, job->link->options->name, &job->arena);
     uint64_t *hashes = arena_calloc(&job->arena, scope->copied_count, sizeof *hashes);
     Skiff__LinkChange *change = PB_NEW(&job->arena, link_change);
     struct map seen;
@@ -88,23 +132,19 @@ static struct acl *list_described_acls(struct arena *arena, const struct describ
 static void on_source_acls(struct link_job *job, void *context, const void *message)
 {
     const struct describe_acls_response *response = message;
-    const struct image *image = job->link->links->options.image;
-    const struct image_topic *topic = NULL;
-    struct acl_scope scope = {.arena = &job->arena, .link = job->link->options};
+    struct acl_scope scope;
+    struct noted_acls noted;
     size_t count = 0;
     (void)context;
     link_job_note_error(job, "the source's ACLs cannot be read", response->error_code, response->error_message);
     if (response->error_code) return;
-    for (uint32_t at = 0; (topic = image_next_topic(image, &at));) {
-        const struct link_topic *linked = map_get(&job->link->topics, slice_str(topic->name));
-        acl_scope_add_topic(&scope, slice_str(topic->name), linked && !linked->linked->has_ended);
-    }
     const struct acl *theirs = list_described_acls(&job->arena, response, &count);
-    if (!acl_scope_choose(&scope, theirs, count))
-        link_job_note(
-            job, arena_printf(&job->arena, "ACLs are not copied: narrowed to the link's topics, they are more than %d", LINK_ACLS_MAX));
-    else if (image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_LINK_ACLS)
-        sync_acls(job, &scope);
+    read_noted_acls(job, &noted);
+    bool is_chosen = choose_acls(job, &scope, &noted, theirs, count);
+    map_deinit(&noted.hashes);
+    if (!is_chosen) return;
+    if (image_feature_level(job->link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_LINK_ACLS)
+        sync_acls(job, &scope, noted.note);
     else
         add_acls_for_good(job, &scope);
 }

@@ -20,12 +20,6 @@ struct acl_sync {
     struct refusal refusal;
 };
 
-static void put_hashes(struct map *set, uint64_t *hashes, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (!map_get(set, MAP_KEY(&hashes[i]))) map_put(set, MAP_KEY(&hashes[i]), &hashes[i]);
-}
-
 static bool has_hash(const struct map *set, uint64_t hash) { return map_get(set, MAP_KEY(&hash)) != NULL; }
 
 static void read_acl_notes(struct acl_sync *sync, const char *name)
@@ -35,8 +29,8 @@ static void read_acl_notes(struct acl_sync *sync, const char *name)
     for (uint32_t at = 0; (link = link_next(control->image, &at, control->arena));) {
         const Skiff__LinkAcls *note = link_acls_read(control->image, link->name, control->arena);
         bool is_own = strcmp(link->name, name) == 0;
-        put_hashes(is_own ? &sync->made : &sync->made_by_others, note->made, note->n_made);
-        if (is_own) put_hashes(&sync->found, note->found, note->n_found);
+        link_acls_put_hashes(is_own ? &sync->made : &sync->made_by_others, note->made, note->n_made);
+        if (is_own) link_acls_put_hashes(&sync->found, note->found, note->n_found);
     }
 }
 
@@ -122,7 +116,7 @@ static void apply_wanted_acls(struct acl_sync *sync, const Skiff__LinkChange *ch
         struct acl acl = link_acl_of(change->acls[i]);
         hashes[i] = link_acl_hash(&acl);
     }
-    put_hashes(&sync->wanted, hashes, change->n_acls);
+    link_acls_put_hashes(&sync->wanted, hashes, change->n_acls);
     sync->note->made = arena_calloc(arena, change->n_acls + map_count(&sync->made), sizeof *hashes);
     sync->note->found = arena_calloc(arena, change->n_acls, sizeof *hashes);
     withdraw_acls(sync, ACL_ALLOW);

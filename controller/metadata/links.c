@@ -55,6 +55,12 @@ uint64_t link_acl_hash(const struct acl *acl)
     return map_hash(map_hash(map_hash(map_hash(0, slice_make(numbers, sizeof numbers)), acl->name), acl->principal), acl->host);
 }
 
+void link_acls_put_hashes(struct map *set, uint64_t *hashes, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!map_get(set, MAP_KEY(&hashes[i]))) map_put(set, MAP_KEY(&hashes[i]), &hashes[i]);
+}
+
 Skiff__LinkAcl *link_acl_message(const struct acl *acl, struct arena *arena)
 {
     Skiff__LinkAcl *message = PB_NEW(arena, link_acl);

@@ -140,18 +140,57 @@ static void add_copied_acl(struct acl_scope *scope, struct acl acl)
     scope->copied[scope->copied_count++] = acl;
 }
 
+static struct acl acl_on_region(struct acl acl, struct acl_region region)
+{
+    acl.name = region.name.n > 0 ? region.name : SLICE_LITERAL("*");
+    acl.pattern = region.is_prefix && region.name.n > 0 ? ACL_PREFIXED : ACL_LITERAL;
+    return acl;
+}
+
+static enum acl_copy find_copy_on(const struct acl_scope *scope, struct acl acl, struct acl_region region)
+{
+    acl = acl_on_region(acl, region);
+    return scope->find_copy ? scope->find_copy(scope->user, &acl) : ACL_COPY_NONE;
+}
+
+/* Whether a new Allow on this region would give back a narrower copy that was removed. A Deny may, since it must hold each Allow. */
+static bool undoes_removal(const struct acl_scope *scope, const struct acl_regions *regions, struct acl acl, struct acl_region region)
+{
+    if (!scope->find_copy || !regions || !region.is_prefix || acl.permission != ACL_ALLOW) return false;
+    if (find_copy_on(scope, acl, region) != ACL_COPY_NONE) return false;
+    for (size_t at = find_region_place(regions, region); at < regions->count && region_covers(region, regions->items[at]); at++)
+        if (find_copy_on(scope, acl, regions->items[at]) == ACL_COPY_REMOVED) return true;
+    return false;
+}
+
+/* The widest removed copy of the ACL that covers the region, or else the region. */
+static struct acl_region find_removed_cover(const struct acl_scope *scope, struct acl acl, struct acl_region region)
+{
+    for (size_t size = region_of_acl(&acl).name.n; scope->find_copy && size <= region.name.n; size++) {
+        struct acl_region wider = {slice_make(region.name.p, size), true};
+        if (find_copy_on(scope, acl, wider) == ACL_COPY_REMOVED) return wider;
+    }
+    return region;
+}
+
 static void narrow_acl(struct acl_scope *scope, struct acl acl)
 {
     const struct acl_regions *regions = regions_of_resource(scope, acl.resource);
-    const struct acl_region outer = region_of_acl(&acl), *last = NULL;
+    const struct acl_region outer = region_of_acl(&acl);
+    struct acl_region last = {0};
     if (!regions) return;
     for (size_t at = find_region_place(regions, outer); at < regions->count && region_covers(outer, regions->items[at]); at++) {
-        if (last && region_covers(*last, regions->items[at])) continue;
-        last = &regions->items[at];
-        acl.name = last->name;
-        acl.pattern = last->is_prefix ? ACL_PREFIXED : ACL_LITERAL;
-        add_copied_acl(scope, acl);
+        if ((last.name.p && region_covers(last, regions->items[at])) || undoes_removal(scope, regions, acl, regions->items[at])) continue;
+        last = outer.is_prefix ? find_removed_cover(scope, acl, regions->items[at]) : regions->items[at];
+        add_copied_acl(scope, acl_on_region(acl, last));
     }
+}
+
+static bool is_copied_as_it_is(struct acl_scope *scope, struct acl acl)
+{
+    struct acl_region region = region_of_acl(&acl);
+    if (find_copy_on(scope, acl, region) == ACL_COPY_REMOVED) return true;
+    return is_within_link(scope, acl.resource, region) && !undoes_removal(scope, regions_of_resource(scope, acl.resource), acl, region);
 }
 
 void acl_scope_add_topic(struct acl_scope *scope, struct slice name, bool is_linked)
@@ -164,7 +203,7 @@ bool acl_scope_choose(struct acl_scope *scope, const struct acl *theirs, size_t 
     find_regions(scope, theirs, count);
     for (const struct acl *acl = theirs; acl < theirs + count && scope->copied_count <= LINK_ACLS_MAX; acl++) {
         size_t before = scope->copied_count;
-        if (is_within_link(scope, acl->resource, region_of_acl(acl)))
+        if (is_copied_as_it_is(scope, *acl))
             add_copied_acl(scope, *acl);
         else
             narrow_acl(scope, *acl);

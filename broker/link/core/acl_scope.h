@@ -20,10 +20,17 @@ struct acl_regions {
     size_t count, capacity;
 };
 
+/* What the link's note says about an ACL. */
+enum acl_copy { ACL_COPY_NONE, ACL_COPY_PRESENT, ACL_COPY_REMOVED };
+
 /* The caller sets the first two, and adds the topics. */
 struct acl_scope {
     struct arena *arena;
     const Skiff__Link *link;
+    /* Optional, for a link of which an operator has removed copies. No new form of an ACL gives back what those covered. They are among
+     * the results instead, so that they stay in the note, which keeps the controller from making them. */
+    enum acl_copy (*find_copy)(const void *user, const struct acl *acl);
+    const void *user;
     struct acl_regions linked, own, topics, groups;
     /* The results. They borrow the names. */
     struct acl *copied, *left_out;

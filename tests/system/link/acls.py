@@ -102,6 +102,19 @@ becomes("a link of all topics copies them as they are, also at level 8", acls_of
 
 south = Cluster("south", settings=SETTINGS).start()
 south.create_link("all", east, "--topic * --acls")
+edit(east, "--add", "allow joe topic shop.*", "allow kim topic shop.*")
+becomes("prefixes are copied as they are", acls_of(east), south)
+edit(south, "--remove", "allow joe topic shop.*")
+south.create("shop.local")
+SHOPS = ("shop.carts", "shop.first", "shop.second")
+REST = {acl for acl in acls_of(east) if " topic shop." not in acl and acl != "allow eve topic *"}
+EVE = {f"allow eve topic {topic}" for topic in (*SHOPS, "orders", "p*")}
+becomes("a removed copy does not come back narrowed", REST | EVE | {f"allow kim topic {topic}" for topic in SHOPS}, south)
+edit(south, "--remove", "allow kim topic shop.first")
+south.run("topics", "--delete", "--topic", "shop.local")
+becomes("or widened", REST | {"allow eve topic *", "allow kim topic shop.carts", "allow kim topic shop.second"}, south)
+edit(east, "--remove", "allow joe topic shop.*", "allow kim topic shop.*")
+
 MANY = "".join(f"- {{principal: 'User:u', topic: t{i}, operations: [Describe], deny: {i % 2 == 0}}}\n" for i in range(11000))
 north.stop()
 east.run("apply", write("many.yaml", "acls:\n" + MANY))
