@@ -44,6 +44,7 @@ struct noted_acls {
     const struct acl_set *stored;
     const Skiff__LinkAcls *note;
     struct map hashes;
+    struct acl *present; /* they borrow from the image */
     size_t present_count;
 };
 
@@ -64,8 +65,10 @@ static void read_noted_acls(struct link_job *job, struct noted_acls *noted)
     map_init(&noted->hashes, image_seed(image));
     link_acls_put_hashes(&noted->hashes, note->made, note->n_made);
     link_acls_put_hashes(&noted->hashes, note->found, note->n_found);
+    noted->present = arena_calloc(&job->arena, map_count(&noted->hashes), sizeof *noted->present);
     MAP_FOR_EACH (&image->acls.entries, const struct acl_entry, entry)
-        noted->present_count += find_noted_copy(noted, &entry->acl) == ACL_COPY_PRESENT;
+        if (noted->present_count < map_count(&noted->hashes) && find_noted_copy(noted, &entry->acl) == ACL_COPY_PRESENT)
+            noted->present[noted->present_count++] = entry->acl;
 }
 
 static bool choose_acls(struct link_job *job, struct acl_scope *scope, const struct noted_acls *noted, const struct acl *theirs,
@@ -91,8 +94,8 @@ static uint64_t sum_of_hashes(const uint64_t *hashes, size_t count)
     return sum;
 }
 
-/* Sends the whole list, and only if it is not the one that the controller has noted. */
-static void sync_acls(struct link_job *job, const struct acl_scope *scope, const Skiff__LinkAcls *noted)
+/* Sends the whole list, unless its hashes have the sum of those that it would replace. */
+static void sync_acls(struct link_job *job, const struct acl_scope *scope, enum link_action action, uint64_t sum_before)
 {
     const struct image *image = job->link->links->options.image;
     uint64_t *hashes = arena_calloc(&job->arena, scope->copied_count, sizeof *hashes);
@@ -109,9 +112,8 @@ static void sync_acls(struct link_job *job, const struct acl_scope *scope, const
         PB_ADD(&job->arena, change, acls, link_acl_message(acl, &job->arena));
     }
     map_deinit(&seen);
-    if (sum_of_hashes(hashes, change->n_acls) == sum_of_hashes(noted->made, noted->n_made) + sum_of_hashes(noted->found, noted->n_found))
-        return;
-    change->action = LINK_SYNC_ACLS;
+    if (sum_of_hashes(hashes, change->n_acls) == sum_before) return;
+    change->action = action;
     change->name = job->link->options->name;
     struct update_features_request request = {.timeout_ms = LINK_OWN_CALL_MS, .skiff_link = pb_pack_in(&job->arena, &change->base)};
     link_job_call_own(job, job->link->links->node_id, PRIVATE_API_CHANGE_LINK, 0, &request, on_acls_synced, NULL);
@@ -144,7 +146,8 @@ static void on_source_acls(struct link_job *job, void *context, const void *mess
     map_deinit(&noted.hashes);
     if (!is_chosen) return;
     if (image_feature_level(job->link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_LINK_ACLS)
-        sync_acls(job, &scope, noted.note);
+        sync_acls(job, &scope, LINK_SYNC_ACLS,
+                  sum_of_hashes(noted.note->made, noted.note->n_made) + sum_of_hashes(noted.note->found, noted.note->n_found));
     else
         add_acls_for_good(job, &scope);
 }
@@ -155,4 +158,17 @@ void link_job_copy_acls(struct link_job *job)
         .resource_type_filter = ACL_ANY, .pattern_type_filter = ACL_ANY, .operation = ACL_ANY, .permission_type = ACL_ANY};
     if (job->link->options->copies_acls && !link_has_ended(job->link->options))
         link_job_call_source(job, link_job_any_broker(job), API_DESCRIBE_ACLS, LINK_ACLS_VERSION, &all, on_source_acls, NULL);
+}
+
+void link_job_narrow_acls(struct link_job *job)
+{
+    struct acl_scope scope;
+    struct noted_acls noted;
+    uint64_t sum = 0;
+    if (!job->link->options->copies_acls || link_has_ended(job->link->options)) return;
+    read_noted_acls(job, &noted);
+    for (size_t i = 0; i < noted.present_count; i++) sum += link_acl_hash(&noted.present[i]);
+    if (noted.present_count > 0 && choose_acls(job, &scope, &noted, noted.present, noted.present_count))
+        sync_acls(job, &scope, LINK_NARROW_ACLS, sum);
+    map_deinit(&noted.hashes);
 }

@@ -39,7 +39,7 @@ struct link {
     struct log_limit log_limit;
     /* Only one shard of the cluster has these. */
     struct topics_job *topics_job;
-    struct offsets_job *offsets_job;
+    struct offsets_job *offsets_job; /* NULL while the link is paused */
 };
 
 struct link_topic {

@@ -68,7 +68,7 @@ static Skiff__LinkProgress *progress_of_partition(const struct link_topic *topic
 
 static Skiff__LinkSyncStatus *describe_link_jobs(const struct link *link, struct arena *arena)
 {
-    if (!link || !link->topics_job) return NULL;
+    if (!link || !link->offsets_job) return NULL;
     Skiff__LinkSyncStatus *status = PB_NEW(arena, link_sync_status);
     topics_job_describe(link->topics_job, arena, status);
     offsets_job_describe(link->offsets_job, arena, status);

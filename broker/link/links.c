@@ -26,13 +26,12 @@ static void destroy_link_topic(struct link_topic *topic)
 
 static void set_link_jobs(struct link *link, bool has_jobs)
 {
-    if (has_jobs == (link->topics_job != NULL)) return;
-    if (!has_jobs) {
-        topics_job_destroy(link->topics_job);
-        offsets_job_destroy(link->offsets_job);
-    }
+    bool follows_source = has_jobs && !link->options->is_paused;
+    if (has_jobs == (link->topics_job != NULL) && follows_source == (link->offsets_job != NULL)) return;
+    if (link->topics_job) topics_job_destroy(link->topics_job);
+    if (link->offsets_job) offsets_job_destroy(link->offsets_job);
     link->topics_job = has_jobs ? topics_job_create(link) : NULL;
-    link->offsets_job = has_jobs ? offsets_job_create(link) : NULL;
+    link->offsets_job = follows_source ? offsets_job_create(link) : NULL;
 }
 
 static void destroy_link(struct link *link)
@@ -146,7 +145,7 @@ static void on_links_tick(struct env_timer *timer, int64_t now_us)
     links->tick_at_us = INT64_MAX;
     links->tick_pause_us = backoff_next(tick_pause_us, links->tick_pause_us);
     MAP_FOR_EACH (&links->by_name, struct link, link) {
-        set_link_jobs(link, link->note && !link->options->is_paused && runs_link_jobs(links));
+        set_link_jobs(link, link->note && runs_link_jobs(links));
         link_tend_partitions(link);
         links_tick_by(links, now_us + links->tick_pause_us);
     }

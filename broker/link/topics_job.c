@@ -222,7 +222,8 @@ static void copy_quotas(struct link_job *job)
 
 struct topics_job *topics_job_create(struct link *link)
 {
-    static link_step_fn *const steps[] = {link_job_await_metadata,
+    static link_step_fn *const steps[] = {link_job_narrow_acls,
+                                          link_job_await_metadata,
                                           describe_source_topics,
                                           link_job_await_metadata,
                                           sync_topics,
@@ -231,8 +232,10 @@ struct topics_job *topics_job_create(struct link *link)
                                           watch_ended_topics,
                                           link_job_publish,
                                           NULL};
+    static link_step_fn *const steps_in_pause[] = {link_job_narrow_acls, NULL};
     struct topics_job *topics = mem_alloc(sizeof *topics);
-    topics->job = (struct link_job){.link = link, .subject = "topics", .steps = steps, .interval_us = TOPICS_INTERVAL_US};
+    topics->job = (struct link_job){
+        .link = link, .subject = "topics", .steps = link->options->is_paused ? steps_in_pause : steps, .interval_us = TOPICS_INTERVAL_US};
     link_job_start(&topics->job);
     return topics;
 }

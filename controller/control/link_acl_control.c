@@ -102,6 +102,20 @@ static void add_wanted_acls(struct acl_sync *sync, const Skiff__LinkChange *chan
     }
 }
 
+/* A list that is made from the present copies lacks the removed ones, which must stay in the note. */
+static void keep_removed_copies(struct acl_sync *sync)
+{
+    MAP_FOR_EACH (&sync->control->image->acls.entries, const struct acl_entry, entry) {
+        uint64_t hash = link_acl_hash(&entry->acl);
+        (void)map_remove(&sync->made, MAP_KEY(&hash));
+        (void)map_remove(&sync->found, MAP_KEY(&hash));
+    }
+    MAP_FOR_EACH (&sync->made, const uint64_t, hash)
+        if (!has_hash(&sync->wanted, *hash)) sync->note->made[sync->note->n_made++] = *hash;
+    MAP_FOR_EACH (&sync->found, const uint64_t, hash)
+        if (!has_hash(&sync->wanted, *hash)) sync->note->found[sync->note->n_found++] = *hash;
+}
+
 static const char *acls_note_name(struct control *control, const char *link)
 {
     return ARENA_TEXT(control->arena, NOTE_LINK_ACLS "%s", link);
@@ -118,11 +132,12 @@ static void apply_wanted_acls(struct acl_sync *sync, const Skiff__LinkChange *ch
     }
     link_acls_put_hashes(&sync->wanted, hashes, change->n_acls);
     sync->note->made = arena_calloc(arena, change->n_acls + map_count(&sync->made), sizeof *hashes);
-    sync->note->found = arena_calloc(arena, change->n_acls, sizeof *hashes);
+    sync->note->found = arena_calloc(arena, change->n_acls + map_count(&sync->found), sizeof *hashes);
     withdraw_acls(sync, ACL_ALLOW);
     add_wanted_acls(sync, change, hashes, true);
     add_wanted_acls(sync, change, hashes, false);
     withdraw_acls(sync, ACL_DENY);
+    if (change->action == LINK_NARROW_ACLS) keep_removed_copies(sync);
     MAP_FOR_EACH (&sync->created.entries, const struct acl_entry, entry) records_add_acl(sync->control->records, &entry->acl, false);
     note_put_broker(sync->control, NO_BROKER, acls_note_name(sync->control, change->name),
                     sync->note->n_made + sync->note->n_found > 0 ? link_note_text(&sync->note->base, arena) : NULL);
@@ -133,7 +148,8 @@ struct refusal link_acls_sync(struct control *control, const Skiff__Link *link, 
 {
     struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_LINK_ACLS, "The ACLs of links");
     const struct config *file = control->settings->file;
-    if (is_refused(refusal) || !link->copies_acls || link->is_paused || link_has_ended(link)) return refusal;
+    bool is_held_back = link->is_paused && change->action == LINK_SYNC_ACLS;
+    if (is_refused(refusal) || !link->copies_acls || is_held_back || link_has_ended(link)) return refusal;
     if (change->n_acls > 0 && (!file || file->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n == 0))
         return REFUSE(control, SECURITY_DISABLED, "No Authorizer is configured.");
     struct acl_sync *sync = arena_alloc(control->arena, sizeof *sync);

@@ -313,7 +313,7 @@ static bool is_change_well_formed(const struct control *control, const Skiff__Li
         }
     }
     map_deinit(&seen);
-    return is_sound && change->action >= LINK_CREATE && change->action <= LINK_SYNC_ACLS && !pb_has_unknown(&change->base);
+    return is_sound && change->action >= LINK_CREATE && change->action <= LINK_NARROW_ACLS && !pb_has_unknown(&change->base);
 }
 
 static struct slice add_link_words(struct arena *arena, struct slice text, const char *option, char *const *values, size_t count)
@@ -349,7 +349,8 @@ static struct slice summarize_link_change(struct arena *arena, const Skiff__Link
                                         [LINK_MAKE_READ_ONLY] = "made topics read-only for",
                                         [LINK_MAKE_WRITABLE] = "made topics writable after",
                                         [LINK_SYNC_TOPICS] = "updated the topics of",
-                                        [LINK_SYNC_ACLS] = "updated the ACLs of"};
+                                        [LINK_SYNC_ACLS] = "updated the ACLs of",
+                                        [LINK_NARROW_ACLS] = "narrowed the ACLs of"};
     struct slice text =
         arena_printf(arena, "%s link %s%s", verbs[change->action], change->name, change->n_patterns ? ", for some topics:" : "");
     if (change->link && change->action <= LINK_ALTER) return describe_link_options(arena, text, change->link);
@@ -374,7 +375,8 @@ struct refusal link_change(struct control *control, struct slice bytes, struct s
     case LINK_RESYNC: return edit.link ? put_link(&edit) : unknown;
     case LINK_DELETE: return delete_link(&edit);
     case LINK_SYNC_TOPICS: return edit.link ? link_topics_sync(control, edit.link, change) : unknown;
-    case LINK_SYNC_ACLS: return edit.link ? link_acls_sync(control, edit.link, change) : unknown;
+    case LINK_SYNC_ACLS:
+    case LINK_NARROW_ACLS: return edit.link ? link_acls_sync(control, edit.link, change) : unknown;
     case LINK_PAUSE:
     case LINK_RESUME:
     case LINK_END: steer_link(&edit); break;

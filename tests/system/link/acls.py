@@ -121,6 +121,20 @@ east.run("apply", write("many.yaml", "acls:\n" + MANY))
 check("more ACLs than one change may have arrive in rounds", eventually(lambda: acls_of(south) == acls_of(east)))
 east.run("apply", write("none.yaml", "acls: []\n"), "--prune", "--yes")
 becomes("and go in rounds", set(), south)
-for cluster in (east, west, south):
+
+edit(east, "--add", "allow joe topic or*", "allow kim topic or*", "allow joe topic pr*")
+becomes("three more prefixes are copied", acls_of(east), south)
+edit(south, "--remove", "allow kim topic or*")
+matches("the link is paused", "^0: ", south.link("pause all"))
+south.create("origins")
+becomes("a paused link narrows its copies", {"allow joe topic orders", "allow joe topic pr*"}, south)
+matches("the link is resumed", "^0: ", south.link("resume all"))
+edit(east, "--add", "allow new topic orders")
+NOW = {"allow joe topic orders", "allow new topic orders"}
+becomes("and still knows the removed one", NOW | {"allow joe topic pr*"}, south)
+east.stop()
+south.create("prices")
+becomes("a link whose source is down narrows them too", NOW | {"allow joe topic private"}, south)
+for cluster in (west, south):
     cluster.stop()
 finish()
