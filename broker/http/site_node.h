@@ -12,6 +12,8 @@ struct site_node {
     uint16_t ports[LISTENERS_MAX]; /* on which the broker listens; 0 without one */
     credentials_reader *read_credentials;
     struct env *broker_loop, *controller_loop;
+    struct io *broker_io, *controller_io;      /* of these loops */
+    struct server *broker_server;              /* as the next one */
     struct node_security *broker_security;     /* only on the broker's loop; NULL without a broker */
     struct controller_node *const *controller; /* only on the controller's loop, which every node has */
     struct question_gate *gate;

@@ -2,11 +2,14 @@
 
 #include "common/base64.h"
 #include "common/config/listener_settings.h"
+#include "common/io/io.h"
 #include "common/mem.h"
+#include "common/os/os.h"
 #include "common/str.h"
 #include "controller/security/act_as.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 void worker_dialer_init(struct worker_dialer *dialer, const struct site_node *node, const struct console_user *user, struct env *env)
 {
@@ -78,19 +81,20 @@ static const struct image_broker *find_target_broker(const struct image *image, 
     return NULL;
 }
 
-static bool is_target_controller(const struct site_node *node, const struct dial_target *target)
+/* Returns its id, or -1. */
+static int32_t find_target_controller(const struct site_node *node, const struct dial_target *target)
 {
     const struct listeners *listeners = node->listeners;
     struct raft_quorum_view view;
     raft_node_quorum_view(controller_node_raft(*node->controller), &view);
     for (size_t i = 0; i < view.count; i++)
-        if (is_target(target, view.controllers[i].host, view.controllers[i].port)) return true;
+        if (is_target(target, view.controllers[i].host, view.controllers[i].port)) return view.controllers[i].id;
     for (size_t i = 0; i < listeners->voter_count; i++)
-        if (is_target(target, listeners->voters[i].host, listeners->voters[i].port)) return true;
+        if (is_target(target, listeners->voters[i].host, listeners->voters[i].port)) return listeners->voters[i].id;
     for (const struct listener_config *own = listeners->items; own < listeners->items + listeners->count; own++)
         if (own->is_controller && is_target(target, own->advertised_host, own->advertised_port ? own->advertised_port : own->port))
-            return true;
-    return false;
+            return config_node_id(node->config);
+    return -1;
 }
 
 /* On the controller's loop. The own broker is dialed where it listens, since a container's advertised address often works only outside. */
@@ -106,12 +110,15 @@ static void look_up_target(void *subject)
                          : is_target(target, site_own_host(first), node->ports[node->listeners->inter_broker]);
     if (is_own && node->broker_security) {
         inquiry->is_found = set_target(target, site_own_host(own), node->ports[own - node->listeners->items], own->advertised_host);
+        target->is_own = true;
         aim_at_own_registry(node->config, target);
     } else if (broker) {
         const struct image_listener *listener = inquiry->listener ? image_broker_listener(broker, slice_str(own->name)) : broker->listeners;
         inquiry->is_found = listener && set_target(target, listener->host, listener->port, listener->host);
     } else {
-        inquiry->is_found = target->is_controller = is_target_controller(node, target);
+        int32_t id = find_target_controller(node, target);
+        inquiry->is_found = target->is_controller = id >= 0;
+        target->is_own = id == config_node_id(node->config) && config_has_role(node->config, "controller");
         memcpy(target->advertised_host, target->host, sizeof target->host);
     }
 }
@@ -127,6 +134,48 @@ enum err worker_dialer_find(struct worker_dialer *dialer, struct dial_target *ta
     *target = inquiry->target;
     mem_free(inquiry);
     return err;
+}
+
+/* ---- this node ---- */
+
+struct adoption {
+    struct site_node node;
+    bool is_for_controller, is_adopted;
+    int socket; /* -1: the loop has taken it */
+};
+
+static void adopt_own_socket(void *subject)
+{
+    struct adoption *adoption = subject;
+    const struct site_node *node = &adoption->node;
+    struct io *io = adoption->is_for_controller ? node->controller_io : node->broker_io;
+    struct server *server = adoption->is_for_controller ? controller_node_server(*node->controller) : node->broker_server;
+    adoption->is_adopted = server_adopt_own(server, io_adopt_socket(io, adoption->socket, NULL, NULL));
+    adoption->socket = -1;
+}
+
+static void destroy_adoption(void *subject)
+{
+    struct adoption *adoption = subject;
+    if (adoption->socket >= 0) (void)close(adoption->socket);
+    mem_free(adoption);
+}
+
+/* A loop that is held up takes its end later, so the socket is as good as a connection in a listener's queue. */
+int worker_dialer_open_own(struct worker_dialer *dialer, const struct dial_target *target)
+{
+    static const struct inquiry_type TYPE = {adopt_own_socket, destroy_adoption};
+    const struct site_node *node = dialer->node;
+    int ends[2];
+    if (os_socket_pair(ends) != 0) return -1;
+    struct adoption *adoption = mem_alloc(sizeof *adoption);
+    *adoption = (struct adoption){.node = *node, .is_for_controller = target->is_controller, .socket = ends[1]};
+    if (!question_inquire(node->gate, target->is_controller ? node->controller_loop : node->broker_loop, &TYPE, adoption)) return ends[0];
+    bool is_adopted = adoption->is_adopted;
+    destroy_adoption(adoption);
+    if (is_adopted) return ends[0];
+    (void)close(ends[0]);
+    return -1;
 }
 
 /* ---- credentials ---- */

@@ -2,6 +2,7 @@
  *
  *   a visitor without a login    the brokers' first listener, with admin.http.command.config
  *   a user                       the same listener as the node itself, which then acts for the user (controller/security/act_as.h)
+ *   a user, at this node         the same through a socket pair, which needs no login: a single node may lack a working one
  *   a user with a kept password  the user's listener, with that password
  *
  * One owner thread: the visit's. The functions wait for the controller's loop and for the disk. */
@@ -15,7 +16,7 @@ struct dial_target {
     uint16_t port;
     char advertised_host[HOST_MAX + 1]; /* what its certificate and its Kerberos principal name */
     char registry_host[HOST_MAX + 1];
-    bool is_controller;
+    bool is_controller, is_own;
 };
 
 struct worker_dialer {
@@ -39,6 +40,8 @@ bool worker_dialer_read_client_config(struct worker_dialer *dialer);
 
 /* Replaces an address that the worker has named by the one to dial. */
 NODISCARD enum err worker_dialer_find(struct worker_dialer *dialer, struct dial_target *target);
+/* A socket whose other end this node's own broker or controller serves, or -1. */
+int worker_dialer_open_own(struct worker_dialer *dialer, const struct dial_target *target);
 /* NULL: `failure` says why. */
 struct dialer *worker_dialer_for(struct worker_dialer *dialer, const struct dial_target *target);
 

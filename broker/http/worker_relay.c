@@ -28,6 +28,8 @@
 #define HTTP_STATUS_LIMIT 600
 #define WORKER_US         ((int64_t)PAGE_SECONDS_MAX * 1000000)
 
+#define NOT_A_NODE "%s:%u does not let this node act for its users: add the inter-broker user to super.users there, and see its log"
+
 struct relay_pair {
     struct list_node node;
     struct worker_relay *relay;
@@ -225,6 +227,12 @@ static void on_acting_for_user(struct typed_call *call, enum err err, const void
 {
     struct worker_relay *relay = CONTAINER_OF(call, struct worker_relay, request);
     (void)now_us;
+    if (err == ERR_RESET && !relay->target.is_own) {
+        char reason[sizeof NOT_A_NODE + HOST_MAX + sizeof "65535"];
+        (void)snprintf(reason, sizeof reason, NOT_A_NODE, relay->target.host, relay->target.port);
+        fail_call(relay, ERR_LOGIN, reason);
+        return;
+    }
     if (err) {
         fail_call(relay, err, "");
         return;
@@ -262,12 +270,23 @@ static void on_node_closed(void *user, struct channel *channel, enum err err, in
     fail_call(relay, err ? err : ERR_RESET, relay->dialer.dialers[relay->target.is_controller].failure);
 }
 
+static void connect_to_own_node(struct worker_relay *relay)
+{
+    struct channel_handler handler = {.on_closed = on_node_closed, .user = relay};
+    int socket = worker_dialer_open_own(&relay->dialer, &relay->target);
+    if (socket < 0) {
+        fail_call(relay, ERR_REFUSED, "");
+        return;
+    }
+    relay->channel = channel_adopt(relay->env, io_adopt_socket(relay->io, socket, NULL, NULL), CLIENT_ID, FRAME_BYTES_MAX, &handler);
+    on_node_connected(relay, relay->channel, 0);
+}
+
 static void connect_to_node(struct worker_relay *relay)
 {
     struct channel_handler handler = {on_node_connected, on_node_closed, relay};
     const char *host = relay->target.host;
     struct dialer *dialer = worker_dialer_for(&relay->dialer, &relay->target);
-    relay->registry_port = 0;
     if (dialer && dialer->login.mechanism == SASL_GSSAPI) host = relay->target.advertised_host; /* the ticket is for the dialed name */
     if (dialer)
         relay->channel = channel_open(relay->env, dialer, host, relay->target.port, CLIENT_ID, WORKER_US, FRAME_BYTES_MAX, &handler);
@@ -296,8 +315,11 @@ static void begin_call(struct worker_relay *relay)
     bool is_same = target.port == relay->target.port && strcmp(target.host, relay->target.host) == 0;
     relay->target = target;
     env_timer_set(relay->env, &relay->timeout, env_now_us(relay->env) + (min_i64(max_i64(call->timeout_ms, 1), WORKER_US / 1000) * 1000));
-    if (call->kind == PAGE_CALL_REGISTRY && is_same && relay->registry_port)
+    if (call->kind != PAGE_CALL_REGISTRY || !is_same) relay->registry_port = 0;
+    if (relay->registry_port)
         connect_to_registry(relay);
+    else if (target.is_own && worker_dialer_acts_for_user(&relay->dialer))
+        connect_to_own_node(relay);
     else
         connect_to_node(relay);
 }

@@ -488,6 +488,8 @@ static int open_admin(struct process *process)
                  .read_credentials = credentials_read_file,
                  .broker_loop = io_env(process->main_io),
                  .controller_loop = io_env(process->controller_io),
+                 .broker_io = process->main_io,
+                 .controller_io = process->controller_io,
                  .controller = &process->controller},
         .node_id = config_node_id(&process->config),
         .allows_faults = process->options.allows_faults,
@@ -498,6 +500,7 @@ static int open_admin(struct process *process)
         .loop_count = LOOP_COUNT};
     if (process->is_broker) {
         for (size_t i = 0; i < process->listeners.count; i++) options.node.ports[i] = broker_node_port(process->broker, i);
+        options.node.broker_server = broker_node_server(process->broker);
         options.node.broker_security = broker_node_security(process->broker);
         options.loops[MAIN_LOOP] = shard_admin_loop(io_env(process->main_io), broker_node_shard(process->broker, 0));
     }

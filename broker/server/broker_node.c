@@ -368,6 +368,7 @@ void broker_node_set_registry(struct broker_node *node, const struct listener_co
 }
 
 struct node_security *broker_node_security(const struct broker_node *node) { return node->shards[0]->security; }
+struct server *broker_node_server(const struct broker_node *node) { return &node->shards[0]->server; }
 bool broker_node_is_active(const struct broker_node *node) { return broker_shard_is_active(first_shard(node)); }
 const struct image *broker_node_image(const struct broker_node *node) { return &first_shard(node)->image; }
 struct broker_shard *broker_node_shard(const struct broker_node *node, uint32_t index)

@@ -71,6 +71,7 @@ bool broker_node_is_active(const struct broker_node *node);
 /* The first shard's. */
 const struct image *broker_node_image(const struct broker_node *node);
 struct node_security *broker_node_security(const struct broker_node *node);
+struct server *broker_node_server(const struct broker_node *node);
 /* NULL: the node has fewer. Before broker_node_open() it has one. */
 struct broker_shard *broker_node_shard(const struct broker_node *node, uint32_t index);
 /* Any thread may call this one, also during broker_node_open(). */

@@ -397,4 +397,5 @@ uint16_t controller_node_port(const struct controller_node *node) { return node-
 bool controller_node_is_leader(const struct controller_node *node) { return controller_is_active(node); }
 const struct image *controller_node_image(const struct controller_node *node) { return &node->image; }
 struct node_security *controller_node_security(const struct controller_node *node) { return node->security; }
+struct server *controller_node_server(struct controller_node *node) { return &node->server; }
 struct raft_node *controller_node_raft(struct controller_node *node) { return node->raft; }

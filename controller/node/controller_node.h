@@ -66,6 +66,7 @@ bool controller_node_is_ready(const struct controller_node *node, char reason[st
 /* For HTTP, tests and the simulator's checkers. */
 const struct image *controller_node_image(const struct controller_node *node);
 struct node_security *controller_node_security(const struct controller_node *node);
+struct server *controller_node_server(struct controller_node *node);
 struct raft_node *controller_node_raft(struct controller_node *node);
 
 #endif

@@ -52,17 +52,24 @@ static bool adopt_acting_user(struct connection *connection, const Skiff__ActAsR
            connection_act_as(connection, asked->principal, address, *asked->listener ? asked->listener : connection_listener(connection));
 }
 
+/* Closes the connection of anybody else. */
+static bool admit_actor(struct authorizer *authorizer, const char *listener, struct request *request)
+{
+    struct connection *connection = request->connection;
+    if (connection && connection_is_own(connection)) return true;
+    if (connection && (!listener || listener_names_equal(slice_str(listener), slice_str(connection_listener(connection)))))
+        return authorizer_admits_node(authorizer, request);
+    request_close(request, "only the listener between brokers lets a node act for a user");
+    return false;
+}
+
 enum request_progress act_as_serve(struct env *env, const struct config *config, struct authorizer *authorizer, const char *listener,
                                    struct request *request)
 {
     struct connection *connection = request->connection;
     char address[IP_TEXT_MAX];
     struct arena arena;
-    if (!connection || (listener && !listener_names_equal(slice_str(listener), slice_str(connection_listener(connection))))) {
-        request_close(request, "only the listener between brokers lets a node act for a user");
-        return REQUEST_DONE;
-    }
-    if (!authorizer_admits_node(authorizer, request)) return REQUEST_DONE;
+    if (!admit_actor(authorizer, listener, request)) return REQUEST_DONE;
     arena_init(&arena, SIZE_MAX);
     const Skiff__ActAsRequest *asked =
         request->body.n <= REQUEST_BYTES_MAX ? pb_unpack(&skiff__act_as_request__descriptor, request->body, &arena) : NULL;

@@ -182,10 +182,10 @@ static void count_connection(struct server_listener *listener, struct server_add
 }
 
 static void open_counted(struct server_listener *listener, struct server_address *address, struct env_stream *stream, struct seat *seat,
-                         int64_t now_us)
+                         bool is_own, int64_t now_us)
 {
     struct server *server = listener->server;
-    connection_open(server, listener, address, stream, seat, now_us);
+    connection_open(server, listener, address, stream, seat, is_own, now_us);
     if (!heap_is_linked(&server->sweep.timer.node)) server->sweep.timer.fire(&server->sweep.timer, now_us);
 }
 
@@ -200,14 +200,28 @@ void admission_on_accepted(void *user, struct env_stream *stream, int64_t now_us
         return;
     }
     count_connection(listener, address);
-    if (!colleagues_take(listener, address, stream)) open_counted(listener, address, stream, NULL, now_us);
+    if (!colleagues_take(listener, address, stream)) open_counted(listener, address, stream, NULL, false, now_us);
 }
 
 void admission_open(struct server_listener *listener, struct env_stream *stream, struct seat *seat, int64_t now_us)
 {
     struct server_address *address = address_of(listener->server, env_stream_peer(stream));
     count_connection(listener, address);
-    open_counted(listener, address, stream, seat, now_us);
+    open_counted(listener, address, stream, seat, false, now_us);
+}
+
+bool server_adopt_own(struct server *server, struct env_stream *stream)
+{
+    LIST_FOR_EACH (&server->listeners, node) {
+        struct server_listener *listener = CONTAINER_OF(node, struct server_listener, node);
+        if (!listener->socket) continue;
+        struct server_address *address = address_of(server, "");
+        count_connection(listener, address);
+        open_counted(listener, address, stream, NULL, true, env_now_us(server->env));
+        return true;
+    }
+    env_stream_close(server->env, stream);
+    return false;
 }
 
 void admission_uncount(struct server_listener *listener, struct server_address *address)

@@ -501,7 +501,7 @@ static void on_unmute(struct env_timer *timer, int64_t now_us)
 }
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,
-                     struct seat *seat, int64_t now_us)
+                     struct seat *seat, bool is_own, int64_t now_us)
 {
     struct connection *connection = mem_alloc(sizeof *connection);
     connection->server = server;
@@ -509,6 +509,7 @@ void connection_open(struct server *server, struct server_listener *listener, st
     connection->address = address;
     connection->stream = stream;
     connection->seat = seat;
+    connection->is_own = is_own;
     connection->memory = &server->memory;
     connection->opened_us = connection->last_active_us = now_us;
     connection->notes.asked_us = now_us;
@@ -519,7 +520,7 @@ void connection_open(struct server *server, struct server_listener *listener, st
     list_push_back(&server->connections, &connection->node);
     server->own_count++;
     env_stream_handle(stream, on_connection_event, connection);
-    if (listener->gate) passage_open(connection);
+    if (listener->gate && !is_own) passage_open(connection);
 }
 
 /* ---- functions for handlers -------------------------------------------------------------------------------------- */
@@ -533,6 +534,8 @@ const char *connection_listener(const struct connection *connection)
 {
     return connection->acts_as.listener ? connection->acts_as.listener : connection->listener->name;
 }
+
+bool connection_is_own(const struct connection *connection) { return connection->is_own; }
 
 bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener)
 {

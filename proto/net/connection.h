@@ -111,6 +111,8 @@ struct request_origin {
     bool is_repeat; /* another stand-in for the same request tells the logs about it */
 };
 struct request_origin request_origin(const struct request *request);
+/* Whether it has come through server_adopt_own(). */
+bool connection_is_own(const struct connection *connection);
 /* From now on the functions above return copies of these texts, and the proof is that of a delegation token. Returns false if the
  * connection already acts for somebody. */
 NODISCARD bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener);
@@ -227,6 +229,9 @@ void server_init(struct server *server, struct env *env, const struct server_lim
  * 0 the system chooses one. *bound is the port. */
 NODISCARD enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected,
                                  uint16_t *bound);
+/* Takes over a stream whose other end is in this process. It counts as a connection of the first listener, but passes neither its gate
+ * nor its limits. False: the server does not listen, and the stream is closed. */
+bool server_adopt_own(struct server *server, struct env_stream *stream);
 /* From now on each new connection goes to the one of these servers that has the fewest. The colleague runs on another loop, and does not
  * listen. All loops must have ended before one of the servers does, and the colleagues must end first. */
 void server_add_colleague(struct server *server, struct server *colleague);

@@ -58,6 +58,7 @@ struct connection {
     bool is_output_full;
     bool is_ending; /* the connection closes when the answers have left; no request starts any more */
     bool is_pumping;
+    bool is_own;                /* see server_adopt_own() */
     char *client_id, *software; /* for connection_list.h: the first that the client has sent, or NULL */
     struct {
         char *principal, *peer, *listener;
@@ -77,7 +78,7 @@ static inline struct slice cut_client_text(struct slice text)
 }
 
 void connection_open(struct server *server, struct server_listener *listener, struct server_address *address, struct env_stream *stream,
-                     struct seat *seat, int64_t now_us);
+                     struct seat *seat, bool is_own, int64_t now_us);
 /* Goes on with the bytes that the connection holds. */
 void connection_continue(struct connection *connection);
 /* See server_end_connections(). */

@@ -22,7 +22,7 @@ static struct slice copy_connection_text(struct arena *arena, const char *text)
 static const char *authentication_of_connection(const struct connection *connection)
 {
     enum connection_proof proof = connection_proof(connection);
-    if (proof == PROOF_NONE || proof == PROOF_PENDING) return NULL;
+    if (!connection->passage || proof == PROOF_NONE || proof == PROOF_PENDING) return NULL;
     const char *mechanism = passage_mechanism(connection);
     return mechanism ? mechanism : "certificate";
 }

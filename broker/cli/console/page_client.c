@@ -25,7 +25,10 @@ static bool keep_answering_brokers(struct page_job *job)
     client_complain(job->client, "all are fenced");
     for (size_t i = 0; i < count; i++) {
         if (page_now_ms(job) - began_ms > HURRY_AFTER_MS) client_set_timeout(job->client, HURRIED_MS);
-        kept += admin_probe(job->client, nodes[i].id) == KAFKA_NONE;
+        if (admin_probe(job->client, nodes[i].id) == KAFKA_NONE)
+            kept++;
+        else if (client_failure(job->client) == ERR_LOGIN || client_failure(job->client) == ERR_TLS)
+            job->broker_refusal = ARENA_TEXT(job->arena, "%s", client_reason(job->client));
     }
     client_forget_silent_nodes(job->client);
     job->lacks_brokers = kept < count;
@@ -43,6 +46,7 @@ bool page_connect(struct page_job *job, int64_t timeout_ms)
     bool is_reached = bootstrap_page_client(job) && keep_answering_brokers(job);
     enum err err = client_failure(job->client);
     job->lacks_login = !is_reached && (err == ERR_TLS || err == ERR_LOGIN || (err == ERR_RESET && !*order->not_ready));
+    if (!is_reached) job->broker_refusal = NULL; /* these errors have the reason already */
     if (job->lacks_login)
         return page_fail(job, HTTP_UNAVAILABLE, "the brokers do not let the console in (%s)",
                          order->has_client_config || page_has_user(job) ? client_reason(job->client)

@@ -32,6 +32,7 @@ struct page_job {
     struct record_codec *codec;
     bool lacks_brokers;    /* some count as alive, but do not answer */
     bool lacks_login;
+    const char *broker_refusal; /* why one of those does not let the console in; may be NULL */
 };
 
 #define ROUTE(method, path, need, function, parameters) void function(struct page_job *job);

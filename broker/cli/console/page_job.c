@@ -7,6 +7,9 @@
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...)
 {
     STR_FORMAT_ARGUMENTS(job->error, format);
+    size_t size = strlen(job->error);
+    if (status == HTTP_UNAVAILABLE && job->broker_refusal)
+        (void)snprintf(job->error + size, sizeof job->error - size, " (%s)", job->broker_refusal);
     job->status = status;
     return false;
 }

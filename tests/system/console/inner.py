@@ -1,0 +1,74 @@
+"""See inner.sh."""
+
+import contextlib
+import shutil
+
+from rig import check, eventually, finish, jaas, matches, same
+from secured import SecuredCluster, Visitor
+
+cluster = SecuredCluster(1)
+[node] = cluster.nodes
+usual = dict(node.settings)
+
+
+@contextlib.contextmanager
+def running(settings):
+    node.settings = {**usual, **settings}
+    shutil.rmtree(node.settings["log.dirs"], ignore_errors=True)
+    cluster.start()
+    yield
+    node.stop()
+
+
+def visit(user, password=None, at=node):
+    visitor = Visitor(at)
+    assert eventually(lambda: visitor.log_in(user, password) == 200)
+    return visitor
+
+
+def creates(visitor, topic):
+    return visitor.ask("/commands/topic/create?name=" + topic, {})[0]
+
+
+def between_brokers(user):
+    entry = jaas("Plain", username=user, password="x", user_other="x", user_viewer="viewer-secret")
+    return {"listener.name.broker.plain.sasl.jaas.config": entry}
+
+
+def single_node():
+    implied = {
+        **dict.fromkeys(("controller.quorum.voters", "controller.listener.names", "process.roles")),
+        "listeners": f"BROKER://{node.address('BROKER')},CLIENT://{node.address('CLIENT')}",
+        "listener.security.protocol.map": "BROKER:SASL_SSL,CLIENT:SASL_SSL",
+    }
+    cases = {
+        "has no rights": between_brokers("other"),
+        "is unknown, also to the controller": {**between_brokers("nobody"), **implied},
+        "is anonymous": {"listener.security.protocol.map": "BROKER:PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:SASL_SSL"},
+    }
+    for name, settings in cases.items():
+        with running(settings):
+            admin = visit("admin")
+            same(f"a single node serves its users if the inter-broker user {name}", 200, creates(admin, "t"))
+            same("with their own rights", 403, creates(visit("viewer"), "u"))
+            same("and with records", [200, 200], [admin.ask("/topics/t/records", body)[0] for body in (b"x", None)])
+            same("and lists its connections, which have passed no gate", 200, admin.ask("/commands/cluster/connections")[0])
+            same("and checks all of the cluster", [], admin.ask("/cluster")[1]["not_checked"])
+
+
+def other_node():
+    pair = SecuredCluster(2, between_brokers("other"))
+    for each in pair.nodes:
+        shutil.rmtree(each.settings["log.dirs"], ignore_errors=True)
+    pair.start().skiff("topics", "--create", "--topic", "far", "--replica-assignment", "1")
+    admin = visit("admin", at=pair.nodes[0])
+    check("the first node knows the topic", eventually(lambda: admin.ask("/topics/far")[0] != 404))
+    said = str(admin.ask("/topics/far/records", b"x"))
+    matches("another node's refusal is told with its cause", "does not let this node act for its users.*super.users", said)
+    for each in pair.nodes:
+        each.stop()
+
+
+for part in single_node, other_node:
+    part()
+finish()
