@@ -127,12 +127,10 @@ static enum request_progress dispatch_peer_request(struct dispatch *dispatch, st
     return replica_manager_answer_peer(dispatch->replicas, request) ? REQUEST_DONE : REQUEST_BLOCKED;
 }
 
-/* Only a registry takes tickets, and signing one loads libcrypto. */
 static enum request_progress dispatch_act_as(struct dispatch *dispatch, struct request *request)
 {
     const struct image_broker *self = image_broker_get(dispatch->image, dispatch->node_id);
-    return act_as_serve(dispatch->env, dispatch->registry ? dispatch->config : NULL, dispatch->authorizer,
-                        self && self->listener_count > 0 ? self->listeners[0].name : "", request);
+    return act_as_serve(dispatch->security, self && self->listener_count > 0 ? self->listeners[0].name : "", dispatch->registry, request);
 }
 
 /* The connection has parsed the header but for its tagged fields, and clients send none. Returns false if the header is malformed. */

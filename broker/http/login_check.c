@@ -165,6 +165,7 @@ static void look_up_token(void *subject)
     sasl_server_init(&server, node_security_gate(inquiry->node.broker_security, listener)->sasl, SASL_OAUTHBEARER, NO_NONCE);
     enum sasl_verdict verdict = sasl_server_step(&server, inquiry->proof, env_wall_ms(inquiry->node.broker_loop), &reply);
     inquiry->expiry_ms = server.expiry_ms;
+    inquiry->user.mechanism = SASL_OAUTHBEARER;
     if (verdict == SASL_ACCEPTED)
         inquiry->verdict = admit_by_name(&inquiry->user, server.user);
     else if (verdict == SASL_UNDECIDED)

@@ -255,6 +255,7 @@ static void on_node_connected(void *user, struct channel *channel, int64_t now_u
     (void)snprintf(principal, sizeof principal, "User:%s", relay->dialer.user->name);
     request.principal = principal;
     request.address = pb_lend(relay->address);
+    if (relay->dialer.user->method != CONSOLE_CERTIFICATE) request.mechanism = pb_lend(sasl_mechanism_name(relay->dialer.user->mechanism));
     request.listener = pb_lend(relay->target.is_controller ? "" : relay->dialer.user->listener->name);
     send_relay_request(
         relay,

@@ -12,6 +12,9 @@
 #define ANONYMOUS        "User:ANONYMOUS"
 #define SCRAM_MECHANISMS 2
 #define WRONG_PASSWORD   "the name or the password is wrong"
+#define OTHER_USERS                                                                                                                        \
+    "This registry has other users, mechanisms or trust than your login at the console: give it the same, or allow all users of the "      \
+    "console with admin.http.login.without=registry."
 
 /* ---- verdicts ---- */
 
@@ -224,11 +227,15 @@ static void log_in_with_ticket(struct rest_visit *visit)
     arena_init(&arena, SIZE_MAX);
     struct slice ticket = slice_str(visit->authorization + strlen(ACT_AS_TICKET_SCHEME));
     struct acting_user user = act_as_read_ticket(visit->rest->options.config, ticket, env_wall_ms(visit->rest->env), &arena);
-    if (user.principal) {
-        (void)snprintf(visit->peer, sizeof visit->peer, "%s", user.address);
+    if (user.principal) (void)snprintf(visit->peer, sizeof visit->peer, "%s", user.address);
+    if (!user.principal) {
+        refuse_visitor(visit, SLICE_NULL, "its ticket is not of this node, or has expired");
+    } else if (user.is_registry_user) {
         admit_visitor(visit, "", slice_str(user.principal));
     } else {
-        refuse_visitor(visit, SLICE_NULL, "its ticket is not of this node, or has expired");
+        note_refused_visitor(visit->rest, visit->peer, slice_str(user.principal + strlen("User:")),
+                             "its login at the console is not one of the registry's");
+        turn_visitor_away(visit, REGISTRY_NOT_LOGGED_IN, OTHER_USERS);
     }
     arena_deinit(&arena);
 }

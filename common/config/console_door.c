@@ -95,7 +95,7 @@ bool config_console_goes_without(const struct config *config, const char *guard)
     return str_list_has(config->values[CONFIG_ADMIN_HTTP_LOGIN_WITHOUT].text, slice_str(guard));
 }
 
-static bool has_same_truststore(const struct config *config, const char *one, const char *other)
+bool config_has_same_truststore(const struct config *config, const char *one, const char *other)
 {
     static const enum config_key KEYS[] = {CONFIG_SSL_TRUSTSTORE_LOCATION, CONFIG_SSL_TRUSTSTORE_CERTIFICATES};
     for (size_t i = 0; i < sizeof KEYS / sizeof *KEYS; i++)
@@ -109,7 +109,7 @@ static void check_certificate_guards(const struct config *config, const struct l
 {
     const char *name = config_console_port(config).name;
     door->checks_certificate = true;
-    if (!has_same_truststore(config, name, listener->name))
+    if (!config_has_same_truststore(config, name, listener->name))
         (void)snprintf(door->refusal, sizeof door->refusal,
                        "listener %s has another truststore than the console: give listener.name.%s.ssl.truststore.location the same value",
                        listener->name, name);
@@ -123,7 +123,7 @@ static void check_sasl_guards(const struct config *config, const struct listener
     bool demands_tls = protocol_has_tls(listener->protocol) &&
                        slice_equal_str(config_of_listener(config, listener->name, NULL, CONFIG_SSL_TRANSITION)->text, "off");
     bool lacks_tls = (demands_tls || takes_scram) && !port.has_tls;
-    bool has_certificates = port.has_tls && port.requires_certificate && has_same_truststore(config, port.name, listener->name);
+    bool has_certificates = port.has_tls && port.requires_certificate && config_has_same_truststore(config, port.name, listener->name);
     door->checks_certificate =
         demands_tls && config_requires_certificate(config, listener->name) && !config_console_goes_without(config, "certificate");
     if (door->checks_certificate && !has_certificates)

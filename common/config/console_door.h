@@ -34,5 +34,7 @@ struct console_door {
 struct console_door config_console_door(const struct config *config, const struct listeners *listeners, enum console_method method);
 /* Whether admin.http.login.without has this item. */
 bool config_console_goes_without(const struct config *config, const char *guard);
+/* Whether the listeners of these names have the same truststore settings. */
+bool config_has_same_truststore(const struct config *config, const char *one, const char *other);
 
 #endif

@@ -427,7 +427,7 @@ enum request_progress controller_on_request(void *user, struct request *request)
     struct controller_node *node = user;
     controller_check_caught_up(node); /* a heartbeat may have told it, and committed nothing */
     if (request->api_key == API_SASL_HANDSHAKE || request->api_key == API_SASL_AUTHENTICATE) return request_serve_sasl(request);
-    if (request->api_key == PRIVATE_API_ACT_AS) return act_as_serve(node->env, NULL, node->authorizer, NULL, request);
+    if (request->api_key == PRIVATE_API_ACT_AS) return act_as_serve(node->security, NULL, NULL, request);
     if (request->api_key >= PRIVATE_API_PROBE && !authorizer_admits_node(node->authorizer, request)) return REQUEST_DONE;
     if (private_api_is_raft(request->api_key) || request->api_key == PRIVATE_API_BROKER_HEARTBEAT)
         node_security_on_node(node->security, request->connection);

@@ -13,18 +13,25 @@
 
 /* ---- JAAS ---- */
 
-/* As in Kafka: the setting, else the listener's section of the JAAS file, else the section for all. *entry may stay NULL. */
+/* As in Kafka: the setting, else the listener's section of the JAAS file, else the section for all. */
+const char *listener_sasl_read_jaas(const struct config *config, const char *listener, enum sasl_mechanism mechanism, struct arena *arena,
+                                    const struct jaas_entry **entry)
+{
+    struct slice setting = config_of_listener(config, listener, sasl_mechanism_name(mechanism), CONFIG_SASL_JAAS_CONFIG)->text;
+    const char *module = sasl_login_module(mechanism);
+    struct jaas_entry *entries = NULL;
+    const char *wrong = jaas_parse(setting.n ? setting : config->jaas_file, arena, &entries);
+    const char *section = setting.n ? "" : ARENA_TEXT(arena, "%s.KafkaServer", listener);
+    *entry = entries = jaas_merge(entries, jaas_has_section(entries, section) ? section : "KafkaServer", module, arena);
+    if (!wrong && setting.n == 0) wrong = jaas_expand(entries, config->java_options, arena);
+    return wrong ? ARENA_TEXT(arena, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong) : NULL;
+}
+
 static bool find_listener_jaas(struct node_security *security, const char *listener, enum sasl_mechanism mechanism,
                                const struct jaas_entry **entry)
 {
-    struct slice setting = config_of_listener(security->config, listener, sasl_mechanism_name(mechanism), CONFIG_SASL_JAAS_CONFIG)->text;
-    const char *module = sasl_login_module(mechanism);
-    struct jaas_entry *entries = NULL;
-    const char *wrong = jaas_parse(setting.n ? setting : security->config->jaas_file, &security->arena, &entries);
-    const char *section = setting.n ? "" : ARENA_TEXT(&security->arena, "%s.KafkaServer", listener);
-    *entry = entries = jaas_merge(entries, jaas_has_section(entries, section) ? section : "KafkaServer", module, &security->arena);
-    if (!wrong && setting.n == 0) wrong = jaas_expand(entries, security->config->java_options, &security->arena);
-    return !wrong || security_refuse(security, listener, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong);
+    const char *wrong = listener_sasl_read_jaas(security->config, listener, mechanism, &security->arena, entry);
+    return !wrong || security_refuse(security, listener, "%s", wrong);
 }
 
 static struct slice kerberos_setting(const struct node_security *security, const char *listener, enum config_key key)

@@ -57,6 +57,9 @@ void implied_guard_own_listener(struct guarded_listener *listener, const char *p
 /* After the dialer towards brokers is made. That towards the seeds gets the same TLS. */
 void implied_open_dialers(struct node_security *security, const char *own_password);
 
+/* Returns NULL, or what is wrong. *entry may be NULL. */
+const char *listener_sasl_read_jaas(const struct config *config, const char *listener, enum sasl_mechanism mechanism, struct arena *arena,
+                                    const struct jaas_entry **entry);
 NODISCARD bool listener_sasl_open(struct guarded_listener *listener);
 /* `key` is the setting that names the mechanism. */
 NODISCARD bool listener_sasl_set_login(struct node_security *security, const char *listener, enum config_key key, struct dialer *dialer);

@@ -66,7 +66,7 @@ def passwords():
 
 def act_as(caller, principal="User:viewer", address=HOME):
     """The ticket, or None if the connection is closed."""
-    body = b"".join(bytes([tag << 3 | 2, len(text)]) + text.encode() for tag, text in ((1, principal), (2, address)))
+    body = b"".join(bytes([tag << 3 | 2, len(text)]) + text.encode() for tag, text in ((1, principal), (2, address), (4, "PLAIN")))
     try:
         return re.sub(rb"^[^A-Za-z]*", b"", caller.exchange(struct.pack(">hhih", ACT_AS, 0, 1, 0) + body)[6:]).decode()
     except Closed:

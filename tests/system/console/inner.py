@@ -3,7 +3,7 @@
 import contextlib
 import shutil
 
-from rig import check, eventually, finish, jaas, matches, same
+from rig import check, eventually, finish, jaas, matches, same, write
 from secured import SecuredCluster, Visitor
 
 cluster = SecuredCluster(1)
@@ -69,6 +69,29 @@ def other_node():
         each.stop()
 
 
-for part in single_node, other_node:
+def registers(visitor):
+    status, answer = visitor.ask("/schemas/register?name=t-value", {"schema": '"int"'})
+    return f"{status} {answer}"
+
+
+def registry_users():
+    own = {
+        "authorizer.class.name": None,
+        "listener.name.registry.sasl.enabled.mechanisms": "PLAIN",
+        "listener.name.registry.plain.sasl.jaas.config": jaas("Plain", user_admin="admin-secret", user_node="another"),
+    }
+    with running(own):
+        admin = visit("admin")
+        check("a user of both the listener and the registry gets in", eventually(lambda: registers(admin).startswith("200")))
+        cluster.skiff("user", "create", "ann", "--password-file", write("password", "ann-secret"))
+        others = {"user": visit("viewer"), "password": visit("node", "node-secret"), "mechanism": visit("ann", "ann-secret")}
+        for name, visitor in others.items():
+            matches(f"the registry refuses another {name}", "^403 .*admin.http.login.without=registry", registers(visitor))
+    with running({**own, "admin.http.login.without": "registry"}):
+        viewer = visit("viewer")
+        check("unless that setting allows it", eventually(lambda: registers(viewer).startswith("200")))
+
+
+for part in single_node, registry_users, other_node:
     part()
 finish()
