@@ -269,6 +269,7 @@ static void name_forwarded_client(const struct access *client, struct arena *are
     if (!client) return;
     request->client_address = pb_lend(client->address);
     request->client_id = pb_lend((const char *)arena_printf(arena, "%.*s", SLICE_ARG(client->client_id)).p);
+    if (client->via) request->via = pb_lend(client->via);
     request->has_credential = client->has_credential;
     request->has_authorizer = client->has_authorizer;
     request->is_super_user = client->is_super_user;

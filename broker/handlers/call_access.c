@@ -18,6 +18,7 @@ void call_find_access(struct call *call)
     /* A call that waits may outlive its connection and its frame, and check a right afterwards. */
     access->principal = copy_access_text(call, access->principal);
     access->address = copy_access_text(call, access->address);
+    if (access->via) access->via = copy_access_text(call, access->via);
     access->client_id = arena_copy(&call->arena, access->client_id);
 }
 

@@ -189,6 +189,7 @@ static void destroy_rest_visit(void *user, struct MHD_Connection *connection, vo
     mem_free(visit->target);
     mem_free(visit->certificate);
     mem_free(visit->principal);
+    mem_free(visit->via);
     mem_free(visit);
     *request = NULL;
 }

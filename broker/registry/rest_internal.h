@@ -39,6 +39,7 @@ struct rest_visit {
     struct list_node node; /* in one of the queue's lists */
     struct env_timer delay;
     char *principal;
+    char *via; /* who has got the ticket; NULL without one */
     int64_t arrived_us;
     bool has_tried_memory;
     struct registry_answer answer; /* status 0: none yet */

@@ -231,6 +231,7 @@ static void log_in_with_ticket(struct rest_visit *visit)
     if (!user.principal) {
         refuse_visitor(visit, SLICE_NULL, "its ticket is not of this node, or has expired");
     } else if (user.is_registry_user) {
+        if (!visit->is_head_only) visit->via = mem_strdup(user.via);
         admit_visitor(visit, "", slice_str(user.principal));
     } else {
         note_refused_visitor(visit->rest, visit->peer, slice_str(user.principal + strlen("User:")),

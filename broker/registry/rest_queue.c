@@ -59,6 +59,7 @@ static bool is_decision_late(void *user)
 static struct access access_of_visit(const struct rest_visit *visit)
 {
     struct access access = authorizer_access(visit->rest->authorizer, visit->principal, visit->peer);
+    access.via = visit->via;
     access.api = "schema registry";
     return access;
 }

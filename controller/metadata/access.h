@@ -8,6 +8,7 @@
 struct access {
     /* Who asks, and for what. */
     const char *principal, *address;
+    const char *via; /* who acts for the principal; NULL or empty: nobody */
     struct slice client_id;
     int16_t api_key;
     const char *api;     /* names a request that is not one of Kafka's protocol; otherwise NULL */

@@ -472,6 +472,7 @@ static struct access *access_of_forward(struct operation *operation, const Skiff
     if (!is_direct && !request->client_address[0]) return NULL;
     struct access *access = arena_alloc(&operation->arena, sizeof *access);
     *access = authorizer_access(authorizer, request->principal, request->client_address);
+    access->via = request->via;
     access->client_id = slice_str(request->client_id);
     access->api_key = (int16_t)request->api_key;
     access->has_credential = request->has_credential;
@@ -523,6 +524,8 @@ void controller_on_direct(struct controller_node *node, struct request *request,
     skiff__forward_request__init(forward);
     forward->principal = arena_text(&operation->arena, slice_str(connection_principal(request->connection)));
     forward->client_address = arena_text(&operation->arena, slice_str(connection_peer(request->connection)));
+    const char *via = request_origin(request).via;
+    if (via) forward->via = arena_text(&operation->arena, slice_str(via));
     forward->client_id = arena_text(&operation->arena, request->client_id);
     forward->has_credential = connection_proof(request->connection) == PROOF_CREDENTIAL;
     forward->api_key = request->api_key;

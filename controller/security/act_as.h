@@ -18,6 +18,7 @@ enum request_progress act_as_serve(struct node_security *security, const char *l
 struct acting_user {
     const char *principal, *address;
     bool is_registry_user; /* false: the registry has other users, and says so */
+    const char *via;       /* who acts for the user */
 };
 /* Empty if the process cannot sign. The texts of both results are in the arena. */
 const char *act_as_sign_ticket(const struct config *config, struct acting_user user, int64_t wall_ms, struct arena *arena);

@@ -43,6 +43,7 @@ static void put_audit_client(struct json *line, const struct access *access)
 {
     put_audit_text(line, "principal", slice_str(access->principal));
     put_audit_text(line, "address", slice_str(access->address));
+    if (access->via && *access->via) put_audit_text(line, "via", slice_str(access->via));
     put_audit_text(line, "client_id", access->client_id);
     const char *api = api_is_known(access->api_key) ? api_name(access->api_key) : "between nodes";
     put_audit_text(line, "api", slice_str(access->api ? access->api : api));

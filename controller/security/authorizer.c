@@ -66,6 +66,7 @@ struct access authorizer_access_of_request(struct authorizer *authorizer, const 
 {
     struct request_origin origin = request_origin(request);
     struct access access = authorizer_access(authorizer, origin.principal, origin.peer);
+    access.via = origin.via;
     access.client_id = request->client_id;
     access.api_key = request->api_key;
     access.has_credential = origin.proof == PROOF_CREDENTIAL;

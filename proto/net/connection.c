@@ -52,6 +52,7 @@ static void maybe_free(struct connection *connection)
     mem_free(connection->acts_as.principal);
     mem_free(connection->acts_as.peer);
     mem_free(connection->acts_as.listener);
+    mem_free(connection->acts_as.via);
     mem_free(connection);
 }
 
@@ -537,12 +538,13 @@ const char *connection_listener(const struct connection *connection)
 
 bool connection_is_own(const struct connection *connection) { return connection->is_own; }
 
-bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener)
+bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener, const char *via)
 {
     if (connection->acts_as.principal) return false;
     connection->acts_as.principal = mem_strdup(principal);
     connection->acts_as.peer = mem_strdup(peer);
     connection->acts_as.listener = mem_strdup(listener);
+    connection->acts_as.via = mem_strdup(via);
     return true;
 }
 

@@ -100,12 +100,15 @@ const char *connection_peer(const struct connection *connection);
 const char *connection_listener(const struct connection *connection);
 /* "User:ANONYMOUS" until the client authenticates. */
 const char *connection_principal(const struct connection *connection);
+/* Of its SASL login; empty without one. */
+const char *connection_mechanism(const struct connection *connection);
 /* How the client has proved that. With PROOF_PENDING only ApiVersions and the requests of SASL reach the handler. */
 enum connection_proof { PROOF_NONE, PROOF_PENDING, PROOF_CREDENTIAL, PROOF_DELEGATION_TOKEN };
 enum connection_proof connection_proof(const struct connection *connection);
 /* The same of a request's connection, also for a stand-in. The texts are empty if the connection broke. */
 struct request_origin {
     const char *principal, *peer;
+    const char *via; /* who acts for the principal; mostly NULL */
     enum connection_proof proof;
     uint64_t tag;   /* of its notes */
     bool is_repeat; /* another stand-in for the same request tells the logs about it */
@@ -115,7 +118,8 @@ struct request_origin request_origin(const struct request *request);
 bool connection_is_own(const struct connection *connection);
 /* From now on the functions above return copies of these texts, and the proof is that of a delegation token. Returns false if the
  * connection already acts for somebody. */
-NODISCARD bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener);
+NODISCARD bool connection_act_as(struct connection *connection, const char *principal, const char *peer, const char *listener,
+                                 const char *via);
 /* A pointer for the handler's own use. NULL at first. */
 void *connection_user(const struct connection *connection);
 void connection_set_user(struct connection *connection, void *user);

@@ -61,7 +61,7 @@ struct connection {
     bool is_own;                /* see server_adopt_own() */
     char *client_id, *software; /* for connection_list.h: the first that the client has sent, or NULL */
     struct {
-        char *principal, *peer, *listener;
+        char *principal, *peer, *listener, *via;
     } acts_as; /* mostly NULL */
     void *user;
     struct connection_notes notes;
@@ -92,8 +92,6 @@ void request_respond_last(struct request *request, struct buf *body);
 /* gate.c: TLS and SASL. The functions behind the first are only for connections with a passage. */
 void passage_open(struct connection *connection);
 void passage_close(struct connection *connection);
-/* The SASL mechanism with which the client has authenticated, or NULL. */
-const char *passage_mechanism(const struct connection *connection);
 /* The stream's handshake is done. */
 void passage_on_connected(struct connection *connection);
 /* Counts and logs a failed handshake. */

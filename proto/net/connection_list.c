@@ -23,8 +23,8 @@ static const char *authentication_of_connection(const struct connection *connect
 {
     enum connection_proof proof = connection_proof(connection);
     if (!connection->passage || proof == PROOF_NONE || proof == PROOF_PENDING) return NULL;
-    const char *mechanism = passage_mechanism(connection);
-    return mechanism ? mechanism : "certificate";
+    const char *mechanism = connection_mechanism(connection);
+    return *mechanism ? mechanism : "certificate";
 }
 
 int32_t server_list_connections(const struct server *server, uint32_t count_max, struct arena *arena,

@@ -66,9 +66,9 @@ const char *connection_principal(const struct connection *connection)
     return connection->passage && connection->passage->principal ? connection->passage->principal : ANONYMOUS;
 }
 
-const char *passage_mechanism(const struct connection *connection)
+const char *connection_mechanism(const struct connection *connection)
 {
-    return connection->passage->has_logged_in ? sasl_mechanism_name(connection->passage->mechanism) : NULL;
+    return connection->passage && connection->passage->has_logged_in ? sasl_mechanism_name(connection->passage->mechanism) : "";
 }
 
 enum connection_proof connection_proof(const struct connection *connection)

@@ -14,6 +14,7 @@ struct request_origin request_origin(const struct request *request)
     if (!connection) return (struct request_origin){.principal = "", .peer = ""};
     return (struct request_origin){.principal = connection_principal(connection),
                                    .peer = connection_peer(connection),
+                                   .via = connection->acts_as.via,
                                    .proof = connection_proof(connection),
                                    .tag = connection_notes(connection)->tag};
 }
@@ -30,11 +31,14 @@ void stand_in_init(struct stand_in *stand_in, const struct request *original)
                                 .body = original->body,
                                 .frame = buf_ref(original->frame),
                                 .received_us = original->received_us};
-    *stand_in = (struct stand_in){
-        .origin = {.principal = mem_strdup(origin.principal), .peer = mem_strdup(origin.peer), .proof = origin.proof, .tag = origin.tag},
-        .is_local = original->stand_in && original->stand_in->is_local,
-        .is_copy = true,
-        .request = request};
+    *stand_in = (struct stand_in){.origin = {.principal = mem_strdup(origin.principal),
+                                             .peer = mem_strdup(origin.peer),
+                                             .via = origin.via ? mem_strdup(origin.via) : NULL,
+                                             .proof = origin.proof,
+                                             .tag = origin.tag},
+                                  .is_local = original->stand_in && original->stand_in->is_local,
+                                  .is_copy = true,
+                                  .request = request};
 }
 
 void stand_in_init_local(struct stand_in *stand_in, struct buf *frame, int64_t now_us)
@@ -104,4 +108,5 @@ void stand_in_deinit(struct stand_in *stand_in)
     mem_free(stand_in->refusal);
     mem_free((void *)(uintptr_t)stand_in->origin.principal);
     mem_free((void *)(uintptr_t)stand_in->origin.peer);
+    mem_free((void *)(uintptr_t)stand_in->origin.via);
 }

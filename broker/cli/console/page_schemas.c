@@ -5,9 +5,10 @@
 
 #define VERSIONS_MAX 200 /* the newest of a subject */
 
+/* The node's own registry comes first, since it always believes its console. */
 struct registry_client *page_registry(struct page_job *job)
 {
-    struct registry_options options = {job->client, .timeout_ms = PAGE_RECORDS_MS};
+    struct registry_options options = {job->client, .timeout_ms = PAGE_RECORDS_MS, .first_broker = &job->order.node_id};
     if (!job->registry) job->registry = registry_client_create(&options);
     return job->registry;
 }

@@ -232,8 +232,11 @@ static bool choose_broker_registry(struct registry_client *registry)
     const struct credentials *own = credentials_get();
     size_t count = 0;
     const struct client_node *nodes = client ? client_nodes(client, &count) : NULL;
+    size_t first = client ? client_seed_index(client) : 0;
+    for (size_t i = 0; i < count && registry->options.first_broker; i++)
+        if (nodes[i].id == *registry->options.first_broker) first = i;
     while (registry->brokers_asked < count) {
-        const struct client_node *node = &nodes[(client_seed_index(client) + registry->brokers_asked++) % count];
+        const struct client_node *node = &nodes[(first + registry->brokers_asked++) % count];
         struct api_versions_response *facts;
         (void)admin_node_facts(client, node->id, &facts);
         if (!facts && registry->is_absent) (void)fail_registry_request(registry, "no schema registry is found: %s", client_reason(client));

@@ -21,7 +21,8 @@ struct registry_options {
     /* Optional. Returns a client setting, such as schema.registry.url or basic.auth.user.info, or NULL. */
     const char *(*find)(const void *user, const char *name);
     const void *user;
-    int64_t timeout_ms; /* of one request; 0: 10 s */
+    int64_t timeout_ms;          /* of one request; 0: 10 s */
+    const int32_t *first_broker; /* the id of the one whose registry is tried first; NULL: the client's seed */
 };
 
 /* Valid until the next request. */

@@ -1,18 +1,14 @@
 """See acting.sh."""
 
-import contextlib
-import http.client
 import os
-import re
 import shutil
-import struct
 
-from caller import Closed, logged_in, tls_context
+from caller import logged_in, tls_context
 from rig import check, eventually, finish, matches, same, write
-from secured import PLAIN_USERS, SecuredCluster, Visitor, is_in_memory
+from secured import PLAIN_USERS, SecuredCluster, Visitor, act_as, is_in_memory, status_at_registry
 
 HOME, AWAY, PROXY = "127.0.0.2", "127.0.0.4", "127.0.0.3"
-ACT_AS = 20203
+ACTORS = {"Node:0", "User:node at 127.0.0.1"}
 PASSWORD = "a-password-that-only-ann-knows"
 
 # Without HTTPS, whose buffers keep what they have decrypted until they are used again.
@@ -48,6 +44,8 @@ def hosts():
     register = "/schemas/register?name=t-value", {"schema": '"int"'}
     check("the registry lets it in", eventually(lambda: home.ask(*register)[0] == 200))
     same("but no other", 403, away.ask(*register)[0])
+    actors = {line.get("via") for line in cluster.audit(principal="User:viewer") if line["event"] != "http"}
+    same("each line of brokers, controllers and registries names who has acted", set(), actors - ACTORS)
     same("a good login is no failed authentication", [], cluster.audit(event="authentication"))
     nodes = visit("admin", HOME).ask("/cluster")[1]["nodes"]
     same("a user is shown the clients' addresses", [each.ports["CLIENT"] for each in cluster.nodes], [each["port"] for each in nodes])
@@ -64,29 +62,16 @@ def passwords():
     check("and which ends with the password all the same", eventually(lambda: ann.ask("/topics")[0] == 401))
 
 
-def act_as(caller, principal="User:viewer", address=HOME):
-    """The ticket, or None if the connection is closed."""
-    body = b"".join(bytes([tag << 3 | 2, len(text)]) + text.encode() for tag, text in ((1, principal), (2, address), (4, "PLAIN")))
-    try:
-        return re.sub(rb"^[^A-Za-z]*", b"", caller.exchange(struct.pack(">hhih", ACT_AS, 0, 1, 0) + body)[6:]).decode()
-    except Closed:
-        return None
-
-
 def connect(listener, user):
     return logged_in(node.ports[listener], user, PLAIN_USERS[user], tls_context())
-
-
-def status_at_registry(server, ticket):
-    connection = http.client.HTTPSConnection(server.settings["schema.registry.listener"], timeout=60, context=tls_context())
-    with contextlib.closing(connection):
-        connection.request("GET", "/subjects", headers={"Authorization": "Skiff " + ticket})
-        return connection.getresponse().status
 
 
 def only_nodes():
     tries = [act_as(connect("BROKER", "viewer"), "User:admin"), act_as(connect("CONTROLLER", "viewer"), "User:admin")]
     same("a user without ClusterAction cannot act for another", [None, None], tries)
+    add_acl("viewer", "--cluster", "--operation", "ClusterAction")
+    check("with it, a controller lets it", eventually(lambda: act_as(connect("CONTROLLER", "viewer")) is not None))
+    same("but a broker only lets a super user", None, act_as(connect("BROKER", "viewer"), "User:admin"))
     same("nor can anybody on a listener for clients", None, act_as(connect("CLIENT", "admin")))
     tries = [act_as(connect("BROKER", "admin"), "viewer"), act_as(connect("BROKER", "admin"), address="home")]
     same("a principal and an address are checked", [None, None], tries)
@@ -117,6 +102,7 @@ def before_the_upgrade():
     cluster.skiff("cluster", "upgrade", "--yes")
     check("after the upgrade the session goes on", eventually(lambda: sends(ann) == [200, 200]))
     same("and the ACL holds", [403, 403], sends(visit("ann", AWAY, PASSWORD)))
+    same("the audit log tells the own node from another", ACTORS, {line["via"] for line in cluster.audit(api="Produce", address=AWAY)})
 
 
 for part in hosts, passwords, only_nodes, before_the_upgrade:

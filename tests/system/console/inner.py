@@ -3,8 +3,9 @@
 import contextlib
 import shutil
 
+from caller import logged_in, tls_context
 from rig import check, eventually, finish, jaas, matches, same, write
-from secured import SecuredCluster, Visitor
+from secured import SecuredCluster, Visitor, act_as, status_at_registry
 
 cluster = SecuredCluster(1)
 [node] = cluster.nodes
@@ -74,6 +75,16 @@ def registers(visitor):
     return f"{status} {answer}"
 
 
+def without_authorizer():
+    forger, own = (logged_in(node.ports["BROKER"], user, user + "-secret", tls_context()) for user in ("viewer", "node"))
+    statuses = [status_at_registry(node, act_as(caller, "User:admin")) for caller in (forger, own)]
+    same("a node can vouch for a user at the registry, but a user whom it refuses cannot", [401, 200], statuses)
+    topic = {"Name": "forged", "NumPartitions": 1, "ReplicationFactor": 1, "Assignments": [], "Configs": []}
+    forger.ask("CreateTopics", 3, {"Topics": [topic], "TimeoutMs": 9000})
+    lines = eventually(lambda: [line for line in cluster.audit(event="change") if "forged" in line["change"]])
+    same("the audit log names who has really made a change", "User:viewer at 127.0.0.1", lines[0]["via"])
+
+
 def registry_users():
     own = {
         "authorizer.class.name": None,
@@ -87,11 +98,25 @@ def registry_users():
         others = {"user": visit("viewer"), "password": visit("node", "node-secret"), "mechanism": visit("ann", "ann-secret")}
         for name, visitor in others.items():
             matches(f"the registry refuses another {name}", "^403 .*admin.http.login.without=registry", registers(visitor))
+        without_authorizer()
     with running({**own, "admin.http.login.without": "registry"}):
         viewer = visit("viewer")
         check("unless that setting allows it", eventually(lambda: registers(viewer).startswith("200")))
 
 
-for part in single_node, registry_users, other_node:
+def anonymous_nodes():
+    protocols = "BROKER:PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:SASL_SSL"
+    settings = {"authorizer.class.name": None, "listener.security.protocol.map": protocols, "schema.registry.security.protocol": "SASL_SSL"}
+    pair = SecuredCluster(2, settings)
+    for each in pair.nodes:
+        shutil.rmtree(each.settings["log.dirs"], ignore_errors=True)
+    for each in pair.start().nodes:
+        viewer = visit("viewer", at=each)
+        check("nodes without a login reach their own registry", eventually(lambda viewer=viewer: registers(viewer).startswith("200"), 20))
+    for each in pair.nodes:
+        each.stop()
+
+
+for part in single_node, registry_users, other_node, anonymous_nodes:
     part()
 finish()

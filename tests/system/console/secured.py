@@ -5,12 +5,14 @@ import http.client
 import json
 import os
 import re
+import struct
 from urllib.parse import urlencode
 
-from caller import logged_in, tls_context
+from caller import Closed, logged_in, tls_context
 from rig import AUTHORIZER, Node, certificate, eventually, jaas, properties, read, reserve_port, tool
 
 PLAIN_USERS = {"admin": "admin-secret", "viewer": "viewer-secret"}
+ACT_AS = 20203
 
 
 def is_in_memory(pid, text):
@@ -22,6 +24,22 @@ def is_in_memory(pid, text):
                 if size < 1 << 28 and text.encode() in os.pread(memory.fileno(), size, start):
                     return True
     return False
+
+
+def act_as(caller, principal="User:viewer", address="127.0.0.2"):
+    """The ticket, or None if the connection is closed."""
+    body = b"".join(bytes([tag << 3 | 2, len(text)]) + text.encode() for tag, text in ((1, principal), (2, address), (4, "PLAIN")))
+    try:
+        return re.sub(rb"^[^A-Za-z]*", b"", caller.exchange(struct.pack(">hhih", ACT_AS, 0, 1, 0) + body)[6:]).decode()
+    except Closed:
+        return None
+
+
+def status_at_registry(server, ticket):
+    connection = http.client.HTTPSConnection(server.settings["schema.registry.listener"], timeout=60, context=tls_context())
+    with contextlib.closing(connection):
+        connection.request("GET", "/subjects", headers={"Authorization": "Skiff " + ticket})
+        return connection.getresponse().status
 
 
 class SecuredCluster:

@@ -7,7 +7,7 @@ START_TEST(a_ticket_holds_for_a_short_time_under_its_key)
     static struct config config;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    struct acting_user ann = {"User:CN=Ann Lee", "2001:db8::1", true};
+    struct acting_user ann = {"User:CN=Ann Lee", "2001:db8::1", true, "User:CN=a node at ::1"};
     ck_assert_str_eq(act_as_sign_ticket(&config, ann, 0, &arena), "");
     config.ticket_key = SLICE_LITERAL("one key");
     struct slice ticket = slice_str(act_as_sign_ticket(&config, ann, 0, &arena));
@@ -15,6 +15,7 @@ START_TEST(a_ticket_holds_for_a_short_time_under_its_key)
     ck_assert_str_eq(read.principal, ann.principal);
     ck_assert_str_eq(read.address, ann.address);
     ck_assert(read.is_registry_user);
+    ck_assert_str_eq(read.via, ann.via);
     ck_assert_ptr_null(act_as_read_ticket(&config, ticket, ACT_AS_TICKET_MS, &arena).principal);
     for (size_t size = 0; size < ticket.n; size++)
         ck_assert_ptr_null(act_as_read_ticket(&config, slice_make(ticket.p, size), 0, &arena).principal);
