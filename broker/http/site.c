@@ -29,6 +29,9 @@
 #define NO_TOKEN     "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
 #define TOO_FAST     "this address has used more than admin.http.visitor.cpu.percent allows: log in, or ask less often"
 #define BAD_FORWARD  "the proxy has put something into X-Forwarded-For that is no IP address"
+#define ONLY_PROXY                                                                                                                         \
+    "the listener demands the user's certificate, and behind a trusted proxy the console sees only the proxy's: connect directly, "        \
+    "or let the proxy check certificates and allow it with admin.http.login.without=certificate"
 #define NOT_SMALL    "the body of this request may have 8192 bytes at most"
 #define TOO_LARGE    "a record that is sent over HTTP has at most 1048576 bytes, like any other body: use a Kafka client for this one"
 
@@ -267,6 +270,7 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     bool is_login = need == PAGE_NEEDS_LOGIN;
     const struct web_session *session = is_login ? NULL : site_login_find_session(site->options.node.config, connection, &site->sessions);
     const char *refusal = session ? NULL : site_access_refusal(&site->access, need);
+    if (session && session->user.relies_on_certificate && address->is_proxied) refusal = ONLY_PROXY;
     if (need >= PAGE_NEEDS_CHANGE && !token) return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
     if (is_login && microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0)
         return site_refuse(connection, HTTP_BAD_REQUEST, "send user and password in the body, not in the URL, which proxies log");
@@ -347,6 +351,8 @@ static void begin_visit_login(struct visit *visit, int64_t now_us)
         settle_visit(visit, HTTP_BAD_REQUEST, refusal);
     } else if ((refusal = site_access_login_refusal(&site->access, user->method))) {
         settle_visit(visit, HTTP_FORBIDDEN, refusal);
+    } else if (visit->address.is_proxied && user->method != CONSOLE_CERTIFICATE && site->access.doors[user->method].checks_certificate) {
+        settle_visit(visit, HTTP_FORBIDDEN, ONLY_PROXY);
     } else if ((refusal = site_limits_charge_login(&site->limits, visit->address.network, guessed_name(visit), now_us))) {
         settle_visit(visit, HTTP_TOO_MANY, refusal);
     } else {

@@ -8,6 +8,7 @@ from secured import SecuredCluster, Visitor
 
 DEMAND = {"listener.name.client.ssl.client.auth": "required"}
 NO_TLS = {"admin.http.tls": "false"}
+PROXY = "127.0.0.3"
 PASSWORD = {"user": "viewer", "password": "viewer-secret"}
 
 cluster = SecuredCluster(1)
@@ -69,6 +70,21 @@ def refusals():
         same("which allows it", 200, Visitor(node).log_in("viewer"))
 
 
+def proxy_with_certificate():
+    settings = {**DEMAND, "listener.name.http.ssl.client.auth": "required", "admin.http.trusted.proxies": PROXY}
+    own = certificate("proxy", "/CN=proxy", "ca")
+    with running(settings):
+        status, answer = Visitor(node, PROXY, own).send_login(PASSWORD)
+        matches("a proxy's certificate is not the user's", "^403 .*admin.http.login.without=certificate", f"{status} {answer}")
+        direct = Visitor(node, certificate=ann)
+        same("who gets in without the proxy", [200, 200], [direct.log_in("viewer"), direct.ask("/topics")[0]])
+        proxied = Visitor(node, PROXY, own)
+        proxied.headers = direct.headers
+        same("but cannot take that session through it", 403, proxied.ask("/topics")[0])
+    with running({**settings, "admin.http.login.without": "certificate"}):
+        same("the setting allows a login through the proxy", 200, Visitor(node, PROXY, own).log_in("viewer"))
+
+
 def status_at_monitoring_port(path):
     with contextlib.closing(http.client.HTTPConnection(node.settings["admin.http.listener"], timeout=60)) as connection:
         connection.request("GET", path)
@@ -91,6 +107,6 @@ def own_listener():
     matches("and refuses a wrong address", "admin.http.console.listener=9645: give HOST:PORT", said)
 
 
-for part in config_checks, refusals, own_listener:
+for part in config_checks, refusals, proxy_with_certificate, own_listener:
     part()
 finish()
