@@ -118,3 +118,8 @@ bool ip_text_canonical(struct slice text, char address[static IP_TEXT_MAX])
         print_v6(groups, address);
     return true;
 }
+
+bool is_loopback_host(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+}

@@ -62,11 +62,6 @@ static bool is_ip_of_interface(const char *ip, const struct addrinfo *address)
     return is_own;
 }
 
-bool is_loopback_host(const char *host)
-{
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-}
-
 bool find_ip_of_host(const char *host, char ip[static HOST_MAX + 1])
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;

@@ -1,6 +1,7 @@
 #ifndef SKIFF_BROKER_PROCESS_OWN_ADDRESS_H
 #define SKIFF_BROKER_PROCESS_OWN_ADDRESS_H
 
+#include "common/ip_text.h"
 #include "common/limits.h"
 #include "common/slice.h"
 
@@ -10,8 +11,6 @@ bool is_own_address(struct slice host);
 bool is_any_address(const char *host);
 /* Whether `host` leads to a listener on `bound_host`, and to no other machine. One name may stand for several. */
 bool leads_only_to_listener(struct slice host, const char *bound_host);
-/* Whether the text is localhost or an address of the loopback interface. Looks nothing up. */
-bool is_loopback_host(const char *host);
 /* The address that a listener on `host` would get. False: the name is not known. */
 bool find_ip_of_host(const char *host, char ip[static HOST_MAX + 1]);
 /* The address at which machines of the same network reach this one: that of the interface with the default route, or else of another one
