@@ -1,6 +1,7 @@
 #include "common/config/console_door.h"
 
 #include "common/config/listener_settings.h"
+#include "common/ip_text.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -68,6 +69,29 @@ static bool is_named_for_logins(const struct config *config, const struct listen
     return false;
 }
 
+static bool is_console_on_loopback(const struct config *config)
+{
+    struct slice host = SLICE_LITERAL("");
+    uint16_t port = 0;
+    char text[HOST_MAX + 1];
+    if (!str_parse_host_port(slice_str(config_console_port(config).address), &host, &port)) return false;
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_ARG(host));
+    return is_loopback_host(text);
+}
+
+/* Who can reach a listener, from the widest to the narrowest. A narrow one may be weak because it is hidden, and the console would
+ * expose it. A firewall often hides the one between brokers, and its users are super users. */
+enum listener_reach { REACH_CLIENTS, REACH_BROKERS, REACH_THIS_HOST };
+
+static enum listener_reach reach_of_listener(const struct config *config, const struct listeners *listeners,
+                                             const struct listener_config *listener)
+{
+    size_t count = 0;
+    if (is_loopback_host(listener->host) && !is_console_on_loopback(config)) return REACH_THIS_HOST;
+    for (size_t i = 0; i < listeners->count; i++) count += !listeners->items[i].is_controller;
+    return count > 1 && listener == &listeners->items[listeners->inter_broker] ? REACH_BROKERS : REACH_CLIENTS;
+}
+
 static const struct listener_config *choose_login_listener(const struct config *config, const struct listeners *listeners,
                                                            enum console_method method)
 {
@@ -75,17 +99,11 @@ static const struct listener_config *choose_login_listener(const struct config *
     const struct listener_config *found = NULL;
     for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
         if (each->is_controller || (has_names && !is_named_for_logins(config, each)) || !offers_method(config, each, method)) continue;
-        if (!found || found == &listeners->items[listeners->inter_broker]) found = each;
+        if (!found || reach_of_listener(config, listeners, each) < reach_of_listener(config, listeners, found) ||
+            (found == &listeners->items[listeners->inter_broker] && reach_of_listener(config, listeners, found) == REACH_THIS_HOST))
+            found = each;
     }
     return found;
-}
-
-/* A firewall often hides such a listener, and its users are super users. */
-static bool is_only_for_brokers(const struct listeners *listeners, const struct listener_config *listener)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < listeners->count; i++) count += !listeners->items[i].is_controller;
-    return count > 1 && listener == &listeners->items[listeners->inter_broker];
 }
 
 /* ---- its guards ---- */
@@ -144,9 +162,12 @@ struct console_door config_console_door(const struct config *config, const struc
     struct console_door door = {0};
     const struct listener_config *listener = choose_login_listener(config, listeners, method);
     if (!listener || slice_equal_str(config->values[CONFIG_ADMIN_HTTP_LOGIN].text, "off")) return door;
-    if (is_only_for_brokers(listeners, listener) && !is_named_for_logins(config, listener))
-        (void)snprintf(door.refusal, sizeof door.refusal,
-                       "only the listener between brokers has such users: allow them with admin.http.login.listener=%s", listener->name);
+    enum listener_reach reach = reach_of_listener(config, listeners, listener);
+    if (reach != REACH_CLIENTS && !is_named_for_logins(config, listener))
+        (void)snprintf(door.refusal, sizeof door.refusal, "%s: allow them with admin.http.login.listener=%s",
+                       reach == REACH_BROKERS ? "only the listener between brokers has such users"
+                                              : "only a listener on loopback has such users, and other hosts can reach the console",
+                       listener->name);
     else if (method == CONSOLE_CERTIFICATE)
         check_certificate_guards(config, listener, &door);
     else

@@ -58,6 +58,24 @@ def config_checks():
         matches(f"--check-config judges {name}", expected, check_config(settings))
 
 
+def hidden_listener():
+    """Only the config is checked, so nothing listens on all interfaces."""
+    others = f"BROKER://{node.address('BROKER')},LOCAL://127.0.0.1:{reserve_port()},CONTROLLER://{node.address('CONTROLLER')}"
+    local = {
+        **DEMAND,
+        **NO_TLS,
+        "listeners": f"{others},CLIENT://:{node.ports['CLIENT']}",
+        "listener.security.protocol.map": "BROKER:SASL_SSL,LOCAL:SASL_PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:SASL_SSL",
+    }
+    public = {**local, "admin.http.listener": f"0.0.0.0:{reserve_port()}"}
+    allowed = "users of listener LOCAL log in"
+    matches("a console on loopback stands for a listener there", allowed, check_config(local))
+    matches("a public one stands for the public listener", "refuses passwords, because listener CLIENT also demands", check_config(public))
+    said = check_config({**public, "listeners": others})
+    matches("and for none without that", "refuses passwords, because .*on loopback.*admin.http.login.listener=LOCAL", said)
+    matches("unless it is named", allowed, check_config({**public, "admin.http.login.listener": "LOCAL"}))
+
+
 def refusals():
     with running(NO_TLS):
         status, answer = Visitor(node).send_login(PASSWORD)
@@ -107,6 +125,6 @@ def own_listener():
     matches("and refuses a wrong address", "admin.http.console.listener=9645: give HOST:PORT", said)
 
 
-for part in config_checks, refusals, proxy_with_certificate, own_listener:
+for part in config_checks, hidden_listener, refusals, proxy_with_certificate, own_listener:
     part()
 finish()
