@@ -32,6 +32,10 @@ check "ACLs are enforced" shows '^authorizer.class.name=.*StandardAuthorizer$' s
 same "the hook gets the user and the ACLs" "billing orders billing-" \
   "$(objects '.["ConfigMap/kafka-skiff-apply"].data["cluster.json"] | fromjson | .users[].name, (.acls[] | .topic // .group)')"
 
+notes() { helm install kafka "$chart" --dry-run=client -f secure.yaml --set dashboard.enabled=true --set-json "config=$1"; } # JSON
+check "a console that would refuse everybody gets a warning" shows 'WARNING: the console' notes '{"admin.http.login": "required"}'
+check "which its remedy ends" lacks 'WARNING: the console' notes '{"admin.http.login": "required", "admin.http.login.without": ["tls"]}'
+
 must "the optional parts render" with_values -f - <<'END'
 config: {log.retention.bytes: 10000000000, log.cleanup.policy: [compact, delete]}
 registry: {enabled: true}
