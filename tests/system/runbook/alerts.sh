@@ -260,16 +260,19 @@ page_skiffoutoffiles() {
 }
 
 page_skifflimitnear() {
-  local long
-  printf -v long '%30000s' ''
+  local address
+  address=$(cut -d, -f2 <<<"$bootstrap")
   given cluster stop 1
-  KAFKA_HEAP_OPTS=-Xmx16M given cluster start 1 --wait
-  until curl -fsS "$HTTP/metrics" | grep -qE 'used_ratio.limit="transaction_bytes". (1|0.[89])'; do
-    given kcat -b "$bootstrap" -P -t orders -X "transactional.id=$RANDOM$RANDOM${long// /x}" /dev/null
-  done
+  KAFKA_HEAP_OPTS=-Xmx16M given cluster start --wait
+  given await 60 admin leader-election --election-type preferred --all-topic-partitions
+  given python3 "$here/take_ids.py" "${address##*:}"
   fires "$HTTP uses [0-9]+% of its limit transaction_bytes"
   step 1 "transactional.id.expiration.ms"
   TIME=1s step 2
+  given await 60 shows 'used_ratio.limit="transaction_bytes". 0$' curl -fsS "$HTTP/metrics"
+  given admin cluster config --unset transactional.id.expiration.ms
+  given cluster stop 1
+  given cluster start --wait
 }
 
 page_skiffstorefailing() {
