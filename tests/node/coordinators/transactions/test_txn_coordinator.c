@@ -184,6 +184,30 @@ START_TEST(offsets_can_be_added_before_any_group_exists)
 }
 END_TEST
 
+static int16_t take_id(int number)
+{
+    char id[32];
+    (void)snprintf(id, sizeof id, "sink-%d", number);
+    const struct init_producer_id_request request = {
+        .transactional_id = slice_str(id), .transaction_timeout_ms = 60000, .producer_id = -1, .producer_epoch = -1};
+    return ((const struct init_producer_id_response *)fixture_ask(f, API_INIT_PRODUCER_ID, 4, &request))->error_code;
+}
+
+/* The pool holds about 250 ids of one user. A new one comes every 20 seconds, for twice as long. */
+START_TEST(a_sink_that_takes_an_id_for_each_checkpoint_is_never_refused)
+{
+    f = fixture_create_nodes("transaction.state.log.num.partitions=1\nnum.shards=1\n", 1);
+    (void)fixture_ask(f, API_FIND_COORDINATOR, 3, &(struct find_coordinator_request){.key = ID, .key_type = 1});
+    sim_run_for(f->sim, SIM_SECOND);
+    env_budgets(f->nodes[0].host.env)->pools[BUDGET_TRANSACTION_BYTES]->size = 100000;
+    for (int checkpoint = 0; checkpoint < 500; checkpoint++) {
+        ck_assert_int_eq(take_id(checkpoint), KAFKA_NONE);
+        sim_run_for(f->sim, 20 * SIM_SECOND);
+    }
+    ck_assert_uint_gt(sim_mark_count(f->sim, "transactions: ids expired early"), 0);
+}
+END_TEST
+
 START_TEST(a_default_quota_spares_verifications_and_markers)
 {
     start_cluster(3, 1);
@@ -413,6 +437,7 @@ int main(void)
         TEST_LOOP(v2_goes_from_one_transaction_to_the_next_without_a_timer, 0, 2),
         TEST_LOOP(a_new_producer_aborts_and_fences_the_old_one, 0, 2),
         TEST(offsets_can_be_added_before_any_group_exists),
+        TEST(a_sink_that_takes_an_id_for_each_checkpoint_is_never_refused),
         TEST(a_default_quota_spares_verifications_and_markers),
         TEST(transactions_are_listed_by_their_filters),
         TEST_LOOP(a_marker_follows_the_leader, 0, 2),
