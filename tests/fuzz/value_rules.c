@@ -68,6 +68,14 @@ static void expect_round_trips(struct value_trial *trial, struct slice json)
     ASSERT(!fourth.p || slice_equal(third, fourth));
 }
 
+static void expect_example(struct value_trial *trial)
+{
+    struct slice json = arena_copy(&trial->arena, value_example(trial->codec, SLICE_NULL, &trial->error));
+    if (!judge_call(trial, json.p, false)) return;
+    expect_legible(json);
+    if (!trial->error.message[0]) (void)encode_and_decode(trial, json, true);
+}
+
 static void try_value(struct value_trial *trial, enum schema_type type, struct slice data)
 {
     const struct value_frame frame = {.data = data};
@@ -76,6 +84,7 @@ static void try_value(struct value_trial *trial, enum schema_type type, struct s
     bool fits = judge_call(trial, value_check_within(trial->codec, &frame, &steps, &trial->error), false);
     if (steps == 0) return;
     ASSERT(fits_briefly ? fits : !fits || few_steps == 0);
+    expect_example(trial);
     expect_round_trips(trial, encode_and_decode(trial, data, false));
     struct slice name = value_type_name(trial->codec, &frame, &steps, &trial->error);
     if (type == SCHEMA_PROTOBUF) trial->message = name;

@@ -133,8 +133,6 @@ static bool js_check_string(struct value_codec *codec, struct js_plan *plan, con
 
 /* ---- arrays and objects ---- */
 
-static bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
-
 static void js_at_item(struct value_codec *codec, const struct tree *container, uint32_t index)
 {
     value_at_index(codec, index);
@@ -255,8 +253,8 @@ static bool *js_new_flags(struct value_codec *codec, const struct tree *value)
     return work_alloc(&codec->work, value->items.count * sizeof(bool));
 }
 
-/* Checks without an error. What a schema has evaluated counts only if the value fits it. */
-static bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
+/* What a schema has evaluated counts only if the value fits it. */
+bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
 {
     bool *own = seen ? js_new_flags(codec, value) : NULL;
     codec->trials++;
@@ -341,7 +339,7 @@ static bool js_check(struct value_codec *codec, struct js_rule *rule, const stru
 
 /* ---- the text ---- */
 
-static void js_print_value(struct value_codec *codec, const struct tree *value)
+void js_print_value(struct value_codec *codec, const struct tree *value)
 {
     if (value->kind == TREE_STRING) value_put_string(codec, value->text);
     if (value->kind < TREE_STRING) value_put(codec, value->text);

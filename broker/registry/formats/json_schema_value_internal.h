@@ -79,6 +79,12 @@ bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct sl
 /* Ends the call, because the schema has something that cannot be evaluated. Returns false. */
 bool js_cannot_check(struct value_codec *codec, const char *what, struct slice text, const char *why);
 
+/* Checks without an error. json_schema_value.c describes `seen`, which may be NULL. */
+bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+void js_print_value(struct value_codec *codec, const struct tree *value);
+/* A text that the pattern matches, unless it is intricate. A part that may repeat without end comes `stretch` times. */
+struct slice js_pattern_example(struct work *work, struct slice pattern, size_t stretch);
+
 /* A total order in which values are equal as JSON Schema defines it: 1.0 is 1, and the order of members does not count. */
 int js_order_of_values(const void *a, const void *b);
 /* Pays for `count` comparisons with this value. */

@@ -82,6 +82,15 @@ static inline bool pb_may_be_packed(const struct pb_field *field)
 }
 static inline size_t pb_fixed_size(unsigned wire) { return wire == WIRE_FIXED64 ? 8 : 4; }
 
+/* ---- protobuf_value_write.c ---- */
+
+/* Writes the indexes of the message that value_encode() describes, and returns its plan. NULL after a refusal. */
+const struct pb_plan *pb_begin_record(struct value_codec *codec, struct slice message_name);
+void pb_put_tag(struct value_codec *codec, const struct pb_field *field, unsigned wire);
+void pb_put_sized(struct value_codec *codec, struct slice bytes);
+/* Puts the length of all that was written since `start` in front of it. */
+void pb_insert_length(struct value_codec *codec, size_t start);
+
 /* ---- protobuf_value_text.c: the well-known types that are strings in JSON ---- */
 
 struct pb_time {

@@ -303,12 +303,13 @@ static struct pb_run pb_shown_run(const struct value_codec *codec, const struct 
 }
 
 /* Prints the members without braces. With `is_bare`, a member is printed without its name. */
-static bool pb_print_fields(struct value_codec *codec, struct pb_run rest, bool is_bare)
+static bool pb_print_fields(struct value_codec *codec, const struct pb_plan *plan, struct pb_run rest, bool is_bare)
 {
-    while (rest.count > 0) {
-        struct pb_field *field = codec->pb_values[rest.first].field;
+    for (uint32_t i = 0; (codec->prints_defaults ? i < plan->field_count : rest.count > 0) && work_goes_on(&codec->work); i++) {
+        struct pb_field *field = codec->prints_defaults ? &plan->fields[i] : codec->pb_values[rest.first].field;
         struct pb_run run = pb_shown_run(codec, field, pb_take_run(codec, &rest, field));
-        if (run.count == 0) continue;
+        bool has_default = field->is_repeated || (!field->has_presence && field->type != 0);
+        if (run.count == 0 && !(codec->prints_defaults && has_default)) continue;
         value_at_name(codec, field->name);
         if (!is_bare) value_put_name(codec, field->json_name);
         if (!pb_read_run(codec, field, run)) return false;
@@ -370,7 +371,7 @@ static bool pb_print_any(struct value_codec *codec, struct slice url, struct pb_
     value_put_string(codec, url);
     if (plan->form != PB_FORM_USUAL) value_put_name(codec, SLICE_LITERAL("value"));
     fits = plan->form != PB_FORM_USUAL ? pb_read_message(codec, plan, content)
-                                       : pb_split_message(codec, plan, content, &values) && pb_print_fields(codec, values, false);
+                                       : pb_split_message(codec, plan, content, &values) && pb_print_fields(codec, plan, values, false);
     value_put_word(codec, "}");
     return fits;
 }
@@ -409,7 +410,7 @@ static bool pb_print_well_known(struct value_codec *codec, const struct pb_plan 
     case PB_FORM_ONLY_FIELD: return pb_read_run(codec, plan->fields, values);
     case PB_FORM_VALUE:
         if (values.count == 0) value_put_word(codec, "null");
-        return pb_print_fields(codec, values, true);
+        return pb_print_fields(codec, plan, values, true);
     case PB_FORM_NULL:
     case PB_FORM_OPAQUE:
     case PB_FORM_USUAL: break;
@@ -422,7 +423,7 @@ static bool pb_print_message(struct value_codec *codec, const struct pb_plan *pl
     if (plan->form == PB_FORM_OPAQUE) pb_print_opaque(codec, parts);
     if (plan->form == PB_FORM_OPAQUE || (plan->form != PB_FORM_USUAL && pb_print_well_known(codec, plan, values))) return true;
     value_put_word(codec, "{");
-    bool fits = !codec->work.failed && pb_print_fields(codec, values, false);
+    bool fits = !codec->work.failed && pb_print_fields(codec, plan, values, false);
     value_put_word(codec, "}");
     return fits;
 }

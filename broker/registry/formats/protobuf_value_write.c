@@ -12,19 +12,18 @@ struct pb_member {
 
 static bool pb_write_message(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json);
 
-static void pb_put_tag(struct value_codec *codec, const struct pb_field *field, unsigned wire)
+void pb_put_tag(struct value_codec *codec, const struct pb_field *field, unsigned wire)
 {
     value_put_varint(codec, (uint64_t)field->number << 3 | wire);
 }
 
-static void pb_put_sized(struct value_codec *codec, struct slice bytes)
+void pb_put_sized(struct value_codec *codec, struct slice bytes)
 {
     value_put_varint(codec, bytes.n);
     value_put(codec, bytes);
 }
 
-/* Puts the length of all that was written since `start` in front of it. */
-static void pb_insert_length(struct value_codec *codec, size_t start)
+void pb_insert_length(struct value_codec *codec, size_t start)
 {
     uint8_t length[10];
     size_t size = writer_size(&codec->out) - start, length_size = uvarint_size(size);
@@ -319,15 +318,20 @@ static const struct pb_node *pb_choose_message(struct value_codec *codec, struct
     return NULL;
 }
 
+const struct pb_plan *pb_begin_record(struct value_codec *codec, struct slice message_name)
+{
+    const struct pb_node *message = pb_choose_message(codec, message_name);
+    if (!message) return NULL;
+    pb_put_indexes(codec, message, 1);
+    return pb_plan_of(codec, message);
+}
+
 /* Reading the result finds what only a check knows, such as a missing required field. */
 bool protobuf_write_value(struct value_codec *codec, struct slice message_name, const struct tree *json)
 {
-    const struct pb_node *message = pb_choose_message(codec, message_name);
-    const struct pb_plan *plan = message ? pb_plan_of(codec, message) : NULL;
-    if (!plan) return false;
     size_t start = writer_size(&codec->out);
-    pb_put_indexes(codec, message, 1);
-    if (!pb_write_message(codec, plan, json)) return false;
+    const struct pb_plan *plan = pb_begin_record(codec, message_name);
+    if (!plan || !pb_write_message(codec, plan, json)) return false;
     struct slice written = writer_slice(&codec->out);
     codec->prints = false;
     return protobuf_read_value(codec, &(struct value_frame){.data = slice_make(written.p + start, written.n - start)});

@@ -9,15 +9,17 @@
 enum { MAGIC_ID, MAGIC_GUID };
 #define OUTPUT_KEPT_MAX (1u << 20) /* a larger buffer is freed by the next call */
 #define STACK_KEPT_MAX  1024u
+#define EXAMPLE_BYTES   (64u << 10) /* an example may take the steps of an input of this size */
 
 static const struct {
     bool (*read)(struct value_codec *codec, const struct value_frame *frame);
     bool (*write)(struct value_codec *codec, struct slice message, const struct tree *json);
     struct slice (*type_name)(struct value_codec *codec, const struct value_frame *frame);
+    bool (*example)(struct value_codec *codec, struct slice message);
 } value_formats[] = {
-    [SCHEMA_AVRO] = {avro_read_value, avro_write_value, avro_type_name},
-    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value, json_schema_type_name},
-    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value, protobuf_type_name},
+    [SCHEMA_AVRO] = {avro_read_value, avro_write_value, avro_type_name, avro_write_example},
+    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value, json_schema_type_name, json_schema_write_example},
+    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value, protobuf_type_name, protobuf_write_example},
 };
 
 static PRINTF_LIKE(2, 3) bool refuse_frame(struct value_error *error, const char *format, ...)
@@ -144,6 +146,34 @@ struct slice value_type_name(struct value_codec *codec, const struct value_frame
 struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error)
 {
     return read_value_frame(codec, frame, true, error) ? writer_slice(&codec->out) : SLICE_NULL;
+}
+
+struct slice value_decode_with_defaults(struct value_codec *codec, const struct value_frame *frame, struct value_error *error)
+{
+    codec->prints_defaults = true;
+    struct slice json = value_decode(codec, frame, error);
+    codec->prints_defaults = false;
+    return json.p || codec->type != SCHEMA_PROTOBUF ? json : value_decode(codec, frame, error);
+}
+
+/* The example is written as a record and then decoded, so each type has the JSON that its records have. */
+struct slice value_example(struct value_codec *codec, struct slice message, struct value_error *error)
+{
+    begin_value_call(codec, EXAMPLE_BYTES, true, error);
+    codec->example_values = 0;
+    if (!end_value_call(codec, value_formats[codec->type].example(codec, message))) return SLICE_NULL;
+    struct writer record = codec->out;
+    const struct value_frame frame = {.data = writer_size(&record) ? writer_slice(&record) : SLICE_LITERAL("")};
+    codec->out = (struct writer){0};
+    struct slice json = value_decode_with_defaults(codec, &frame, error);
+    if (json.p) *error = (struct value_error){0};
+    if (!json.p && codec->type == SCHEMA_JSON) {
+        value_truncate(codec, 0);
+        writer_bytes(&codec->out, frame.data);
+        json = writer_slice(&codec->out);
+    }
+    writer_deinit(&record);
+    return json;
 }
 
 struct slice value_encode(struct value_codec *codec, int32_t id, struct slice message, struct slice json, struct value_error *error)

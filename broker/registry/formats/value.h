@@ -61,11 +61,22 @@ struct slice value_type_name(struct value_codec *codec, const struct value_frame
 /* The value as one line of JSON, without a line end and with all control characters escaped. It may have integers of 64 bits. Null if the
  * data does not fit the schema. The text is valid until the next call with this codec. */
 struct slice value_decode(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
+/* The same, but Protobuf's fields without presence are printed even if they have their default: 0, "", the first value of an enum, or an
+ * empty list or map. Both texts encode to the same bytes. If the defaults would take the call beyond a limit, they are left out. */
+struct slice value_decode_with_defaults(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
 
 /* The bytes of a key or value: the magic byte, `id`, Protobuf's message indexes and the data. Null if `json` does not fit the schema. The
  * bytes are valid until the next call with this codec.
  *
  * `message` names a Protobuf message of the schema's own file, with or without the package. If it is null, the first one is taken. */
 struct slice value_encode(struct value_codec *codec, int32_t id, struct slice message, struct slice json, struct value_error *error);
+
+/* One line of JSON that value_encode() takes, for a user to edit: it has every field, and one item in each list and map. A type is not
+ * repeated within itself, and behind some thousand values only those follow that are required. `message` and the text's life are as for
+ * value_encode(). Null if no value can be made.
+ *
+ * A JSON Schema may demand what this cannot work out, such as a match of an intricate pattern. The text is returned anyway, and
+ * error->message names the field that the user must correct. Otherwise that message is empty. */
+struct slice value_example(struct value_codec *codec, struct slice message, struct value_error *error);
 
 #endif

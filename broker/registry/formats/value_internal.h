@@ -31,6 +31,8 @@ struct value_codec {
     unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
     struct writer out;
     bool prints;     /* false while a value is only checked */
+    bool prints_defaults;
+    unsigned example_values; /* that the current example has tried */
     unsigned trials; /* above 0 while an alternative is tried, whose errors nobody reads */
     struct value_error *error;
     unsigned depth;
@@ -88,6 +90,17 @@ void value_truncate(struct value_codec *codec, size_t size);
 static inline uint64_t value_zigzag(int64_t number) { return (uint64_t)number << 1 ^ (0u - ((uint64_t)number >> 63)); }
 uint64_t value_little_endian(struct slice bytes);
 
+/* The types around a value of an example, from the inside out. */
+struct example_scope {
+    const void *type;
+    const struct example_scope *outer;
+};
+#define EXAMPLE_STRING "string"
+#define EXAMPLE_UUID   "123e4567-e89b-12d3-a456-426614174000"
+bool example_is_within(const struct example_scope *scope, const void *type);
+/* Counts a value. False once the example is so large or so deep that it gets only what is required. */
+bool example_has_room(struct value_codec *codec);
+
 /* A number of JSON, exactly: the digits of `head` and `tail`, times 10 to the `exponent`. The digits neither begin nor end with 0, so zero
  * has none. */
 struct decimal {
@@ -109,15 +122,19 @@ void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);
 /* The reverse. False if `json` is no such number, or too large. With `may_be_quoted`, any number may be in a string. */
 NODISCARD bool value_parse_real(struct value_codec *codec, const struct tree *json, size_t size, bool may_be_quoted, uint64_t *bits);
 
-/* Each format reads a frame, and prints it if the codec prints. It writes all that follows the id, and names the type. */
+/* Each format reads a frame, and prints it if the codec prints. It writes all that follows the id, also for an example, and names the
+ * type. */
 bool avro_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool avro_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+bool avro_write_example(struct value_codec *codec, struct slice message);
 struct slice avro_type_name(struct value_codec *codec, const struct value_frame *frame);
 bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+bool json_schema_write_example(struct value_codec *codec, struct slice message);
 struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *frame);
 bool protobuf_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool protobuf_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
+bool protobuf_write_example(struct value_codec *codec, struct slice message);
 struct slice protobuf_type_name(struct value_codec *codec, const struct value_frame *frame);
 
 #endif

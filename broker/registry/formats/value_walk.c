@@ -11,6 +11,8 @@
 
 #define NAME_SHOWN_MAX        60
 #define OUTPUT_BYTES_PER_STEP 16u
+#define EXAMPLE_VALUES_MAX    2000u
+#define EXAMPLE_DEPTH_MAX     16u
 
 void value_allow_steps(struct value_codec *codec, uint64_t steps) { codec->work.steps_max = steps < codec->budget ? steps : codec->budget; }
 
@@ -97,6 +99,19 @@ bool value_enter(struct value_codec *codec)
     codec->depth++;
     value_at_container(codec);
     return true;
+}
+
+/* ---- examples ---- */
+
+bool example_is_within(const struct example_scope *scope, const void *type)
+{
+    while (scope && scope->type != type) scope = scope->outer;
+    return scope != NULL;
+}
+
+bool example_has_room(struct value_codec *codec)
+{
+    return ++codec->example_values <= EXAMPLE_VALUES_MAX && codec->depth < EXAMPLE_DEPTH_MAX;
 }
 
 /* ---- output ---- */
