@@ -91,6 +91,6 @@ bool line_format_send(const struct line_format *format, struct sender *sender, s
         rd->headers_destroy(headers);
         return false;
     }
-    sender_send(sender, unless_null_marker(format, key), unless_null_marker(format, value), headers);
+    sender_send(sender, (struct outgoing_record){unless_null_marker(format, key), unless_null_marker(format, value), .headers = headers});
     return true;
 }

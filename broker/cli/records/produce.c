@@ -2,7 +2,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/records/line_format.h"
 #include "broker/cli/records/line_producer.h"
-#include "broker/cli/records/topic_access.h"
+#include "broker/cli/records/send_checks.h"
 #include "common/array.h"
 #include "common/str.h"
 
@@ -12,10 +12,10 @@ struct produce_run {
     struct console console;
     struct topic_access access;
     struct line_producer lines;
+    struct send_checks checks;
     struct cli_texts headers;
     const char *key, *key_separator, *null_text, *message;
-    int64_t version;
-    int32_t partition;
+    int64_t version, timestamp;                         /* 0: the latest; the time of sending */
     struct record_encoder *key_encoder, *value_encoder; /* NULL: the bytes are sent as they are */
 };
 
@@ -58,7 +58,11 @@ static bool send_produced_line(struct line_producer *lines, struct slice value)
     if (run->null_text && slice_equal_str(value, run->null_text)) value = SLICE_NULL;
     if (!encode_produced_part(run, run->key_encoder, "key", &key) || !encode_produced_part(run, run->value_encoder, "value", &value))
         return false;
-    sender_send(&lines->sender, key, value, make_produced_headers(run));
+    struct outgoing_record record = {
+        key, value, NULL, run->timestamp, run->access.partition != ALL_PARTITIONS, (int32_t)run->access.partition};
+    if (!send_checks_pass(&run->checks, &record)) return false;
+    record.headers = make_produced_headers(run);
+    sender_send(&lines->sender, record);
     return true;
 }
 
@@ -100,6 +104,19 @@ static bool choose_produced_values(struct produce_run *run)
     return true;
 }
 
+/* The client setting leaves the choice to librdkafka, and the checks must know what that will choose. */
+static int choose_produce_partitioner(struct produce_run *run)
+{
+    const struct cli_command *command = run->console.command;
+    const char *own = cli_value(command, "--partitioner"), *setting = pairs_find(&run->console.settings, "partitioner");
+    enum partitioner *partitioner = &run->lines.sender.partitioner;
+    if (own && setting) return cli_misused(command, "give --partitioner or the client setting partitioner, not both");
+    if (own && !partitioner_parse(slice_str(own), partitioner))
+        return cli_misused(command, "--partitioner takes " PARTITIONER_CHOICES ", not '%s'", own);
+    if (setting && !partitioner_parse(slice_str(setting), partitioner)) run->checks.is_done_with_keys = true;
+    return CLI_OK;
+}
+
 static int check_produce_options(struct produce_run *run)
 {
     const struct cli_command *command = run->console.command;
@@ -110,14 +127,24 @@ static int check_produce_options(struct produce_run *run)
         return cli_misused(command, "there is no key to encode: add --key or --key-separator");
     for (size_t i = 0; i < run->headers.count; i++)
         if (!strchr(run->headers.at[i], '=')) return cli_misused(command, "--header takes NAME=VALUE, not '%s'", run->headers.at[i]);
-    return CLI_OK;
+    if (slice_equal_str(slice_str(cli_value(command, "--timestamp")), "now"))
+        run->timestamp = 0;
+    else if (cli_has(command, "--timestamp") && run->timestamp <= 0)
+        return cli_misused(command, "--timestamp must be after the start of 1970");
+    return choose_produce_partitioner(run);
+}
+
+static const char *explain_invalid_record(struct sender *sender)
+{
+    return send_checks_explain_invalid(&CONTAINER_OF(sender, struct produce_run, lines.sender)->checks);
 }
 
 static bool send_produced_records(struct produce_run *run)
 {
     struct sender *sender = &run->lines.sender;
-    run->partition = (int32_t)run->access.partition;
-    *sender = (struct sender){&run->console, run->access.topic, .partition = run->partition == ALL_PARTITIONS ? NULL : &run->partition};
+    sender->console = &run->console;
+    sender->topic = run->access.topic;
+    sender->explain_invalid = explain_invalid_record;
     pairs_default(&run->console.settings, "client.id", "skiff-produce");
     if (!open_produce_encoder(run, "--encode", "--subject", "value", run->version, &run->value_encoder) ||
         !open_produce_encoder(run, "--encode-key", "--key-subject", "key", 0, &run->key_encoder) || !choose_produced_values(run) ||
@@ -142,11 +169,14 @@ static int run_produce(struct console *console)
 int command_produce(int argc, char **argv)
 {
     struct produce_run run = {.access.partition = ALL_PARTITIONS, .lines = {.send = send_produced_line, .drops_mark = true}};
+    run.checks = (struct send_checks){.lines = &run.lines, .access = &run.access};
     const struct cli_option options[] = {
         {"--key", "KEY", "the key of each record", .text = &run.key, .letter = 'k', .not_with = "--key-separator"},
         {"--key-separator", "TEXT", "each line is a key, this text and a value; \\t is a tab", .text = &run.key_separator},
         {"--header", "NAME=VALUE", "a header of each record; may be repeated", .texts = &run.headers, .letter = 'H'},
         {"--partition", "N", "send there, whatever the key", .integer = &run.access.partition, .max = INT32_MAX, .letter = 'p'},
+        {"--partitioner", "NAME", .help = "of keys: " PARTITIONER_CHOICES, .not_with = "--partition"},
+        {"--timestamp", "TIME", "of each record (now)", .time_ms = &run.timestamp},
         {"--file", "FILE", .help = "send the whole file as one value; - is stdin", .not_with = "--key-separator"},
         {"--null", "TEXT", "a value that stands for null, which is a tombstone", .text = &run.null_text},
         {"--encode", .help = "values are JSON; encode them by the schema of TOPIC-value"},

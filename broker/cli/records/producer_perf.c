@@ -191,7 +191,7 @@ static void send_load(struct load_test *test)
         if (early_ms >= 1)
             sender_poll(sender, early_ms < CONSOLE_POLL_MS ? (int)early_ms : CONSOLE_POLL_MS);
         else if (send_transactions_enter(&test->transactions))
-            sender_send(sender, SLICE_NULL, next_payload(test, sender->sent), NULL);
+            sender_send(sender, (struct outgoing_record){.value = next_payload(test, sender->sent)});
         send_transactions_settle(&test->transactions, false);
     }
     send_transactions_settle(&test->transactions, true);

@@ -25,6 +25,8 @@ static const struct send_failure {
      "raise max.request.size (a client setting) and the topic's max.message.bytes; for small records, lower batch.size"},
     {RD_KAFKA_RESP_ERR_INVALID_RECORD, false,
      "a compacted topic needs keys, one with schema.check needs skiff produce --encode, and timestamps must be near the broker's clock"},
+    {RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP, false,
+     "a timestamp in its batch is beyond the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms"},
     {RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS, false,
      "too few replicas can store it; skiff doctor says if brokers are down or disks are full"},
     {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acl add --producer"},
@@ -77,6 +79,7 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
     sender->is_hopeless |= failure.is_hopeless;
     if (++sender->failed > FAILURES_TOLD_MAX) return;
     const char *cause = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ? explain_lacking_replicas(sender->console, sender->topic) : NULL;
+    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && sender->explain_invalid) cause = sender->explain_invalid(sender);
     if (cause) failure.cure = cause;
     cli_note(sender->console->command, "%s %lld for topic %s has failed (%s): %s", sender->unit, (long long)number, sender->topic,
              sender->console->rd.err2str(err), failure.cure);
@@ -100,8 +103,7 @@ static int32_t choose_record_partition(const rd_kafka_topic_t *topic, const void
 {
     struct sender *sender = user;
     const struct rdkafka *rd = &sender->console->rd;
-    if (sender->partition) return *sender->partition;
-    if (key && !sender->ignores_keys) return rd->msg_partitioner_murmur2(topic, key, size, count, NULL, NULL);
+    if (key && !sender->ignores_keys) return partitioner_choose(sender->partitioner, slice_make(key, size), count);
     /* At the start partitions become available one by one, which must not split a run. */
     uint64_t run = ((const struct ticket *)ticket)->run, last = sender->last_choice;
     if (last && last >> 32 == run) return (int32_t)(((uint32_t)last - 1) % (uint32_t)count);
@@ -184,8 +186,7 @@ bool sender_open(struct sender *sender)
     fit_batches_to_topic(sender);
     rd_kafka_conf_t *conf = rd->conf_new();
     rd_kafka_topic_conf_t *topic_conf = rd->topic_conf_new();
-    if (sender->partition || !pairs_get(&console->settings, "partitioner", NULL))
-        rd->topic_conf_set_partitioner_cb(topic_conf, choose_record_partition);
+    if (!pairs_get(&console->settings, "partitioner", NULL)) rd->topic_conf_set_partitioner_cb(topic_conf, choose_record_partition);
     rd->topic_conf_set_opaque(topic_conf, sender);
     rd->conf_set_default_topic_conf(conf, topic_conf);
     rd->conf_set_dr_msg_cb(conf, on_record_outcome);
@@ -218,20 +219,22 @@ static struct ticket *issue_ticket(struct sender *sender, size_t bytes)
     return ticket;
 }
 
-void sender_send(struct sender *sender, struct slice key, struct slice value, rd_kafka_headers_t *headers)
+void sender_send(struct sender *sender, struct outgoing_record record)
 {
     const struct rdkafka *rd = &sender->console->rd;
-    struct ticket *ticket = issue_ticket(sender, key.n + value.n);
+    struct ticket *ticket = issue_ticket(sender, record.key.n + record.value.n);
+    int32_t partition = record.has_partition ? record.partition : RD_KAFKA_PARTITION_UA;
     rd_kafka_resp_err_t err;
     for (;;) {
         err = rd->producev(sender->handle, RD_KAFKA_VTYPE_RKT, sender->topic_handle, RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
-                           RD_KAFKA_VTYPE_KEY, key.p, key.n, RD_KAFKA_VTYPE_VALUE, value.p, value.n, RD_KAFKA_VTYPE_HEADERS, headers,
-                           RD_KAFKA_VTYPE_OPAQUE, ticket, RD_KAFKA_VTYPE_END);
+                           RD_KAFKA_VTYPE_KEY, record.key.p, record.key.n, RD_KAFKA_VTYPE_VALUE, record.value.p, record.value.n,
+                           RD_KAFKA_VTYPE_HEADERS, record.headers, RD_KAFKA_VTYPE_PARTITION, partition, RD_KAFKA_VTYPE_TIMESTAMP,
+                           record.timestamp, RD_KAFKA_VTYPE_OPAQUE, ticket, RD_KAFKA_VTYPE_END);
         /* A record that does not fit into the empty buffer never will. */
         if (err != RD_KAFKA_RESP_ERR__QUEUE_FULL || pending_records(sender) == 1 || !sender_may_go_on(sender)) break;
         sender_poll(sender, CONSOLE_POLL_MS);
     }
-    if (err && headers) rd->headers_destroy(headers);
+    if (err && record.headers) rd->headers_destroy(record.headers);
     rd_kafka_message_t refused = {.err = err, ._private = ticket};
     if (err) on_record_outcome(sender->handle, &refused, sender->console);
     sender_poll(sender, 0);

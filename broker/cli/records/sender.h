@@ -1,9 +1,10 @@
-/* Sends records to one topic, into the partitions that the Java client would choose, and counts what became of them. */
+/* Sends records to one topic, by default into the partitions that the Java client would choose, and counts what became of them. */
 #ifndef SKIFF_BROKER_CLI_RECORDS_SENDER_H
 #define SKIFF_BROKER_CLI_RECORDS_SENDER_H
 
 #include "broker/cli/command/progress.h"
 #include "broker/cli/records/console.h"
+#include "broker/client/key_placement.h"
 
 /* Travels with a record until its outcome is known. */
 struct ticket {
@@ -12,7 +13,7 @@ struct ticket {
     uint32_t run; /* records without a key that have the same run share a partition */
 };
 
-/* Set the first members, and leave the rest zero. librdkafka's threads read `console` and `ignores_keys`. */
+/* Set the first members, and leave the rest zero. librdkafka's threads read `console`, `partitioner` and `ignores_keys`. */
 struct sender {
     struct console *console;
     const char *topic;
@@ -20,7 +21,8 @@ struct sender {
     void (*on_outcome)(struct sender *sender, const struct ticket *ticket, const rd_kafka_message_t *message); /* optional */
     struct progress *progress; /* optional; sender_finish() ends it */
     bool is_transactional;     /* the owner uses send_transactions.h */
-    const int32_t *partition;  /* optional: all records go there */
+    enum partitioner partitioner;                          /* unless the client setting `partitioner` names one of librdkafka's */
+    const char *(*explain_invalid)(struct sender *sender); /* optional: why the broker may call a record invalid; NULL if unknown */
     int64_t skipped;           /* lines that have become no record; they count in the numbers of the tickets */
     rd_kafka_t *handle;
     rd_kafka_topic_t *topic_handle;
@@ -32,9 +34,17 @@ struct sender {
     int64_t run_bytes, run_bytes_max;
 };
 
+struct outgoing_record {
+    struct slice key, value;
+    rd_kafka_headers_t *headers; /* may be NULL */
+    int64_t timestamp;           /* 0: now */
+    bool has_partition;
+    int32_t partition;
+};
+
 NODISCARD bool sender_open(struct sender *sender);
-/* Takes the headers, which may be NULL. Waits while the buffer is full. */
-void sender_send(struct sender *sender, struct slice key, struct slice value, rd_kafka_headers_t *headers);
+/* Takes the headers. Waits while the buffer is full. */
+void sender_send(struct sender *sender, struct outgoing_record record);
 void sender_poll(struct sender *sender, int timeout_ms);
 bool sender_may_go_on(const struct sender *sender);
 /* Waits for the outcome of every record; after a signal only for a few seconds. */
