@@ -45,7 +45,7 @@ bool partitioner_parse(struct slice name, enum partitioner *partitioner)
     return false;
 }
 
-static uint32_t little_endian_word(const uint8_t *bytes, size_t count)
+static uint32_t murmur2_word(const uint8_t *bytes, size_t count)
 {
     uint32_t word = 0;
     for (size_t i = 0; i < count; i++) word |= (uint32_t)bytes[i] << (8 * i);
@@ -53,21 +53,21 @@ static uint32_t little_endian_word(const uint8_t *bytes, size_t count)
 }
 
 /* MurmurHash2 with the seed of Kafka's Java client, and without the sign bit. */
-static uint32_t java_key_hash(struct slice key)
+static uint32_t murmur2_key_hash(struct slice key)
 {
     uint32_t hash = MURMUR_SEED ^ (uint32_t)key.n;
     size_t at = 0;
     for (; at + 4 <= key.n; at += 4) {
-        uint32_t word = little_endian_word(key.p + at, 4) * MURMUR_FACTOR;
+        uint32_t word = murmur2_word(key.p + at, 4) * MURMUR_FACTOR;
         hash = (hash * MURMUR_FACTOR) ^ ((word ^ word >> 24) * MURMUR_FACTOR);
     }
-    if (at < key.n) hash = (hash ^ little_endian_word(key.p + at, key.n - at)) * MURMUR_FACTOR;
+    if (at < key.n) hash = (hash ^ murmur2_word(key.p + at, key.n - at)) * MURMUR_FACTOR;
     hash = (hash ^ hash >> 13) * MURMUR_FACTOR;
     return (hash ^ hash >> 15) & INT32_MAX;
 }
 
 /* FNV-1a, as the absolute value of a signed number. */
-static uint32_t sarama_key_hash(struct slice key)
+static uint32_t fnv1a_key_hash(struct slice key)
 {
     uint32_t hash = FNV_BASIS;
     for (size_t i = 0; i < key.n; i++) hash = (hash ^ key.p[i]) * FNV_PRIME;
@@ -77,8 +77,8 @@ static uint32_t sarama_key_hash(struct slice key)
 int32_t partitioner_choose(enum partitioner partitioner, struct slice key, int32_t partition_count)
 {
     uint32_t hash = partitioner == PARTITIONER_CRC32   ? (uint32_t)crc32_z(0, key.p, key.n)
-                    : partitioner == PARTITIONER_FNV1A ? sarama_key_hash(key)
-                                                       : java_key_hash(key);
+                    : partitioner == PARTITIONER_FNV1A ? fnv1a_key_hash(key)
+                                                       : murmur2_key_hash(key);
     return (int32_t)(hash % (uint32_t)partition_count);
 }
 
@@ -97,7 +97,7 @@ struct key_sample {
     size_t count;
 };
 
-static uint64_t sampled_hash(struct slice key) { return (uint64_t)crc32c(key) << 32 | java_key_hash(key); }
+static uint64_t sampled_hash(struct slice key) { return (uint64_t)crc32c(key) << 32 | murmur2_key_hash(key); }
 
 static int compare_sampled_hashes(const void *a, const void *b)
 {
@@ -157,7 +157,7 @@ static size_t sample_partition(struct client *client, struct key_sample *sample,
 }
 
 /* A refused fetch would be logged as a denial, although the user has only asked to write. */
-static bool may_read_topic(struct client *client, struct slice topic)
+static bool may_sample_topic(struct client *client, struct slice topic)
 {
     struct describe_topic_partitions_response *described;
     (void)admin_describe_partitions(client, CLIENT_ANY_NODE, topic, 0, 1, &described);
@@ -203,7 +203,7 @@ struct key_sample *key_sample_take(struct client *client, struct slice topic, in
     int64_t timeout_us = client->core->timeout_us;
     *sample = (struct key_sample){.partition_count = partition_count};
     client->core->timeout_us = min_i64(timeout_us, SAMPLE_TIME_US);
-    if (partition_count > 1 && may_read_topic(client, topic)) sample_topic(client, sample, topic, key);
+    if (partition_count > 1 && may_sample_topic(client, topic)) sample_topic(client, sample, topic, key);
     client->core->timeout_us = timeout_us;
     sample->usual = find_usual_partitioner(sample);
     return sample;
