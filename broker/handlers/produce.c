@@ -268,14 +268,6 @@ static enum request_progress pass_batches_on(struct produce_call *p, struct slic
     return produce_in_txn(call->state, call->dispatch, transactional_id, &p->produce) ? REQUEST_BLOCKED : REQUEST_PARKED;
 }
 
-/* Clients without a login are all one user, so each of their connections is a sender. */
-static void name_produce_sender(const struct call *call, struct replica_produce *produce)
-{
-    const char *principal = request_origin(call->request).principal;
-    produce->user_id = pool_user_of(slice_str(principal));
-    produce->sender = strcmp(principal, "User:ANONYMOUS") == 0 ? (uintptr_t)call->request->connection : produce->user_id;
-}
-
 enum request_progress handle_produce(struct call *call, const void *message)
 {
     const struct produce_request *request = message;
@@ -297,7 +289,9 @@ enum request_progress handle_produce(struct call *call, const void *message)
                                           .arena = &call->arena,
                                           .on_dequeued = on_batches_dequeued,
                                           .done = on_produced};
-    name_produce_sender(call, &p->produce);
+    struct request_origin origin = request_origin(call->request);
+    p->produce.user_id = pool_user_of(slice_str(origin.principal));
+    p->produce.sender = origin.sender;
     p->response.throttle_time_ms = call_charge(call, QUOTA_PRODUCE, call->request->client_id, (int64_t)call->request->frame->size);
     p->response.responses_count = request->topic_data_count;
     p->response.responses = arena_calloc(&call->arena, (size_t)request->topic_data_count, sizeof *p->response.responses);

@@ -68,7 +68,7 @@ static void end_connection(struct connection *connection)
     relief_add_pending(connection, -connection->pending_bytes, 0);
     for (struct list_node *node; (node = list_pop_front(&connection->requests));) {
         struct request *request = CONTAINER_OF(node, struct request, node);
-        memory_release(request->memory, request->charged);
+        memory_release(request->account, request->charged);
         abandon(request);
     }
     connection->request_count = 0;
@@ -167,7 +167,7 @@ static void forget_request(struct connection *connection, struct request *reques
     ASSERT(connection->request_count > 0);
     connection->request_count--;
     if (request->pending_bytes > 0) request_hold_memory(request, 0);
-    memory_release(request->memory, request->charged);
+    memory_release(request->account, request->charged);
     request->charged = 0;
 }
 
@@ -302,7 +302,7 @@ void request_release_frame(struct request *request)
     request->body = request->client_id = SLICE_NULL;
     buf_unref(request->frame);
     request->frame = NULL;
-    memory_release(request->memory, request->charged);
+    memory_release(request->account, request->charged);
     request->charged = 0;
     if (request->stand_in) request->stand_in->on_frame_released(request->stand_in);
 }
@@ -349,8 +349,9 @@ static void start_request(struct connection *connection, struct buf *frame)
         return;
     }
     if (!connection->client_id) keep_client_id(connection, cut_client_text(request->client_id));
-    request->memory = connection->memory;
+    request->account = connection->account;
     request->charged = connection->charged;
+    connection->account = NULL;
     connection->charged = 0;
     list_push_back(&connection->requests, &request->node);
     connection->request_count++;

@@ -8,8 +8,8 @@
  *
  *  - A frame has a maximum size. Its buffer grows with the bytes that came, not with the length that was announced.
  *
- *  - Reading stops while UNANSWERED_REQUESTS_MAX requests are unanswered, while much output is queued, and while the node's request memory
- *    is used up.
+ *  - Reading stops while UNANSWERED_REQUESTS_MAX requests are unanswered, while much output is queued, and while its frame waits for
+ *    request memory (request_memory.h).
  *
  *  - Its turn ends with the request after which it has taken TURN_TIME_NS. Others are served before it goes on.
  *
@@ -30,10 +30,10 @@
 #include "common/token_bucket.h"
 #include "proto/net/address_limits.h"
 #include "proto/net/assembler.h"
+#include "proto/net/request_memory.h"
 
 struct connection;
 struct gate;
-struct request_memory;
 struct stand_in;
 
 /* ---- requests ------------------------------------------------------------------------------------------------------ */
@@ -61,7 +61,7 @@ struct request {
     /* Only for the connection: */
     struct env_piece *answer; /* waits until the answers before it have left */
     size_t answer_count;
-    struct request_memory *memory; /* to which `charged` bytes go back */
+    struct memory_account *account; /* to which `charged` bytes go back */
     int64_t charged;
     int64_t pending_bytes; /* its share of connection->pending_bytes */
     bool is_finished, is_silent, ends_connection, has_header_room;
@@ -100,6 +100,8 @@ const char *connection_peer(const struct connection *connection);
 const char *connection_listener(const struct connection *connection);
 /* "User:ANONYMOUS" until the client authenticates. */
 const char *connection_principal(const struct connection *connection);
+/* Who takes turns with others for what they share: its user. Clients without a login are all one user, so then it is the connection. */
+uint64_t connection_sender(const struct connection *connection);
 /* Of its SASL login; empty without one. */
 const char *connection_mechanism(const struct connection *connection);
 /* How the client has proved that. With PROOF_PENDING only ApiVersions and the requests of SASL reach the handler. */
@@ -110,6 +112,7 @@ struct request_origin {
     const char *principal, *peer;
     const char *via; /* who acts for the principal; mostly NULL */
     enum connection_proof proof;
+    uint64_t sender;
     uint64_t tag;   /* of its notes */
     bool is_repeat; /* another stand-in for the same request tells the logs about it */
 };
@@ -162,18 +165,6 @@ struct server_handler {
     /* Optional. What the listener demands of its clients (gate.h), or NULL. The gate must outlive the server. */
     struct gate *(*gate_of)(void *user, const char *listener);
     void *user;
-};
-
-/* A budget for frames above FRAME_CHARGE_MIN. If a connection's frame needs more than is left, the connection stops reading and joins a
- * queue. There it waits for all the memory that its frame still needs.
- *
- * If everything that is used belongs to unfinished frames of waiting connections, none could ever go on. So then the first in the queue may
- * exceed the limit, by at most one frame. */
-struct request_memory {
-    int64_t limit;
-    int64_t used;
-    int64_t held_by_waiting;
-    struct list waiting; /* the queue of connections */
 };
 
 /* Why a connection is closed or refused. Each cause has its own limit of log lines. */

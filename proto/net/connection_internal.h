@@ -25,7 +25,7 @@ struct server_address {
 struct connection {
     struct list_node node;
     struct list_node ready_node;
-    struct list_node waiting_node; /* in memory->waiting */
+    struct list_node waiting_node; /* in account->waiting */
     struct server *server;
     struct server_listener *listener;
     struct server_address *address;
@@ -34,6 +34,7 @@ struct connection {
     struct seat *seat;         /* at the server that has handed it over; mostly NULL */
     struct assembler assembler;
     struct request_memory *memory;
+    struct memory_account *account; /* NULL unless its frame is charged, or waits */
     int64_t charged; /* for the unfinished frame */
     int64_t wanted;  /* while it waits for request memory: how many bytes more */
     int64_t waiting_since_us;
@@ -127,12 +128,6 @@ const char *server_cause_text(enum server_cause cause);
 void server_forget(struct connection *connection);
 /* Calls connection_continue() in the next turn, never inside this call. */
 void server_make_ready(struct connection *connection);
-
-/* Charges up to `capacity` bytes for the connection's unfinished frame. Returns false if the connection now waits in the queue. */
-NODISCARD bool memory_charge(struct connection *connection, int64_t capacity);
-void memory_release(struct request_memory *memory, int64_t bytes);
-/* Takes the connection out of the queue, and gives back the memory of its unfinished frame. */
-void memory_abandon(struct connection *connection);
 
 /* relief.c: closes connections that hold memory which others need, and make no progress. */
 void relief_init(struct server *server);

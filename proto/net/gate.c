@@ -66,6 +66,12 @@ const char *connection_principal(const struct connection *connection)
     return connection->passage && connection->passage->principal ? connection->passage->principal : ANONYMOUS;
 }
 
+uint64_t connection_sender(const struct connection *connection)
+{
+    const char *principal = connection_principal(connection);
+    return strcmp(principal, ANONYMOUS) == 0 ? (uintptr_t)connection : map_hash(0, slice_str(principal));
+}
+
 const char *connection_mechanism(const struct connection *connection)
 {
     return connection->passage && connection->passage->has_logged_in ? sasl_mechanism_name(connection->passage->mechanism) : "";

@@ -1,6 +1,6 @@
 /* Closes connections that hold shared memory, make no progress and keep others waiting.
  *
- * Request memory is given in the order of asking, and answers wait until clients read them. But a client may announce a large frame and
+ * Request memory is given in turns, and answers wait until clients read them. But a client may announce a large frame and
  * then send a byte now and then, or send requests and never read the answers. It would keep its memory for as long as it likes.
  *
  * So while a connection waits for request memory, others whose frames come too slowly are closed. The longer the wait, the faster a frame
@@ -48,12 +48,6 @@ void look_begins(struct server *server, const struct look *look, int64_t now_us)
 
 /* ---- request memory ------------------------------------------------------------------------------------------------ */
 
-static struct connection *first_waiting(const struct request_memory *memory)
-{
-    struct list_node *node = list_first(&memory->waiting);
-    return node ? CONTAINER_OF(node, struct connection, waiting_node) : NULL;
-}
-
 static int64_t bytes_per_second(const struct connection *connection, int64_t now_us)
 {
     const struct buf *unfinished = connection->assembler.unfinished;
@@ -61,14 +55,16 @@ static int64_t bytes_per_second(const struct connection *connection, int64_t now
     return came * 1000000 / max_i64(1, now_us - connection->frame_started_us);
 }
 
-/* Returns the connection with the slowest frame, if that comes slower than `speed`; otherwise NULL. */
-static struct connection *slowest_holder(const struct server *server, const struct request_memory *memory, int64_t now_us, int64_t speed)
+/* Returns the connection with the slowest frame, if that comes too slowly for the time that `waiting` has waited; otherwise NULL. */
+static struct connection *slowest_holder(const struct connection *waiting, int64_t now_us)
 {
+    int64_t waited_us = now_us - waiting->waiting_since_us, speed = min_i64(SPEED_ENOUGH, waited_us / 1000000 * SPEED_PER_WAIT);
     struct connection *slowest = NULL;
-    LIST_FOR_EACH (&server->connections, node) {
+    if (waited_us < WAIT_US) return NULL;
+    LIST_FOR_EACH (&waiting->server->connections, node) {
         struct connection *connection = CONTAINER_OF(node, struct connection, node);
-        bool holds = connection->memory == memory && connection->charged > 0 && !list_is_linked(&connection->waiting_node);
-        if (!holds || now_us - connection->frame_started_us < AGE_US || bytes_per_second(connection, now_us) >= speed) continue;
+        if (!memory_is_in_the_way(connection, waiting)) continue;
+        if (now_us - connection->frame_started_us < AGE_US || bytes_per_second(connection, now_us) >= speed) continue;
         slowest = connection;
         speed = bytes_per_second(connection, now_us);
     }
@@ -77,11 +73,10 @@ static struct connection *slowest_holder(const struct server *server, const stru
 
 static void relieve(struct server *server, struct request_memory *memory, int64_t now_us)
 {
-    for (struct connection *first; (first = first_waiting(memory)) && now_us - first->waiting_since_us >= WAIT_US;) {
-        int64_t speed = min_i64(SPEED_ENOUGH, (now_us - first->waiting_since_us) / 1000000 * SPEED_PER_WAIT);
-        struct connection *slowest = slowest_holder(server, memory, now_us, speed);
+    for (;;) {
+        struct connection *next[MEMORY_SENDERS_PASSED_MAX], *slowest = NULL;
+        for (size_t i = 0, count = memory_next_waiting(memory, next); i < count && !slowest; i++) slowest = slowest_holder(next[i], now_us);
         if (!slowest) return;
-        ASSERT(slowest != first);
         env_mark(server->env, "connection: a slow frame gives way");
         connection_refuse(slowest, SERVER_OVERLOADED,
                           "a frame of %d bytes came at %lld bytes/s, and others wait for its request memory (queued.max.request.bytes)",
@@ -95,7 +90,8 @@ static void on_request_relief(struct env_timer *timer, int64_t now_us)
     look_begins(server, &server->request_relief, now_us);
     relieve(server, &server->memory, now_us);
     relieve(server, &server->reserve, now_us);
-    if (first_waiting(&server->memory) || first_waiting(&server->reserve)) look_later(server, &server->request_relief, now_us + LOOK_US);
+    if (!list_is_empty(&server->memory.turns) || !list_is_empty(&server->reserve.turns))
+        look_later(server, &server->request_relief, now_us + LOOK_US);
 }
 
 void relief_on_waiting(struct connection *connection)

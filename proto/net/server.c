@@ -1,4 +1,4 @@
-/* What the connections of a server share: listeners, request memory, and the search for idle and slow connections. */
+/* What the connections of a server share: listeners, turns, and the search for idle and slow connections. */
 #include "proto/net/connection_internal.h"
 
 #include "common/assert.h"
@@ -15,71 +15,6 @@
  * byte now and then. */
 #define SLOW_FRAME_US          10000000
 #define SLOW_FRAME_BYTES_PER_S 1024
-
-/* ---- request memory ------------------------------------------------------------------------------------------------ */
-
-static bool can_grant(const struct request_memory *memory, int64_t bytes)
-{
-    return memory->used + bytes <= memory->limit || memory->used == memory->held_by_waiting;
-}
-
-static void wake_first(struct request_memory *memory)
-{
-    for (struct list_node *node; (node = list_first(&memory->waiting));) {
-        struct connection *connection = CONTAINER_OF(node, struct connection, waiting_node);
-        if (!can_grant(memory, connection->wanted)) return;
-        list_remove(node);
-        memory->held_by_waiting -= connection->charged;
-        memory->used += connection->wanted;
-        connection->charged += connection->wanted;
-        connection->wanted = 0;
-        connection->frame_started_us = env_now_us(connection->server->env); /* the wait does not make its frame a slow one */
-        server_make_ready(connection);
-    }
-}
-
-bool memory_charge(struct connection *connection, int64_t capacity)
-{
-    struct request_memory *memory = connection->memory;
-    int64_t bytes = capacity - connection->charged;
-    ASSERT(!list_is_linked(&connection->waiting_node));
-    if (bytes <= 0) return true; /* granted while it waited */
-    if (list_is_empty(&memory->waiting) && memory->used + bytes <= memory->limit) {
-        memory->used += bytes;
-        connection->charged = capacity;
-        return true;
-    }
-    /* A waiting connection gets all that its frame still needs at once. Otherwise one after the other could exceed the limit for its next
-     * piece, and wait again while it holds that. */
-    connection->wanted = connection->assembler.frame_size - connection->charged;
-    memory->held_by_waiting += connection->charged;
-    list_push_back(&memory->waiting, &connection->waiting_node);
-    env_mark(connection->server->env, "connection: request memory is used up");
-    wake_first(memory);
-    if (!list_is_linked(&connection->waiting_node)) return true;
-    relief_on_waiting(connection);
-    return false;
-}
-
-void memory_release(struct request_memory *memory, int64_t bytes)
-{
-    if (bytes == 0) return;
-    memory->used -= bytes;
-    ASSERT(memory->used >= 0);
-    wake_first(memory);
-}
-
-void memory_abandon(struct connection *connection)
-{
-    struct request_memory *memory = connection->memory;
-    int64_t charged = connection->charged;
-    if (list_is_linked(&connection->waiting_node)) {
-        list_remove(&connection->waiting_node);
-        memory->held_by_waiting -= charged;
-    }
-    connection->charged = 0;
-    memory_release(memory, charged);
-}
 
 /* ---- what admission.c and connection.c share ------------------------------------------------------------------------- */
 
@@ -194,12 +129,6 @@ static void on_sweep(struct env_timer *timer, int64_t now_us)
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void memory_init(struct request_memory *memory, int64_t limit)
-{
-    *memory = (struct request_memory){.limit = limit};
-    list_init(&memory->waiting);
-}
-
 void server_init(struct server *server, struct env *env, const struct server_limits *limits, const struct server_handler *handler)
 {
     ASSERT(handler->on_request != NULL);
@@ -302,4 +231,7 @@ void server_deinit(struct server *server)
     env_timer_clear(server->env, &server->sweep.timer);
     relief_deinit(server);
     admission_deinit(server);
+    memory_deinit(&server->memory);
+    memory_deinit(&server->reserve);
+    memory_deinit(&server->of_strangers);
 }

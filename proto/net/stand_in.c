@@ -16,6 +16,7 @@ struct request_origin request_origin(const struct request *request)
                                    .peer = connection_peer(connection),
                                    .via = connection->acts_as.via,
                                    .proof = connection_proof(connection),
+                                   .sender = connection_sender(connection),
                                    .tag = connection_notes(connection)->tag};
 }
 
@@ -35,6 +36,7 @@ void stand_in_init(struct stand_in *stand_in, const struct request *original)
                                              .peer = mem_strdup(origin.peer),
                                              .via = origin.via ? mem_strdup(origin.via) : NULL,
                                              .proof = origin.proof,
+                                             .sender = origin.sender,
                                              .tag = origin.tag},
                                   .is_local = original->stand_in && original->stand_in->is_local,
                                   .is_copy = true,

@@ -17,6 +17,7 @@
 #define KEY_SILENT 20004
 #define KEY_APPEND 20005 /* gives its frame back, then answers when the test says so */
 #define KEY_LARGE  20006 /* answered at once, with much */
+#define KEY_AS_ANN 20007 /* makes the connection one of the user ann */
 
 #define LARGE_BYTES 200000
 
@@ -74,6 +75,10 @@ static enum request_progress on_request(void *user, struct request *request)
     case KEY_LARGE: request_respond_buf(request, make_large()); return REQUEST_DONE;
     case KEY_CLOSE: request_close(request, "the test says so"); return REQUEST_DONE;
     case KEY_SILENT: request_finish(request); return REQUEST_DONE;
+    case KEY_AS_ANN:
+        ck_assert(connection_act_as(request->connection, "User:ann", "client", "PLAINTEXT", "test"));
+        request_respond(request, NULL, 0);
+        return REQUEST_DONE;
     case KEY_APPEND: request_release_frame(request); break;
     default: break;
     }
@@ -427,10 +432,69 @@ START_TEST(request_memory_is_shared_without_a_deadlock)
     wait_for_all(w);
     for (size_t i = 0; i < w->call_count; i++) ck_assert_int_eq(w->calls[i].err, ERR_OK);
     ck_assert_int_eq(w->server.memory.used, 0);
-    ck_assert_int_eq(w->server.memory.held_by_waiting, 0);
+    ck_assert_uint_eq(map_count(&w->server.memory.accounts), 0);
     ck_assert_uint_gt(sim_mark_count(w->sim, "connection: request memory is used up"), 0);
     for (size_t i = 0; i < 8; i++) channel_close(channels[i]);
     w->channel = NULL;
+    end(w);
+}
+END_TEST
+
+static bool is_last_call_answered(void *context)
+{
+    const struct world *w = context;
+    return w->calls[w->call_count - 1].answers > 0;
+}
+
+/* The requests of ann wait on four connections: small ones, large ones, and ones above the whole limit. Another client sends meanwhile. */
+START_TEST(one_user_leaves_request_memory_to_the_others)
+{
+    static const size_t sizes[] = {20000, 100000, 200000, 500000};
+    struct server_limits before = limits;
+    limits.memory_bytes_max = 300000;
+    struct world *w = begin((uint64_t)_i);
+    limits = before;
+    struct channel *channels[4];
+    for (size_t i = 0; i < 4; i++) {
+        open_channel(w);
+        channels[i] = w->channel;
+        send_call(w, KEY_AS_ANN, 1, 600 * SIM_SECOND);
+        for (int k = 0; k < 5; k++) send_call(w, KEY_PARK, sizes[_i], 600 * SIM_SECOND);
+    }
+    sim_run_for(w->sim, 5 * SIM_SECOND);
+    ck_assert_uint_lt(w->parked_count, 20);
+    open_channel(w);
+    for (int k = 0; k < 10; k++) {
+        send_call(w, KEY_ECHO, _i == 0 ? 500000 : 70000, 600 * SIM_SECOND);
+        ck_assert(sim_wait(w->sim, is_last_call_answered, w, SIM_SECOND));
+    }
+    for (size_t next = 0; next < 20; next++) {
+        while (next >= w->parked_count) ck_assert(sim_step(w->sim));
+        request_respond(w->parked[next], NULL, 0);
+    }
+    wait_for_all(w);
+    for (size_t i = 0; i < w->call_count; i++) ck_assert_int_eq(w->calls[i].err, ERR_OK);
+    ck_assert_int_eq(w->server.memory.used, 0);
+    for (size_t i = 0; i < 4; i++) channel_close(channels[i]);
+    end(w);
+}
+END_TEST
+
+/* A client on a slow line holds memory while another waits, but that one waits only for its own share. */
+START_TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share)
+{
+    static const uint8_t head[20000] = {0x00, 0x00, 0xf0, 0x00};
+    struct server_limits before = limits;
+    limits.memory_bytes_max = 300000;
+    struct world *w = begin(16);
+    limits = before;
+    open_raw(w);
+    send_raw(w, slice_make(head, sizeof head));
+    open_channel(w);
+    for (int k = 0; k < 3; k++) send_call(w, KEY_PARK, 100000, 600 * SIM_SECOND);
+    sim_run_for(w->sim, 8 * SIM_SECOND);
+    ck_assert_uint_eq(w->parked_count, 2);
+    ck_assert(!w->is_raw_closed);
     end(w);
 }
 END_TEST
@@ -470,7 +534,7 @@ START_TEST(slow_frames_give_way_when_others_wait_for_their_memory)
     ck_assert(!w->is_raw_closed); /* nobody minds */
     ck_assert_int_ge(w->server.memory.used, 300000);
     open_channel(w);
-    send_call(w, KEY_ECHO, 200000, 60 * SIM_SECOND);
+    send_call(w, KEY_ECHO, 400000, 60 * SIM_SECOND);
     ck_assert(sim_wait(w->sim, all_answered, w, 4 * SIM_SECOND));
     ck_assert_int_eq(w->calls[0].err, ERR_OK);
     ck_assert(w->is_raw_closed);
@@ -494,7 +558,7 @@ START_TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow)
     open_raw(w);
     send_raw(w, slice_make(frame, FIRST));
     open_channel(w);
-    send_call(w, KEY_ECHO, 200000, 600 * SIM_SECOND);
+    send_call(w, KEY_ECHO, 400000, 600 * SIM_SECOND);
     sim_run_for(w->sim, SIM_SECOND);
     sim_node_pause(w->broker.node);
     send_raw(w, slice_make(frame + FIRST, FRAME - FIRST));
@@ -697,6 +761,8 @@ int main(void)
         TEST(a_long_length_alone_takes_no_memory),
         TEST_LOOP(request_memory_is_overdrawn_by_one_frame_at_most, 1, 4),
         TEST_LOOP(request_memory_is_shared_without_a_deadlock, 1, 11),
+        TEST_LOOP(one_user_leaves_request_memory_to_the_others, 0, 4),
+        TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share),
         TEST(large_answers_are_given_in_turns),
         TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow),
         TEST(slow_frames_give_way_when_others_wait_for_their_memory),

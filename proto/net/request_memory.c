@@ -1,0 +1,190 @@
+#include "proto/net/request_memory.h"
+
+#include "common/assert.h"
+#include "common/mem.h"
+#include "proto/net/connection_internal.h"
+
+/* ---- accounts ------------------------------------------------------------------------------------------------------ */
+
+static struct memory_account *open_account(const struct connection *connection)
+{
+    struct request_memory *memory = connection->memory;
+    uint64_t sender = connection_sender(connection);
+    struct memory_account *account = map_get(&memory->accounts, MAP_KEY(&sender));
+    if (account) return account;
+    account = mem_alloc(sizeof *account);
+    account->memory = memory;
+    account->sender = sender;
+    list_init(&account->waiting);
+    map_put(&memory->accounts, MAP_KEY(&account->sender), account);
+    return account;
+}
+
+static void close_account_if_unused(struct memory_account *account)
+{
+    struct request_memory *memory = account->memory;
+    if (account == &memory->overdraft || account->used > 0 || !list_is_empty(&account->waiting)) return;
+    mem_free(map_remove(&memory->accounts, MAP_KEY(&account->sender)));
+}
+
+static void add_to_account(struct memory_account *account, int64_t bytes)
+{
+    account->used += bytes;
+    account->memory->used += bytes;
+    ASSERT(account->used >= account->held_by_waiting && account->memory->used >= account->used);
+}
+
+/* ---- what fits ----------------------------------------------------------------------------------------------------- */
+
+static int64_t share_of_sender(const struct request_memory *memory) { return memory->limit / 4 * 3; }
+
+static bool fits_share(const struct memory_account *account, int64_t bytes)
+{
+    return account->used + bytes <= share_of_sender(account->memory);
+}
+
+static bool fits_budget(const struct memory_account *account, int64_t bytes)
+{
+    const struct request_memory *memory = account->memory;
+    return fits_share(account, bytes) && memory->used - memory->overdraft.used + bytes <= memory->limit;
+}
+
+/* A sender that holds much does not get the overdraft as well, which the large frames of others need. */
+static bool may_overdraw(const struct memory_account *account)
+{
+    return account->used - account->held_by_waiting <= share_of_sender(account->memory) / 2;
+}
+
+/* ---- waiting ------------------------------------------------------------------------------------------------------- */
+
+size_t memory_next_waiting(const struct request_memory *memory, struct connection *next[static MEMORY_SENDERS_PASSED_MAX])
+{
+    size_t count = 0;
+    LIST_FOR_EACH (&memory->turns, turn) {
+        const struct memory_account *account = CONTAINER_OF(turn, struct memory_account, turn);
+        next[count++] = CONTAINER_OF(list_first(&account->waiting), struct connection, waiting_node);
+        if (count == MEMORY_SENDERS_PASSED_MAX) break;
+    }
+    return count;
+}
+
+static void begin_memory_wait(struct connection *connection)
+{
+    struct memory_account *account = connection->account;
+    /* The connection gets all that its frame still needs at once. Otherwise it could wait again for each piece, and hold more each time. */
+    connection->wanted = connection->assembler.frame_size - connection->charged;
+    account->held_by_waiting += connection->charged;
+    if (list_is_empty(&account->waiting)) list_push_back(&account->memory->turns, &account->turn);
+    list_push_back(&account->waiting, &connection->waiting_node);
+    env_mark(connection->server->env, "connection: request memory is used up");
+}
+
+static void end_memory_wait(struct connection *connection)
+{
+    struct memory_account *account = connection->account;
+    list_remove(&connection->waiting_node);
+    account->held_by_waiting -= connection->charged;
+    if (list_is_empty(&account->waiting)) list_remove(&account->turn);
+}
+
+static struct connection *next_to_serve(const struct request_memory *memory)
+{
+    struct connection *next[MEMORY_SENDERS_PASSED_MAX];
+    for (size_t i = 0, count = memory_next_waiting(memory, next); i < count; i++)
+        if (fits_budget(next[i]->account, next[i]->wanted) || (memory->overdraft.used == 0 && may_overdraw(next[i]->account)))
+            return next[i];
+    return NULL;
+}
+
+static void grant_whole_frame(struct connection *connection)
+{
+    struct memory_account *account = connection->account;
+    struct request_memory *memory = account->memory;
+    end_memory_wait(connection);
+    if (!fits_budget(account, connection->wanted)) connection->account = &memory->overdraft;
+    add_to_account(account, -connection->charged);
+    connection->charged += connection->wanted;
+    connection->wanted = 0;
+    add_to_account(connection->account, connection->charged);
+    if (list_is_linked(&account->turn)) {
+        list_remove(&account->turn);
+        list_push_back(&memory->turns, &account->turn);
+    }
+    close_account_if_unused(account);
+}
+
+static void serve_waiting(struct request_memory *memory)
+{
+    for (struct connection *connection = NULL; (connection = next_to_serve(memory));) {
+        grant_whole_frame(connection);
+        connection->frame_started_us = env_now_us(connection->server->env); /* the wait does not make its frame a slow one */
+        server_make_ready(connection);
+    }
+}
+
+/* ---- charges ------------------------------------------------------------------------------------------------------- */
+
+bool memory_charge(struct connection *connection, int64_t capacity)
+{
+    int64_t bytes = capacity - connection->charged;
+    ASSERT(!list_is_linked(&connection->waiting_node));
+    if (bytes <= 0) return true; /* granted while it waited */
+    if (!connection->account) connection->account = open_account(connection);
+    if (list_is_empty(&connection->memory->turns) && fits_budget(connection->account, bytes)) {
+        add_to_account(connection->account, bytes);
+        connection->charged = capacity;
+        return true;
+    }
+    begin_memory_wait(connection);
+    serve_waiting(connection->memory);
+    if (!list_is_linked(&connection->waiting_node)) return true;
+    relief_on_waiting(connection);
+    return false;
+}
+
+static void give_back_to_account(struct memory_account *account, int64_t bytes)
+{
+    struct request_memory *memory = account->memory;
+    add_to_account(account, -bytes);
+    close_account_if_unused(account);
+    serve_waiting(memory);
+}
+
+void memory_release(struct memory_account *account, int64_t bytes)
+{
+    if (bytes > 0) give_back_to_account(account, bytes);
+}
+
+void memory_abandon(struct connection *connection)
+{
+    struct memory_account *account = connection->account;
+    int64_t charged = connection->charged;
+    if (!account) return;
+    if (list_is_linked(&connection->waiting_node)) end_memory_wait(connection);
+    connection->account = NULL;
+    connection->charged = 0;
+    give_back_to_account(account, charged);
+}
+
+bool memory_is_in_the_way(const struct connection *holder, const struct connection *waiting)
+{
+    const struct memory_account *account = waiting->account;
+    if (holder->memory != account->memory || holder->charged == 0 || list_is_linked(&holder->waiting_node)) return false;
+    if (holder->account == &account->memory->overdraft) return may_overdraw(account);
+    return holder->account == account || fits_share(account, waiting->wanted);
+}
+
+/* ---- life ---------------------------------------------------------------------------------------------------------- */
+
+void memory_init(struct request_memory *memory, int64_t limit)
+{
+    *memory = (struct request_memory){.limit = limit, .overdraft.memory = memory};
+    map_init(&memory->accounts, 0);
+    list_init(&memory->turns);
+}
+
+void memory_deinit(struct request_memory *memory)
+{
+    ASSERT(memory->used == 0 && map_count(&memory->accounts) == 0);
+    map_deinit(&memory->accounts);
+}
