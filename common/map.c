@@ -91,8 +91,10 @@ static void rebuild(struct map *map)
     ASSERT(kept < UINT32_MAX / 8);
     map->entry_count = kept;
     if (!map->slots && kept < SCANNED_MAX) {
-        if (!map->entries) map->entries = mem_realloc(NULL, SCANNED_MAX, sizeof *map->entries);
-        map->entry_capacity = SCANNED_MAX;
+        /* Many maps never get a second entry, such as that of a group's topics, and a node may have a million of them. */
+        uint32_t capacity = kept == 0 && map->entry_capacity <= 1 ? 1 : SCANNED_MAX;
+        if (capacity != map->entry_capacity) map->entries = mem_realloc(map->entries, capacity, sizeof *map->entries);
+        map->entry_capacity = capacity;
         return;
     }
     for (uint32_t i = 0; !map->slots && i < kept; i++) map->entries[i].hash = map_hash(map->seed, map->entries[i].key);

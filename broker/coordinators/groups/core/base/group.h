@@ -35,10 +35,10 @@ struct group_timer {
 struct group {
     const struct group_type *type;
     struct slice id;   /* owned */
-    bool is_committed; /* a record of the group is committed: only then it exists for clients and tools */
     enum group_state state, previous_state;
-    int64_t state_ms; /* wall clock of the last transition; -1: not known (old records) */
+    bool is_committed; /* a record of the group is committed: only then it exists for clients and tools */
     int32_t generation;
+    int64_t state_ms;            /* wall clock of the last transition; -1: not known (old records) */
     struct slice protocol_type;  /* SLICE_NULL: a simple group, which only stores offsets */
     struct slice protocol_name;  /* SLICE_NULL: none selected */
     struct group_member *leader; /* NULL: no members */
@@ -57,9 +57,9 @@ struct group {
 
     struct slice logged;          /* the value of its newest committed metadata record; SLICE_NULL: none */
     struct list_node in_snapshot; /* in shard->snapshot.groups until the snapshot has this group */
-    uint32_t snapshot_serial;     /* of the last snapshot that has the group's metadata record */
     struct group_offsets offsets;
     struct map staged;     /* struct staged_key: the offsets of open transactions (group_staged.h) */
+    uint32_t snapshot_serial; /* of the last snapshot that has the group's metadata record */
     uint32_t staged_count; /* of those offsets */
     uint32_t batch_count;  /* batches on their way to the log */
     bool is_deleting;      /* the group's tombstone is on its way: requests that would change the group wait for the outcome ... */
