@@ -169,6 +169,8 @@ static void take_stored_change(struct rest_visit *visit)
     }
     (void)snprintf(text, sizeof text, "%s %s", visit->method, visit->target);
     audit_change(&visit->rest->authorizer->audit, &access, slice_str(text));
+    if (writer_size(&visit->answer.warning) > 0)
+        log_line(env_logger(visit->rest->env), LOG_WARN, "registry", "%.*s", SLICE_ARG(writer_slice(&visit->answer.warning)));
     end_visit(visit);
 }
 

@@ -46,7 +46,8 @@ static void check_limits(struct findings *findings, int32_t node, const struct a
         [BUDGET_GROUP_SETTINGS_BYTES] = "remove the settings of groups that are no longer used",
         [BUDGET_TOKENS] = "let delegation tokens expire that are no longer used",
         [BUDGET_ACLS] = "remove ACLs that are no longer used, or replace many by one with a prefix",
-        [BUDGET_SCHEMA_BYTES] = "permanently delete versions of schemas that no record uses",
+        [BUDGET_SCHEMA_BYTES] =
+            "permanently delete versions of schemas that no record uses, or raise schema.registry.max.bytes and restart",
     };
     for (int32_t i = 0; i < facts->skiff_limits_count; i++) {
         struct slice name = facts->skiff_limits[i].name;

@@ -31,7 +31,8 @@ struct parse_job {
     struct arena arena;
     struct schema_source source;
     struct schema *parsed;
-    struct slice error;
+    struct slice error, unchecked;
+    const char *name; /* of the first version with these texts */
 };
 
 struct finder_state {
@@ -45,6 +46,7 @@ struct finder_state {
     struct list jobs; /* that have not begun */
     struct parse_job *running;
     struct env_timer deadline, sweep;
+    struct log_limit unchecked_lines;
 };
 
 struct schema_finder {
@@ -143,6 +145,7 @@ static void run_parse_job(void *arg)
 {
     struct parse_job *job = arg;
     job->parsed = schema_parse(&job->source, &job->arena, &job->error);
+    if (job->parsed) job->unchecked = value_unchecked(job->parsed, &job->arena);
 }
 
 static bool waits_for_parsing(const struct schema_lookup *lookup)
@@ -197,10 +200,12 @@ static void on_schema_parsed(struct env_op *op, enum err err, int64_t now_us)
     struct finder_state *state = job->state;
     struct finder_schema *schema = job->schema;
     ASSERT(err == ERR_OK && state); /* a job is never cancelled */
-    (void)now_us;
     pool_set(&state->memory, &schema->memory, job->parsed ? schema_memory(job->parsed) : 0);
     schema->shared.parsed = job->parsed;
     schema->shared.error = job->parsed ? NULL : copy_of_text(job->error);
+    if (job->unchecked.p)
+        log_line_limited(env_logger(state->topic.env), &state->unchecked_lines, now_us, "schemas with unchecked parts", "schemas",
+                         "%s " VALUE_UNCHECKED_WORDS ": %.*s", job->name, SLICE_ARG(job->unchecked));
     schema->job = state->running = NULL;
     job->parsed = NULL;
     free_parse_job(job);
@@ -217,7 +222,8 @@ static void on_parse_job_dropped(struct env_op *op)
 }
 
 /* The catalog may change while the job waits, so the job has a copy of the texts. */
-static void queue_parse_job(struct finder_state *state, struct finder_schema *schema, const struct schema_source *source)
+static void queue_parse_job(struct finder_state *state, struct finder_schema *schema, const struct schema_source *source,
+                            const struct subject_version *version)
 {
     struct parse_job *job = schema->job = mem_alloc(sizeof *job);
     *job = (struct parse_job){
@@ -228,6 +234,7 @@ static void queue_parse_job(struct finder_state *state, struct finder_schema *sc
         references[i].name = arena_copy(&job->arena, source->references[i].name);
         references[i].text = arena_copy(&job->arena, source->references[i].text);
     }
+    job->name = ARENA_TEXT(&job->arena, "schema %d of subject %s", version->id, version->subject->name);
     job->source.references = references;
     job->source.memory_max = max_size(state->memory.size / 2, SCHEMA_MEMORY_LEAST);
     job->source.text = arena_copy(&job->arena, source->text);
@@ -255,7 +262,8 @@ static struct fingerprint fingerprint_of_source(const struct finder_state *state
 }
 
 /* NULL if the schemas in use already have their memory. */
-static struct finder_schema *find_or_add_schema(struct finder_state *state, const struct schema_source *source, uint64_t user_id)
+static struct finder_schema *find_or_add_schema(struct finder_state *state, const struct schema_source *source,
+                                                const struct subject_version *version, uint64_t user_id)
 {
     size_t size = 0;
     struct fingerprint key = fingerprint_of_source(state, source, &size);
@@ -266,7 +274,7 @@ static struct finder_schema *find_or_add_schema(struct finder_state *state, cons
     pool_assign(&state->memory, &schema->memory, user_id);
     pool_set(&state->memory, &schema->memory, size);
     map_put(&state->schemas, MAP_KEY(&schema->key), schema);
-    queue_parse_job(state, schema, source);
+    queue_parse_job(state, schema, source, version);
     return schema;
 }
 
@@ -281,7 +289,8 @@ static void answer_schema_query(struct finder_state *state, struct schema_lookup
     const struct subject_version *version = catalog_find_for_record(&state->topic.catalog, query->key.id, query->key.id < 0 ? name : NULL,
                                                                     (const char *)query->key.subject.p, &scratch, &reason);
     if (version && catalog_schema_source(&state->topic.catalog, version, &scratch, &source, &reason)) {
-        struct finder_schema *schema = query->key.is_parsed ? find_or_add_schema(state, &source, lookup->user_id) : state->unparsed;
+        struct finder_schema *schema =
+            query->key.is_parsed ? find_or_add_schema(state, &source, version, lookup->user_id) : state->unparsed;
         if (schema) query->schema = shared_schema_ref(&schema->shared);
         if (!schema) lookup->trouble = LACKS_MEMORY;
     } else if (is_fresh && version) {
@@ -356,6 +365,7 @@ static void destroy_finder_state(struct finder_state *state)
     env_timer_clear(state->topic.env, &state->deadline);
     env_timer_clear(state->topic.env, &state->sweep);
     schemas_topic_deinit(&state->topic);
+    env_budgets(state->topic.env)->pools[BUDGET_SCHEMA_BYTES] = NULL;
     state->finder->state = NULL;
     mem_free(state);
 }
@@ -380,6 +390,7 @@ static struct finder_state *create_finder_state(struct schema_finder *finder, in
     struct finder_state *state = mem_alloc(sizeof *state);
     state->finder = finder;
     state->memory.size = schemas_bytes_max(options->config);
+    env_budgets(options->env)->pools[BUDGET_SCHEMA_BYTES] = &state->memory;
     state->unparsed = mem_alloc(sizeof *state->unparsed);
     state->unparsed->shared.references = 1;
     state->topic = (struct schemas_topic){.env = options->env,

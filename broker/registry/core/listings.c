@@ -39,6 +39,14 @@ void serve_schema_types(struct rest_call *call)
     rest_answer(call, types);
 }
 
+/* Confluent's serializers ask which subject is associated with their topic, and take the usual name if there is none. They must go on
+ * while the topic of the schemas is unavailable. */
+void serve_associations(struct rest_call *call)
+{
+    call->answer->is_lasting = true;
+    rest_answer(call, doc_array());
+}
+
 void serve_deployment(struct rest_call *call)
 {
     json_t *answer = doc_object();

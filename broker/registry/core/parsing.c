@@ -3,6 +3,7 @@
  * A stored schema is parsed each time that it is needed: parsed schemas take many times the memory of their texts, and are needed only when
  * a subject gets a new version. */
 #include "broker/registry/core/registry_internal.h"
+#include "broker/registry/formats/value.h"
 #include "common/checked.h"
 
 #include <stdlib.h>
@@ -125,6 +126,7 @@ bool rest_fill_source(struct rest_call *call, const char *subject, const json_t 
 {
     struct reference_walk walk = {.call = call, .is_new = source->is_new};
     source->text = slice_str(doc_text(body, "schema"));
+    source->drops_features = call->drops_features;
     source->seed = call->catalog->seed;
     if (call->request) source->memory_max = max_size(call->request->catalog_bytes_max / 2, SCHEMA_MEMORY_LEAST);
     if (!schema_type_parse(slice_str(doc_text(body, "schemaType")), &source->type)) {
@@ -157,6 +159,17 @@ static struct schema *parse_body_as(struct rest_call *call, const char *subject,
 static struct schema *parse_schema_body(struct rest_call *call, const char *subject, const json_t *body, bool is_new, struct slice *error)
 {
     return parse_body_as(call, subject, body, (struct schema_source){.is_new = is_new}, error);
+}
+
+void rest_warn_of_unchecked(struct rest_call *call, const json_t *body, int32_t id)
+{
+    struct slice error;
+    struct schema *schema = parse_schema_body(call, call->subject, body, false, &error);
+    struct slice parts = schema ? value_unchecked(schema, &call->arena) : SLICE_NULL;
+    schema_destroy(schema);
+    if (!parts.p) return;
+    writer_bytes(&call->answer->warning, arena_printf(&call->arena, "schema %d of subject %s " VALUE_UNCHECKED_WORDS ": %.*s", id,
+                                                      call->subject, SLICE_ARG(parts)));
 }
 
 bool rest_edit_tags(struct rest_call *call, json_t *body, struct schema_tag_edits edits)

@@ -196,6 +196,18 @@ static const struct subject_version *look_offer_up(struct rest_call *call, struc
     return as_given && doc_equal(complete, offer->body) ? NULL : find_offered_version(call, offer, complete, with_deleted);
 }
 
+/* Older versions of the registry stored a Protobuf edition without its features, and producers that may not register still look for it. */
+static const struct subject_version *look_up_without_features(struct rest_call *call, struct offer *offer, bool with_deleted)
+{
+    const char *text = doc_text(offer->body, "schema");
+    if (rest_is_refused(call) || !strstr(text, "features = {")) return NULL;
+    call->drops_features = true;
+    bool is_valid = slice_is_null(canonicalize_offer(call, offer, false));
+    call->drops_features = false;
+    offer->knows_identity = false;
+    return is_valid ? look_offer_up(call, offer, true, with_deleted) : NULL;
+}
+
 void serve_lookup(struct rest_call *call)
 {
     struct offer offer;
@@ -204,6 +216,7 @@ void serve_lookup(struct rest_call *call)
     offer.id = -1;
     offer.version = 0;
     const struct subject_version *version = look_offer_up(call, &offer, true, with_deleted);
+    if (!version) version = look_up_without_features(call, &offer, with_deleted);
     call->answer->is_lasting = !is_elsewhere;
     if (version)
         rest_answer_version(call, version);
@@ -346,6 +359,7 @@ void serve_registration(struct rest_call *call)
     if (id < 0 || !check_offer_compatible(call, &offer, body)) return;
     change_put_version(&call->change, call->subject, number, id, body, false);
     remove_deleted_twins(call, &offer, number, id);
+    rest_warn_of_unchecked(call, body, id);
     answer_registration(call, &offer, number, id, body);
 }
 

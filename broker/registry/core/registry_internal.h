@@ -38,6 +38,7 @@ struct rest_call {
     const char *guid;         /* NULL: none */
     int32_t version, id;      /* version 0: none */
     json_t *body;             /* of POST and PUT */
+    bool drops_features;      /* see struct schema_source */
     struct rest_parameter {
         const char *name, *value;
     } parameters[REST_PARAMETERS_MAX];
@@ -97,6 +98,8 @@ bool rest_fill_source(struct rest_call *call, const char *subject, const json_t 
 /* Parses a body as a schema of this subject, and returns its text in the arena. Null: *error says why; the call is not refused. */
 struct slice rest_schema_text(struct rest_call *call, const char *subject, json_t *body, bool is_new, enum schema_form form,
                               struct slice *error);
+/* Sets the answer's warning if a check of records would pass over parts of this new schema. Never refuses. */
+void rest_warn_of_unchecked(struct rest_call *call, const json_t *body, int32_t id);
 /* Replaces the schema of an offered body by one with these changes. */
 bool rest_edit_tags(struct rest_call *call, json_t *body, struct schema_tag_edits edits);
 /* Replaces the version "latest" in the references of an offered body, and checks the right to see each. */

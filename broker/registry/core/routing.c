@@ -27,6 +27,7 @@ static const struct rest_route {
 void registry_answer_deinit(struct registry_answer *answer)
 {
     writer_deinit(&answer->body);
+    writer_deinit(&answer->warning);
     buf_unref(answer->batch);
     *answer = (struct registry_answer){0};
 }
@@ -248,7 +249,7 @@ static bool refuse_route(struct rest_call *call)
 {
     return rest_refuse(call, REGISTRY_NO_ROUTE,
                        "There is no such path. The schema registry has /subjects, /schemas, /compatibility, /config, "
-                       "/mode and /contexts, but no associations, exporters or keys.");
+                       "/mode and /contexts, but no exporters or keys, and stores no associations.");
 }
 
 static const char *read_context_segment(struct rest_call *call, const char *text)
@@ -381,7 +382,9 @@ static void route_rest_call(struct rest_call *call)
     struct rest_path path = {0};
     if (!str_split(&query, '?', &path_text) || !read_path(call, path_text, &path) || !read_query(call, query)) return;
     const struct rest_route *route = find_rest_route(call, &path);
-    if (!route || !take_path_segments(call, &path, route->path) || !check_parameters_are_served(call)) return;
+    if (!route || !take_path_segments(call, &path, route->path) ||
+        (route->serve != serve_associations && !check_parameters_are_served(call)))
+        return;
     if ((route->right == ACL_NONE || rest_demand(call, route->right, call->subject)) && read_rest_body(call, route)) route->serve(call);
 }
 

@@ -149,7 +149,7 @@ static bool avro_read_item(struct value_codec *codec, struct reader *in, const s
 }
 
 /* A negative count is followed by the size of the block. Readers that skip the block rely on it, so it must be right. */
-static bool avro_read_blocks(struct value_codec *codec, struct reader *in, const struct avro_type *type)
+static bool avro_read_blocks(struct value_codec *codec, struct reader *in, const struct avro_type *type, struct items *entries)
 {
     for (int64_t index = 0;;) {
         value_at_container(codec);
@@ -158,6 +158,7 @@ static bool avro_read_blocks(struct value_codec *codec, struct reader *in, const
         if (count == 0) return true;
         size_t before = in->left;
         for (uint64_t left = count < 0 ? 0 - (uint64_t)count : (uint64_t)count; left > 0; left--) {
+            if (type->kind == AVRO_MAP) value_begin_entry(codec, entries);
             if (!avro_read_item(codec, in, type, index++)) return false;
         }
         value_at_container(codec);
@@ -170,7 +171,9 @@ static bool avro_read_container(struct value_codec *codec, struct reader *in, co
 {
     if (!value_enter(codec)) return false;
     value_put_word(codec, type->kind == AVRO_MAP ? "{" : "[");
-    bool fits = avro_read_blocks(codec, in, type);
+    struct items entries = {0};
+    bool fits = avro_read_blocks(codec, in, type, &entries);
+    if (fits) value_end_entries(codec, entries);
     value_put_word(codec, type->kind == AVRO_MAP ? "}" : "]");
     return value_leave(codec, fits);
 }

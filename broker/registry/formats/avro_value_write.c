@@ -150,7 +150,30 @@ static bool avro_refuse_union(struct value_codec *codec, const struct avro_type 
     return value_expected(codec, (const char *)work_printf(&codec->work, "one of [%.*s]", BRIEF(text_slice(&names))).p, json);
 }
 
-/* Takes the branch that a wrapper names, or else the first that fits. If none does, the one that was meant explains why. */
+/* The first of the branches that round least, so that a long or a decimal keeps the digits that a double before it would lose. A default
+ * has the first branch that fits, as in Avro. */
+static bool avro_write_best_branch(struct avro_writer w, const struct avro_type *type, const struct tree *json)
+{
+    struct value_codec *codec = w.codec;
+    size_t start = writer_size(&codec->out);
+    uint64_t before = codec->avro_rounding, least = UINT64_MAX;
+    struct slice best = SLICE_NULL;
+    for (uint32_t i = 0; i < type->members.count; i++) {
+        codec->avro_rounding = before;
+        if (!avro_try_branch(w, type, i, json)) continue;
+        if (codec->avro_rounding == before || w.in_default || codec->work.failed) return true;
+        if (codec->avro_rounding < least) {
+            least = codec->avro_rounding;
+            best = work_copy(&codec->work, slice_make(codec->out.buf->data + start, writer_size(&codec->out) - start));
+        }
+        value_truncate(codec, start);
+    }
+    codec->avro_rounding = best.p ? least : before;
+    value_put(codec, best);
+    return best.p != NULL;
+}
+
+/* Takes the branch that a wrapper names, or else the best that fits. If none does, the one that was meant explains why. */
 static bool avro_write_union(struct avro_writer w, const struct avro_type *type, const struct tree *json)
 {
     struct value_codec *codec = w.codec;
@@ -159,9 +182,7 @@ static bool avro_write_union(struct avro_writer w, const struct avro_type *type,
     const struct avro_type *only = avro_only_branch(type);
     if (named < 0 && only && json->kind != TREE_NULL) return avro_write_branch(w, type, only != type->members.at[0], json);
     if (named >= 0 && avro_try_branch(w, type, named, wrapped)) return true;
-    for (uint32_t i = 0; i < type->members.count; i++) {
-        if (avro_try_branch(w, type, i, json)) return true;
-    }
+    if (avro_write_best_branch(w, type, json)) return true;
     if (codec->trials > 0) return false;
     return named >= 0 ? avro_write_branch(w, type, named, wrapped) : avro_refuse_union(codec, type, json);
 }
@@ -201,6 +222,8 @@ static bool avro_write_datum(struct avro_writer w, const struct avro_type *type,
         size_t size = type->kind == AVRO_FLOAT ? sizeof(float) : sizeof(double);
         if (!value_parse_real(codec, json, size, false, &bits))
             return value_expected(codec, size == sizeof(float) ? "a float" : "a double", json);
+        if (codec->trials > 0 && !w.in_default && !value_real_keeps_digits(&codec->work, json, bits, size))
+            codec->avro_rounding += sizeof(double) / size;
         value_put_little_endian(codec, bits, size);
         return true;
     }

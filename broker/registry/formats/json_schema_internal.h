@@ -30,6 +30,22 @@ extern const char *const js_kind_names[];
 enum js_draft { JS_DRAFT_4, JS_DRAFT_6, JS_DRAFT_7, JS_DRAFT_2019 };
 /* From the value of "$schema", which may be null. 2020-12 counts as 2019-09. */
 enum js_draft js_draft_of(struct slice url);
+/* What follows "json-schema.org/", or null for another site. */
+struct slice js_standard_path(struct slice url);
+/* The metaschema at this address, written for a schema of the draft `user`. NULL if there is none. */
+struct tree *js_standard_document(struct work *work, struct slice address, enum js_draft user);
+#define JS_BUILT_IN_NAME "(metaschema)" /* the name of such a document, which has none otherwise */
+static inline bool js_is_built_in(const struct tree *json) { return json->target && slice_equal_str(json->target->name, JS_BUILT_IN_NAME); }
+
+/* What the value of a keyword is, in any draft. */
+enum js_holding { JS_HOLDS_DATA, JS_HOLDS_SCHEMA /* or an array of them */, JS_HOLDS_NAMED_SCHEMAS };
+enum js_holding js_holding_of(struct slice keyword);
+
+/* A "$dynamicAnchor", or with an empty name a "$recursiveAnchor". */
+struct js_anchor {
+    struct slice name;
+    const struct tree *json;
+};
 
 /* A property, a pattern or a dependency. */
 struct js_member {
@@ -50,6 +66,7 @@ struct js_node {
     struct js_node *additional, *unevaluated;
     struct items properties, required, needed_names, needed_schemas; /* sorted */
     struct items patterns;
+    const struct items *dynamic_anchors; /* in the root: those of all documents */
 };
 
 /* A keyword with a number that limits values of one kind. */
@@ -64,13 +81,16 @@ extern const struct js_limit js_limits[];
 /* What a "$ref" can point to: the schema, its references, and the parts of them that have an id or an anchor. */
 struct js_documents {
     struct work *work;
+    enum js_draft draft;
     const char *id_keyword;
-    struct map *by_url; /* struct tree */
-    struct map *bases;  /* for each object with a "$ref": the URL that it is relative to */
+    struct map *by_url;           /* struct tree */
+    struct map *names_in_data;    /* the same for ids outside the keywords of the standard, which count only if no schema has them */
+    struct items references;      /* of struct js_reference */
+    struct items dynamic_anchors; /* of struct js_anchor */
 };
 void js_add_document(struct js_documents *documents, struct slice url, struct tree *json);
-/* What the "$ref" in `object` points to, or NULL. Nothing is ever fetched. */
-struct tree *js_follow(const struct js_documents *documents, const struct tree *object);
+/* Sets the target of each "$ref", "$dynamicRef" and "$recursiveRef" that has one. Nothing is ever fetched. */
+void js_link_documents(struct js_documents *documents);
 struct slice js_resolve_url(struct work *work, struct slice base, struct slice url);
 
 /* A pattern of the schema. All that it holds is in the work that has prepared and compiled it. */

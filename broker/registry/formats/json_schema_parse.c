@@ -4,9 +4,6 @@
 #include "common/array.h"
 #include "common/str.h"
 
-const char *const js_kind_names[] = {"array", "object", "number", "string", "boolean", "null",  "integer", "true", "false",
-                                     "enum",  "const",  "if",     "not",    "allOf",   "anyOf", "oneOf",   "$ref", NULL};
-
 const struct js_limit js_limits[] = {
     {"maximum", "MAXIMUM", JS_NUMBER, true},
     {"minimum", "MINIMUM", JS_NUMBER, false},
@@ -300,36 +297,18 @@ static struct js_node *js_load(struct js_loader *l, struct tree *json, struct sl
     return node;
 }
 
-/* What follows "json-schema.org/", or null for another site. */
-static struct slice js_standard_path(struct slice url)
-{
-    static const char *const sites[] = {"http://json-schema.org/", "https://json-schema.org/"};
-    for (size_t i = 0; i < 2; i++) {
-        if (str_begins_with(url, sites[i])) return slice_make(url.p + strlen(sites[i]), url.n - strlen(sites[i]));
-    }
-    return SLICE_NULL;
-}
-
-enum js_draft js_draft_of(struct slice url)
-{
-    struct slice path = js_standard_path(url);
-    if (str_begins_with(path, "draft-04/") || str_begins_with(path, "schema")) return JS_DRAFT_4;
-    if (str_begins_with(path, "draft-06/")) return JS_DRAFT_6;
-    return str_begins_with(path, "draft/2019-09/") || str_begins_with(path, "draft/2020-12/") ? JS_DRAFT_2019 : JS_DRAFT_7;
-}
-
-/* The list grows meanwhile. The standard's own schemas are taken on trust. */
+/* The list grows meanwhile. A comparison takes the standard's own schemas on trust, as Confluent's does. */
 static void js_load_targets(struct js_loader *l)
 {
     ITEMS_FOR_EACH (l->work, l->references, struct js_node, reference) {
-        struct slice url = tree_get_string(l->work, reference->json, "$ref");
-        struct tree *target = js_follow(&l->documents, reference->json);
-        struct tree *keyword = tree_get(l->work, reference->json, "$ref");
-        if (target && keyword) {
-            keyword->target = target;
-            reference->only = js_load(l, target, url);
-        } else if (l->is_new && !js_standard_path(url).p) {
-            work_fail(l->work, "The $ref \"%.*s\" points to nothing in the schema or in its references; URLs are not fetched", BRIEF(url));
+        const struct tree *keyword = tree_get(l->work, reference->json, "$ref");
+        if (!keyword) continue;
+        struct tree *target = keyword->target;
+        if (target && !js_is_built_in(target)) {
+            reference->only = js_load(l, target, keyword->text);
+        } else if (!target && l->is_new && !js_standard_path(keyword->text).p) {
+            work_fail(l->work, "The $ref \"%.*s\" points to nothing in the schema or in its references; URLs are not fetched",
+                      BRIEF(keyword->text));
         }
     }
 }
@@ -338,7 +317,7 @@ void *json_schema_parse(struct work *work, const struct schema_source *source)
 {
     struct tree *json = tree_parse(work, source->text, TREE_JSON_SCHEMA);
     enum js_draft draft = js_draft_of(tree_get_string(work, json, "$schema"));
-    struct js_documents documents = {work, draft == JS_DRAFT_4 ? "id" : "$id", work_map(work), work_map(work)};
+    struct js_documents documents = {work, draft, draft == JS_DRAFT_4 ? "id" : "$id", work_map(work), .names_in_data = work_map(work)};
     struct js_loader l = {.work = work, .is_new = source->is_new, .draft = draft, .documents = documents, .loaded = work_map(work)};
     struct slice none = SLICE_LITERAL(""), id = tree_get_string(work, json, documents.id_keyword);
     js_add_document(&l.documents, none, json);
@@ -348,8 +327,12 @@ void *json_schema_parse(struct work *work, const struct schema_source *source)
         js_add_document(&l.documents, js_resolve_url(work, id.p ? id : none, work->reference), document);
     }
     work->reference = SLICE_NULL;
+    js_link_documents(&l.documents);
     struct js_node *root = js_load(&l, json, SLICE_LITERAL("#"));
     js_load_targets(&l);
+    struct items *anchors = WORK_NEW(work, struct items);
+    *anchors = l.documents.dynamic_anchors;
+    root->dynamic_anchors = anchors;
     return root;
 }
 

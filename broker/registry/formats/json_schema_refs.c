@@ -1,11 +1,20 @@
 /* "$ref": URLs (RFC 3986) and pointers (RFC 6901). */
 #include "broker/registry/formats/json_schema_internal.h"
 
+#include "common/array.h"
 #include "common/str.h"
 
-struct js_base {
-    const struct tree *object; /* the key */
-    struct slice url;
+struct js_reference {
+    struct tree *keyword;
+    struct slice base;
+    struct slice own_base; /* with an id beside it. The older drafts ignore that, but some schemas rely on it. */
+};
+
+/* Where a scan is. */
+struct js_position {
+    struct slice base;
+    struct tree *resource; /* NULL at the top of a document */
+    enum js_holding holding;
 };
 
 static struct slice js_before(struct slice text, char sign)
@@ -64,32 +73,71 @@ struct slice js_resolve_url(struct work *work, struct slice base, struct slice u
     return text_slice(&out);
 }
 
-static void js_name_part(struct js_documents *documents, struct slice url, struct tree *json)
+static void js_name_part(struct map *names, struct slice url, struct tree *json)
 {
-    if (!map_get(documents->by_url, url)) map_put(documents->by_url, url, json);
+    if (!map_get(names, url)) map_put(names, url, json);
 }
 
-static void js_scan(struct js_documents *documents, struct slice base, struct tree *json)
+static void js_add_dynamic_anchor(struct js_documents *documents, struct slice name, const struct tree *json)
+{
+    struct js_anchor *anchor = WORK_NEW(documents->work, struct js_anchor);
+    *anchor = (struct js_anchor){name, json};
+    items_add(documents->work, &documents->dynamic_anchors, anchor);
+}
+
+static void js_scan_anchors(struct js_documents *documents, struct map *names, struct slice base, struct tree *json)
 {
     struct work *work = documents->work;
-    struct slice id = tree_get_string(work, json, documents->id_keyword), anchor = tree_get_string(work, json, "$anchor");
+    const struct tree *recursive = json->target == json ? tree_get(work, json, "$recursiveAnchor") : NULL;
+    for (int is_dynamic = 0; is_dynamic < 2; is_dynamic++) {
+        struct slice name = tree_get_string(work, json, is_dynamic ? "$dynamicAnchor" : "$anchor");
+        if (name.p) js_name_part(names, js_resolve_url(work, base, work_printf(work, "#%.*s", SLICE_ARG(name))), json);
+        if (name.n > 0 && is_dynamic) js_add_dynamic_anchor(documents, name, json);
+    }
+    if (tree_is(recursive, TREE_BOOLEAN) && slice_equal_str(recursive->text, "true"))
+        js_add_dynamic_anchor(documents, SLICE_LITERAL(""), json);
+}
+
+/* Moves the position into the object. */
+static void js_scan_object(struct js_documents *documents, struct js_position *at, struct tree *json)
+{
+    static const char *const keywords[] = {"$ref", "$dynamicRef", "$recursiveRef"};
+    struct work *work = documents->work;
+    struct map *names = at->holding == JS_HOLDS_SCHEMA ? documents->by_url : documents->names_in_data;
+    struct slice id = tree_get_string(work, json, documents->id_keyword), outer_base = at->base;
+    bool hides_id = documents->draft < JS_DRAFT_2019 && at->resource;
     if (id.p) {
-        base = js_resolve_url(work, base, id);
-        js_name_part(documents, base, json);
+        at->base = js_resolve_url(work, at->base, id);
+        js_name_part(names, at->base, json);
     }
-    if (anchor.p) js_name_part(documents, js_resolve_url(work, base, work_printf(work, "#%.*s", SLICE_ARG(anchor))), json);
-    if (tree_get_string(work, json, "$ref").p) {
-        struct js_base *entry = WORK_NEW(work, struct js_base);
-        *entry = (struct js_base){json, base};
-        map_put(documents->bases, MAP_KEY(&entry->object), entry);
+    if (!at->resource || (id.n > 0 && id.p[0] != '#')) at->resource = json;
+    json->target = at->resource;
+    js_scan_anchors(documents, names, at->base, json);
+    for (size_t i = 0; i < (documents->draft < JS_DRAFT_2019 ? 1 : ARRAY_COUNT(keywords)); i++) {
+        struct tree *keyword = tree_get(work, json, keywords[i]);
+        if (!tree_is(keyword, TREE_STRING)) continue;
+        struct js_reference *reference = WORK_NEW(work, struct js_reference);
+        *reference = (struct js_reference){keyword, hides_id ? outer_base : at->base, hides_id && id.p ? at->base : SLICE_NULL};
+        items_add(work, &documents->references, reference);
     }
-    ITEMS_FOR_EACH (work, json->items, struct tree, item) js_scan(documents, base, item);
+}
+
+static void js_scan(struct js_documents *documents, struct js_position at, struct tree *json)
+{
+    enum js_holding holding = at.holding;
+    if (json->kind == TREE_OBJECT) js_scan_object(documents, &at, json);
+    ITEMS_FOR_EACH (documents->work, json->items, struct tree, item) {
+        if (item->kind < TREE_ARRAY) continue;
+        if (holding == JS_HOLDS_NAMED_SCHEMAS) at.holding = JS_HOLDS_SCHEMA;
+        if (holding == JS_HOLDS_SCHEMA && json->kind == TREE_OBJECT) at.holding = js_holding_of(item->name);
+        js_scan(documents, at, item);
+    }
 }
 
 void js_add_document(struct js_documents *documents, struct slice url, struct tree *json)
 {
-    js_name_part(documents, url, json);
-    js_scan(documents, url, json);
+    js_name_part(documents->by_url, url, json);
+    js_scan(documents, (struct js_position){url, NULL, JS_HOLDS_SCHEMA}, json);
 }
 
 static struct slice js_unescape_step(struct work *work, struct slice step)
@@ -122,20 +170,34 @@ static struct tree *js_point(struct work *work, struct tree *json, struct slice 
     return json;
 }
 
-static struct tree *js_find_url(const struct js_documents *documents, struct slice url)
+static struct tree *js_find_named(const struct js_documents *documents, struct slice url)
 {
     struct tree *named = map_get(documents->by_url, url);
+    return named ? named : map_get(documents->names_in_data, url);
+}
+
+static struct tree *js_find_url(struct js_documents *documents, struct slice url)
+{
     struct slice address = js_before(url, '#'), fragment = js_from(url, address.n);
+    struct tree *document = js_find_named(documents, address);
+    if (!document && (document = js_standard_document(documents->work, address, documents->draft)))
+        js_add_document(documents, address, document);
+    struct tree *named = js_find_named(documents, url);
     if (named || !str_begins_with(fragment, "#/")) return named;
-    struct tree *document = map_get(documents->by_url, address), *found = js_point(documents->work, document, js_from(fragment, 2));
+    struct tree *found = js_point(documents->work, document, js_from(fragment, 2));
     /* The registry lets "$defs" stand for the older "definitions". */
     if (found || !str_begins_with(fragment, "#/$defs/")) return found;
     return js_point(documents->work, tree_get(documents->work, document, "definitions"), js_from(fragment, strlen("#/$defs/")));
 }
 
-struct tree *js_follow(const struct js_documents *documents, const struct tree *object)
+/* A metaschema makes the list grow meanwhile. */
+void js_link_documents(struct js_documents *documents)
 {
-    const struct js_base *base = map_get(documents->bases, MAP_KEY(&object));
-    if (!base) return NULL;
-    return js_find_url(documents, js_resolve_url(documents->work, base->url, tree_get_string(documents->work, object, "$ref")));
+    struct work *work = documents->work;
+    ITEMS_FOR_EACH (work, documents->references, const struct js_reference, reference) {
+        struct tree *keyword = reference->keyword;
+        keyword->target = js_find_url(documents, js_resolve_url(work, reference->base, keyword->text));
+        if (!keyword->target && reference->own_base.p)
+            keyword->target = js_find_url(documents, js_resolve_url(work, reference->own_base, keyword->text));
+    }
 }

@@ -1,14 +1,33 @@
 /* Checks a JSON value by a JSON Schema. The wire format is the JSON text, so decoding and encoding only check it and drop its blanks.
  *
  * `seen` has a flag for each item of the current array or object, which a keyword sets when it has evaluated that item. It is NULL unless
- * "unevaluatedItems" or "unevaluatedProperties" asks for it. */
+ * "unevaluatedItems" or "unevaluatedProperties" asks for it.
+ *
+ * A part of the schema that cannot be evaluated lets its value pass, and counts as a guess. So false is always certain, but true is only if
+ * no guess was added: "not", "oneOf", "if" and "maxContains" must not refuse a value because of an uncertain fit. */
 #include "broker/registry/formats/json_schema_value_internal.h"
 
+#include "common/charset.h"
 #include "common/checked.h"
 
 #define DIVISOR_DIGITS_MAX 18u
 
+/* The resources that the check has entered, from the last to the first. A dynamic reference goes to the first that has its anchor. */
+struct js_scope {
+    const struct tree *resource;
+    const struct js_scope *outer;
+};
+
+enum js_outcome { JS_FAILS, JS_MAY_FIT, JS_FITS };
+
 static bool js_check(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+static enum js_outcome js_outcome_of(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+
+static bool js_guess(struct value_codec *codec)
+{
+    codec->js_guesses++;
+    return !codec->work.failed;
+}
 
 static struct js_rule *js_only_rule(const struct js_plan *plan, enum js_keyword keyword)
 {
@@ -52,7 +71,9 @@ static bool js_check_listed(struct value_codec *codec, const struct js_plan *pla
     const struct tree *constant = plan->keywords[JS_KEY_CONST], *list = plan->keywords[JS_KEY_ENUM];
     if (!constant && !list) return true;
     js_pay_for_comparisons(&codec->work, value, js_halvings(plan->values.count));
-    if (constant && js_order_of_values(constant, value) != 0) return js_refuse_by(codec, constant, "the constant", value);
+    /* Draft 4 has no "const", but many validators obey it anyway, and schemas rely on that in "oneOf". */
+    bool differs = constant && js_order_of_values(constant, value) != 0;
+    if (differs && !(plan->is_draft_4 && js_guess(codec))) return js_refuse_by(codec, constant, "the constant", value);
     for (uint32_t low = 0, high = plan->values.count; low < high;) {
         uint32_t middle = low + (high - low) / 2;
         int order = js_order_of_values(value, plan->values.at[middle]);
@@ -79,12 +100,17 @@ static bool js_check_count(struct value_codec *codec, const struct tree *least, 
 
 /* ---- numbers and strings ---- */
 
+bool js_can_divide_by(const struct tree *divisor)
+{
+    struct decimal number;
+    return decimal_parse(divisor->text, &number) && decimal_digit_count(&number) <= DIVISOR_DIGITS_MAX;
+}
+
 /* Exact, so 0.3 is a multiple of 0.1. */
 static bool js_is_multiple(struct value_codec *codec, const struct decimal *number, const struct tree *keyword)
 {
     struct decimal divisor = js_decimal_of(codec, keyword);
-    if (decimal_digit_count(&divisor) > DIVISOR_DIGITS_MAX)
-        return js_cannot_check(codec, "the multipleOf", keyword->text, "it has more than 18 digits");
+    if (!js_can_divide_by(keyword)) return js_guess(codec);
     uint64_t digits = 0, rest = 0;
     for (size_t i = 0; i < decimal_digit_count(&divisor); i++) digits = 10 * digits + decimal_digit(&divisor, i);
     if (digits == 0 || decimal_digit_count(number) == 0) return true;
@@ -126,9 +152,10 @@ static bool js_check_string(struct value_codec *codec, struct js_plan *plan, con
     size_t characters = 0;
     if (least || most) work_spend(&codec->work, value->text.n / 8);
     for (size_t i = 0; (least || most) && i < value->text.n; i++) characters += (value->text.p[i] & 0xc0) != 0x80;
-    return js_check_count(codec, least, most, characters, "characters") &&
-           (!pattern || js_finds_pattern(codec, &plan->pattern, value->text) ||
-            js_refuse_by(codec, pattern, "a match of the pattern", value));
+    if (!js_check_count(codec, least, most, characters, "characters")) return false;
+    if (!pattern) return true;
+    if (!js_has_pattern(codec, &plan->pattern)) return js_guess(codec);
+    return js_finds_pattern(codec, &plan->pattern, value->text) || js_refuse_by(codec, pattern, "a match of the pattern", value);
 }
 
 /* ---- arrays and objects ---- */
@@ -161,15 +188,18 @@ static bool js_check_unique(struct value_codec *codec, const struct tree *array)
 
 static bool js_check_contains(struct value_codec *codec, const struct js_plan *plan, const struct tree *array, bool *seen)
 {
-    size_t count = 0;
+    static const char unit[] = "items that fit \"contains\"";
+    size_t count = 0, certain = 0;
     ITEMS_FOR_EACH (&codec->work, array->items, const struct tree, item) {
-        if (!js_try(codec, plan->rules[JS_KEY_CONTAINS].at[0], item, NULL)) continue;
+        enum js_outcome outcome = js_outcome_of(codec, plan->rules[JS_KEY_CONTAINS].at[0], item, NULL);
+        if (outcome == JS_FAILS) continue;
         count++;
+        certain += outcome == JS_FITS;
         if (seen) seen[item_at] = true;
     }
     if (count == 0 && !plan->keywords[JS_KEY_MIN_CONTAINS]) return value_refuse(codec, "none of its items fits \"contains\"");
-    return js_check_count(codec, plan->keywords[JS_KEY_MIN_CONTAINS], plan->keywords[JS_KEY_MAX_CONTAINS], count,
-                          "items that fit \"contains\"");
+    return js_check_count(codec, plan->keywords[JS_KEY_MIN_CONTAINS], NULL, count, unit) &&
+           js_check_count(codec, NULL, plan->keywords[JS_KEY_MAX_CONTAINS], certain, unit);
 }
 
 static bool js_check_array(struct value_codec *codec, const struct js_plan *plan, const struct tree *array, bool *seen)
@@ -205,8 +235,10 @@ static bool js_check_member(struct value_codec *codec, const struct js_plan *pla
     if (!js_check_item(codec, own, object, index, seen)) return false;
     bool is_described = own != NULL;
     ITEMS_FOR_EACH (&codec->work, plan->rules[JS_KEY_PATTERN_PROPERTIES], struct js_rule, rule) {
-        if (!js_finds_pattern(codec, rule, member->name)) continue;
-        if (!js_check_item(codec, rule, object, index, seen)) return false;
+        bool is_known = js_has_pattern(codec, rule);
+        if (is_known && !js_finds_pattern(codec, rule, member->name)) continue;
+        if (!(is_known ? js_check_item(codec, rule, object, index, seen) : js_guess(codec))) return false;
+        if (seen) seen[index] = true;
         is_described = true;
     }
     return is_described || js_check_item(codec, js_only_rule(plan, JS_KEY_ADDITIONAL_PROPERTIES), object, index, seen);
@@ -254,14 +286,21 @@ static bool *js_new_flags(struct value_codec *codec, const struct tree *value)
 }
 
 /* What a schema has evaluated counts only if the value fits it. */
-bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
+static enum js_outcome js_outcome_of(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
 {
     bool *own = seen ? js_new_flags(codec, value) : NULL;
+    uint64_t guesses = codec->js_guesses;
     codec->trials++;
     bool fits = js_check(codec, rule, value, own);
     codec->trials--;
     for (uint32_t i = 0; fits && seen && i < value->items.count; i++) seen[i] |= own[i];
-    return fits;
+    if (!fits) codec->js_guesses = guesses;
+    return !fits ? JS_FAILS : codec->js_guesses == guesses ? JS_FITS : JS_MAY_FIT;
+}
+
+bool js_fits(struct value_codec *codec, struct js_rule *rule, const struct tree *value)
+{
+    return js_outcome_of(codec, rule, value, NULL) != JS_FAILS;
 }
 
 /* If only one alternative allows the value's type, as for an optional field, that one explains the refusal. */
@@ -284,32 +323,57 @@ static bool js_refuse_alternatives(struct value_codec *codec, const struct js_pl
 static bool js_check_alternatives(struct value_codec *codec, const struct js_plan *plan, enum js_keyword keyword, const struct tree *value,
                                   bool *seen)
 {
-    size_t count = 0;
+    size_t count = 0, certain = 0;
     ITEMS_FOR_EACH (&codec->work, plan->rules[keyword], struct js_rule, rule) {
-        count += js_try(codec, rule, value, seen);
+        enum js_outcome outcome = js_outcome_of(codec, rule, value, seen);
+        count += outcome != JS_FAILS;
+        certain += outcome == JS_FITS;
         if (count > 0 && keyword == JS_KEY_ANY_OF && !seen) break;
-        if (count > 1 && keyword == JS_KEY_ONE_OF) return value_refuse(codec, "it fits more than one alternative of \"oneOf\"");
+        if (certain > 1 && keyword == JS_KEY_ONE_OF) return value_refuse(codec, "it fits more than one alternative of \"oneOf\"");
     }
     return count > 0 || js_refuse_alternatives(codec, plan, keyword, value);
+}
+
+/* What a reference without a target would evaluate is not known, so it may be everything. */
+static bool js_check_reference(struct value_codec *codec, struct items targets, const struct tree *value, bool *seen)
+{
+    if (targets.count == 0 && seen) memset(seen, true, value->items.count);
+    if (targets.count == 0) return js_guess(codec);
+    struct js_rule *target = targets.at[0];
+    for (const struct js_scope *scope = targets.count > 1 ? codec->js_scope : NULL; scope; scope = scope->outer) {
+        ITEMS_FOR_EACH (&codec->work, targets, struct js_rule, anchor) {
+            if (anchor->json->target == scope->resource) target = anchor;
+        }
+    }
+    return js_check(codec, target, value, seen);
+}
+
+static bool js_check_condition(struct value_codec *codec, const struct js_plan *plan, const struct tree *value, bool *seen)
+{
+    struct js_rule *then = js_only_rule(plan, JS_KEY_THEN), *otherwise = js_only_rule(plan, JS_KEY_ELSE);
+    enum js_outcome outcome = js_outcome_of(codec, plan->rules[JS_KEY_IF].at[0], value, seen);
+    if (outcome == JS_MAY_FIT) {
+        bool fits_otherwise = !otherwise || js_outcome_of(codec, otherwise, value, seen) != JS_FAILS;
+        if (fits_otherwise && then) (void)js_outcome_of(codec, then, value, seen);
+        if (fits_otherwise) return true;
+    }
+    struct js_rule *consequence = outcome == JS_FAILS ? otherwise : then;
+    return !consequence || js_check(codec, consequence, value, seen);
 }
 
 static bool js_check_combined(struct value_codec *codec, const struct js_plan *plan, const struct tree *value, bool *seen)
 {
     const struct tree *const *keywords = plan->keywords;
-    struct js_rule *target = js_only_rule(plan, JS_KEY_REF);
-    if (keywords[JS_KEY_DYNAMIC_REF]) return js_cannot_check(codec, "the keyword", keywords[JS_KEY_DYNAMIC_REF]->name, "use $ref");
-    if (keywords[JS_KEY_REF] && !target) return js_cannot_check(codec, "the $ref", keywords[JS_KEY_REF]->text, "URLs are not fetched");
-    if (target && !js_check(codec, target, value, seen)) return false;
+    if (keywords[JS_KEY_REF] && !js_check_reference(codec, plan->rules[JS_KEY_REF], value, seen)) return false;
+    if (keywords[JS_KEY_DYNAMIC_REF] && !js_check_reference(codec, plan->rules[JS_KEY_DYNAMIC_REF], value, seen)) return false;
     ITEMS_FOR_EACH (&codec->work, plan->rules[JS_KEY_ALL_OF], struct js_rule, rule) {
         if (!js_check(codec, rule, value, seen)) return false;
     }
     if (keywords[JS_KEY_ANY_OF] && !js_check_alternatives(codec, plan, JS_KEY_ANY_OF, value, seen)) return false;
     if (keywords[JS_KEY_ONE_OF] && !js_check_alternatives(codec, plan, JS_KEY_ONE_OF, value, seen)) return false;
-    if (keywords[JS_KEY_NOT] && js_try(codec, plan->rules[JS_KEY_NOT].at[0], value, NULL))
+    if (keywords[JS_KEY_NOT] && js_outcome_of(codec, plan->rules[JS_KEY_NOT].at[0], value, NULL) == JS_FITS)
         return value_expected(codec, "a value that \"not\" does not rule out", value);
-    if (!keywords[JS_KEY_IF]) return true;
-    struct js_rule *consequence = js_only_rule(plan, js_try(codec, plan->rules[JS_KEY_IF].at[0], value, seen) ? JS_KEY_THEN : JS_KEY_ELSE);
-    return !consequence || js_check(codec, consequence, value, seen);
+    return !keywords[JS_KEY_IF] || js_check_condition(codec, plan, value, seen);
 }
 
 static bool js_check_unevaluated(struct value_codec *codec, struct js_rule *rule, const struct tree *value, const bool *own, bool *seen)
@@ -321,6 +385,15 @@ static bool js_check_unevaluated(struct value_codec *codec, struct js_rule *rule
     return true;
 }
 
+/* Only the first visit of a resource matters, so the scope is never longer than the list of resources. */
+static bool js_enters_resource(struct value_codec *codec, const struct tree *resource)
+{
+    if (((const struct js_node *)codec->parsed)->dynamic_anchors->count == 0) return false;
+    const struct js_scope *scope = codec->js_scope;
+    while (scope && scope->resource != resource && work_goes_on(&codec->work)) scope = scope->outer;
+    return !scope;
+}
+
 static bool js_check(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen)
 {
     if (!work_goes_on(&codec->work)) return false;
@@ -330,45 +403,70 @@ static bool js_check(struct value_codec *codec, struct js_rule *rule, const stru
     if (!plan || !work_descend(&codec->work)) return false;
     struct js_rule *rest = js_only_rule(plan, value->kind == TREE_ARRAY ? JS_KEY_UNEVALUATED_ITEMS : JS_KEY_UNEVALUATED_PROPERTIES);
     bool *own = rest && value->items.count > 0 ? js_new_flags(codec, value) : NULL;
+    const struct js_scope scope = {rule->json->target, codec->js_scope};
+    if (js_enters_resource(codec, scope.resource)) codec->js_scope = &scope;
     bool fits = js_check_type(codec, plan, value) && js_check_listed(codec, plan, value) &&
                 js_check_by_kind(codec, plan, value, own ? own : seen) && js_check_combined(codec, plan, value, own ? own : seen) &&
                 (!own || (value_enter(codec) && value_leave(codec, js_check_unevaluated(codec, rest, value, own, seen))));
+    codec->js_scope = scope.outer;
     work_ascend(&codec->work);
     return fits;
 }
 
 /* ---- the text ---- */
 
+/* Only an escape can spell half of a surrogate pair. Such a string is rare, so it is simply written with escapes throughout. */
+static void js_print_string(struct value_codec *codec, struct slice text)
+{
+    if (js_find_surrogate(text) == text.n) {
+        value_put_string(codec, text);
+        return;
+    }
+    value_put_word(codec, "\"");
+    for (size_t at = 0, size; at < text.n && work_goes_on(&codec->work); at += size) {
+        const uint8_t *c = text.p + at;
+        size = charset_utf8_size(c, text.n - at);
+        if (size == 0) {
+            size = JS_SURROGATE_BYTES;
+            value_put_format(codec, "\\u%04x", 0xd000u | (c[1] & 0x3fu) << 6 | (c[2] & 0x3fu));
+        } else if (*c == '"' || *c == '\\' || charset_is_control(c, size)) {
+            value_put_format(codec, "\\u%04x", c[size - 1]);
+        } else {
+            value_put(codec, slice_make(c, size));
+        }
+    }
+    value_put_word(codec, "\"");
+}
+
 void js_print_value(struct value_codec *codec, const struct tree *value)
 {
-    if (value->kind == TREE_STRING) value_put_string(codec, value->text);
+    if (value->kind == TREE_STRING) js_print_string(codec, value->text);
     if (value->kind < TREE_STRING) value_put(codec, value->text);
     if (value->kind <= TREE_STRING) return;
     value_put_word(codec, value->kind == TREE_OBJECT ? "{" : "[");
     ITEMS_FOR_EACH (&codec->work, value->items, const struct tree, item) {
-        if (value->kind == TREE_OBJECT) value_put_name(codec, item->name);
-        if (value->kind == TREE_ARRAY && item_at > 0) value_put_word(codec, ",");
+        if (item_at > 0) value_put_word(codec, ",");
+        if (value->kind == TREE_OBJECT) {
+            js_print_string(codec, item->name);
+            value_put_word(codec, ":");
+        }
         js_print_value(codec, item);
     }
     value_put_word(codec, value->kind == TREE_OBJECT ? "}" : "]");
 }
 
-/* Only a check needs a verdict. What cannot be evaluated does not keep anybody from reading or writing JSON. */
 bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json)
 {
     (void)message;
-    codec->is_undecided = false;
     bool fits = value_pay_for_plans(codec) && js_check(codec, js_rule_of(codec, ((const struct js_node *)codec->parsed)->json), json, NULL);
-    if (!codec->prints) return fits;
-    if (codec->is_undecided) codec->work.failed = false;
-    if (fits || codec->is_undecided) js_print_value(codec, json);
-    return fits || codec->is_undecided;
+    if (fits && codec->prints) js_print_value(codec, json);
+    return fits;
 }
 
 bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame)
 {
     if (!text_is_utf8(frame->data)) return value_refuse(codec, "the JSON is not valid UTF-8");
-    const struct tree *json = tree_parse(&codec->work, frame->data, TREE_VALUE);
+    const struct tree *json = tree_parse(&codec->work, frame->data, TREE_JSON_VALUE);
     return !codec->work.failed && json_schema_write_value(codec, SLICE_NULL, json);
 }
 

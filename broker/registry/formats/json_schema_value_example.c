@@ -26,7 +26,7 @@ static void js_offer(struct js_search *s, const struct tree *candidate)
 {
     if (!candidate || s->fits) return;
     bool fits = true;
-    ITEMS_FOR_EACH (&s->codec->work, s->rules, struct js_rule, rule) fits = fits && js_try(s->codec, rule, candidate, NULL);
+    ITEMS_FOR_EACH (&s->codec->work, s->rules, struct js_rule, rule) fits = fits && js_fits(s->codec, rule, candidate);
     if (fits || !s->value) s->value = candidate;
     s->fits = fits;
 }
@@ -38,6 +38,8 @@ static void js_add_parts(struct js_search *s, struct items rules, uint32_t alter
         if (!plan) continue;
         items_add(&s->codec->work, &s->parts, rule);
         js_add_parts(s, plan->rules[JS_KEY_REF], alternative);
+        if (plan->rules[JS_KEY_DYNAMIC_REF].count > 0)
+            js_add_parts(s, (struct items){plan->rules[JS_KEY_DYNAMIC_REF].at, 1, 0}, alternative);
         js_add_parts(s, plan->rules[JS_KEY_ALL_OF], alternative);
         for (int i = 0; i < 2; i++) {
             struct items list = plan->rules[i == 0 ? JS_KEY_ANY_OF : JS_KEY_ONE_OF];

@@ -27,10 +27,10 @@ enum js_keyword {
     JS_KEY_THEN,
     JS_KEY_UNEVALUATED_ITEMS,
     JS_KEY_UNEVALUATED_PROPERTIES,
+    JS_KEY_DYNAMIC_REF, /* also "$recursiveRef". Its rules are its own target, and then the anchors that may take the place of that. */
     JS_KEY_REF,
     /* These do not. */
     JS_KEY_CONST,
-    JS_KEY_DYNAMIC_REF,
     JS_KEY_ENUM,
     JS_KEY_EXCLUSIVE_MAXIMUM,
     JS_KEY_EXCLUSIVE_MINIMUM,
@@ -74,13 +74,24 @@ struct js_plan {
 struct js_rule *js_rule_of(struct value_codec *codec, const struct tree *json);
 /* The JSON of the rule must be an object. NULL if the work has failed. */
 struct js_plan *js_plan_of(struct value_codec *codec, struct js_rule *rule);
-/* Whether the pattern in the rule's name is found in `text`. */
+/* Compiles the pattern in the rule's name. False if that cannot be done, or the work has failed. */
+bool js_has_pattern(struct value_codec *codec, struct js_rule *rule);
+/* Whether that pattern is found in `text`. */
 bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text);
-/* Ends the call, because the schema has something that cannot be evaluated. Returns false. */
-bool js_cannot_check(struct value_codec *codec, const char *what, struct slice text, const char *why);
+bool js_can_divide_by(const struct tree *divisor);
 
-/* Checks without an error. json_schema_value.c describes `seen`, which may be NULL. */
-bool js_try(struct value_codec *codec, struct js_rule *rule, const struct tree *value, bool *seen);
+#define JS_SURROGATE_BYTES 3u
+/* Where a string of TREE_JSON_VALUE has half of a surrogate pair; its size if it has none. */
+static inline size_t js_find_surrogate(struct slice text)
+{
+    for (size_t at = 0; at + JS_SURROGATE_BYTES <= text.n; at++) {
+        if (text.p[at] == 0xed && text.p[at + 1] >= 0xa0) return at;
+    }
+    return text.n;
+}
+
+/* Checks without an error. */
+bool js_fits(struct value_codec *codec, struct js_rule *rule, const struct tree *value);
 void js_print_value(struct value_codec *codec, const struct tree *value);
 /* A text that the pattern matches, unless it is intricate. A part that may repeat without end comes `stretch` times. */
 struct slice js_pattern_example(struct work *work, struct slice pattern, size_t stretch);

@@ -3,6 +3,7 @@
 
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/str.h"
 
 #define KIND(kind) (1u << (kind))
 #define SCHEMA     (KIND(TREE_OBJECT) | KIND(TREE_BOOLEAN))
@@ -24,7 +25,7 @@ static const struct js_keyword_row {
     {"additionalProperties", JS_KEY_ADDITIONAL_PROPERTIES, SCHEMA, JS_DRAFT_4, JS_DRAFT_2019},
     {"allOf", JS_KEY_ALL_OF, LIST, JS_DRAFT_4, JS_DRAFT_2019},
     {"anyOf", JS_KEY_ANY_OF, LIST, JS_DRAFT_4, JS_DRAFT_2019},
-    {"const", JS_KEY_CONST, ~HAS_PARTS, JS_DRAFT_6, JS_DRAFT_2019},
+    {"const", JS_KEY_CONST, ~HAS_PARTS, JS_DRAFT_4, JS_DRAFT_2019},
     {"contains", JS_KEY_CONTAINS, SCHEMA, JS_DRAFT_6, JS_DRAFT_2019},
     {"dependencies", JS_KEY_DEPENDENT_SCHEMAS, MEMBERS, JS_DRAFT_4, JS_DRAFT_7},
     {"dependentRequired", JS_KEY_DEPENDENT_REQUIRED, MEMBERS, JS_DRAFT_2019, JS_DRAFT_2019},
@@ -62,6 +63,16 @@ static const struct js_keyword_row {
     {"uniqueItems", JS_KEY_UNIQUE_ITEMS, KIND(TREE_BOOLEAN), JS_DRAFT_4, JS_DRAFT_2019},
 };
 
+enum js_holding js_holding_of(struct slice keyword)
+{
+    if (slice_equal_str(keyword, "definitions") || slice_equal_str(keyword, "$defs")) return JS_HOLDS_NAMED_SCHEMAS;
+    for (const struct js_keyword_row *row = js_keyword_rows; row < js_keyword_rows + ARRAY_COUNT(js_keyword_rows); row++) {
+        if (row->keyword < JS_KEY_DYNAMIC_REF && slice_equal_str(keyword, row->name))
+            return row->kinds == MEMBERS ? JS_HOLDS_NAMED_SCHEMAS : JS_HOLDS_SCHEMA;
+    }
+    return JS_HOLDS_DATA;
+}
+
 static struct js_rule *js_new_rule(struct work *work, const struct tree *json)
 {
     struct js_rule *rule = WORK_NEW(work, struct js_rule);
@@ -78,6 +89,22 @@ struct js_rule *js_rule_of(struct value_codec *codec, const struct tree *json)
     return rule;
 }
 
+/* A reference is dynamic only if its own target has the anchor that it names. */
+static void js_plan_dynamic_targets(struct value_codec *codec, struct items *rules, const struct tree *keyword)
+{
+    struct work *work = &codec->lasting;
+    struct slice name = keyword->text, address;
+    struct items anchors = *((const struct js_node *)codec->parsed)->dynamic_anchors, same = {0};
+    bool is_dynamic = false, is_recursive = slice_equal_str(keyword->name, "$recursiveRef");
+    if (!str_split(&name, '#', &address) || (name.n == 0) != is_recursive) return;
+    ITEMS_FOR_EACH (work, anchors, const struct js_anchor, anchor) {
+        if (!work_same(work, anchor->name, name)) continue;
+        items_add(work, &same, js_rule_of(codec, anchor->json));
+        is_dynamic |= anchor->json == keyword->target;
+    }
+    for (uint32_t i = 0; is_dynamic && i < same.count; i++) items_add(work, rules, same.at[i]);
+}
+
 static void js_plan_keyword(struct value_codec *codec, struct js_plan *plan, const struct js_keyword_row *row, const struct tree *value)
 {
     struct work *work = &codec->lasting;
@@ -85,8 +112,9 @@ static void js_plan_keyword(struct value_codec *codec, struct js_plan *plan, con
     plan->keywords[row->keyword] = value;
     if (row->keyword > JS_KEY_REF) return;
     struct items *rules = &plan->rules[row->keyword], parts = value->kind == TREE_OBJECT ? value->by_name : value->items;
-    if (row->keyword == JS_KEY_REF) {
+    if (row->keyword >= JS_KEY_DYNAMIC_REF) {
         if (value->target) items_add(work, rules, js_rule_of(codec, value->target));
+        if (value->target && row->keyword == JS_KEY_DYNAMIC_REF) js_plan_dynamic_targets(codec, rules, value);
     } else if (row->kinds & HAS_PARTS) {
         ITEMS_FOR_EACH (work, parts, const struct tree, part) items_add(work, rules, js_new_rule(work, part));
     } else {
@@ -132,32 +160,33 @@ struct js_plan *js_plan_of(struct value_codec *codec, struct js_rule *rule)
     return value_pay_for_plans(codec) ? rule->plan : NULL;
 }
 
-bool js_cannot_check(struct value_codec *codec, const char *what, struct slice text, const char *why)
-{
-    codec->is_undecided |= !codec->work.failed;
-    work_fail(&codec->work, "The record cannot be checked, because the schema has %s \"%.*s\": %s", what, BRIEF(text), why);
-    return false;
-}
-
 /* ---- patterns ---- */
 
 /* The steps are paid before they are taken, because compiling cannot be stopped. */
-static bool js_compile_pattern(struct value_codec *codec, struct js_rule *rule)
+bool js_has_pattern(struct value_codec *codec, struct js_rule *rule)
 {
+    if (js_pattern_is_compiled(&rule->pattern) || rule->pattern_error) return !rule->pattern_error && !codec->work.failed;
     if (!rule->pattern.expression.p) rule->pattern = js_pattern_prepare(&codec->lasting, rule->name);
-    if (!rule->pattern_error) {
-        value_allow_steps(codec, codec->work.steps_max + rule->pattern.compile_steps);
-        work_spend(&codec->work, rule->pattern.compile_steps);
-        if (!value_pay_for_plans(codec)) return false;
-        rule->pattern_error = js_pattern_compile(&rule->pattern);
-    }
-    return value_pay_for_plans(codec) && (!rule->pattern_error || js_cannot_check(codec, "the pattern", rule->name, rule->pattern_error));
+    value_allow_steps(codec, codec->work.steps_max + rule->pattern.compile_steps);
+    work_spend(&codec->work, rule->pattern.compile_steps);
+    if (!value_pay_for_plans(codec)) return false;
+    rule->pattern_error = js_pattern_compile(&rule->pattern);
+    return value_pay_for_plans(codec) && !rule->pattern_error;
+}
+
+/* PCRE2 takes only valid UTF-8, so U+FFFD stands in for half of a surrogate pair. */
+static struct slice js_without_surrogates(struct work *work, struct slice text)
+{
+    if (js_find_surrogate(text) == text.n) return text;
+    uint8_t *copy = memcpy(work_alloc(work, text.n), text.p, text.n);
+    for (size_t at = 0; (at += js_find_surrogate(slice_make(copy + at, text.n - at))) < text.n; at += JS_SURROGATE_BYTES)
+        memcpy(copy + at, (const uint8_t[]){0xef, 0xbf, 0xbd}, JS_SURROGATE_BYTES);
+    return slice_make(copy, text.n);
 }
 
 bool js_finds_pattern(struct value_codec *codec, struct js_rule *rule, struct slice text)
 {
-    if (codec->work.failed || (!js_pattern_is_compiled(&rule->pattern) && !js_compile_pattern(codec, rule))) return false;
-    bool is_found = js_pattern_search(&codec->work, &rule->pattern, text);
+    bool is_found = js_pattern_search(&codec->work, &rule->pattern, js_without_surrogates(&codec->work, text));
     return value_pay_for_plans(codec) && is_found;
 }
 

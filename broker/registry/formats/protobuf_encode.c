@@ -38,6 +38,7 @@ static struct slice pb_encode_entries(struct work *work, const struct pb_known_o
 {
     struct text out = {.work = work};
     for (; known->name; known++) {
+        if (strcmp(known->name, PB_FEATURES) == 0) continue; /* Protobuf's libraries refuse them in a descriptor that names no edition */
         ITEMS_FOR_EACH (work, options, const struct pb_option, option) {
             if (!work_same(work, option->name, slice_str(known->name))) continue;
             if (option->in_parentheses == (known->number == PB_META_NUMBER)) pb_encode_option(&out, known, option);

@@ -142,6 +142,7 @@ struct pb_known_option {
     const char *const *constants; /* by number */
     const struct pb_known_option *fields;
 };
+#define PB_FEATURES    "features" /* the option in which an edition has what proto2 and proto3 say by their syntax */
 #define PB_META_NUMBER 1088u /* Confluent's extension of the options */
 /* In the order in which Confluent's registry prints them. */
 const struct pb_known_option *pb_known_options(enum pb_kind kind);

@@ -142,6 +142,16 @@ static bool pb_is_base64(struct slice text)
     return n > 0 && n == text.n && text.p[0] != '/';
 }
 
+static void pb_drop_features(struct work *work, struct pb_node *node)
+{
+    struct items kept = {0};
+    ITEMS_FOR_EACH (work, node->options, struct pb_option, option) {
+        if (!slice_equal_str(option->name, PB_FEATURES)) items_add(work, &kept, option);
+    }
+    node->options = kept;
+    ITEMS_FOR_EACH (work, node->children, struct pb_node, child) pb_drop_features(work, child);
+}
+
 /* A descriptor takes the way through its text. So what is accepted is what will be stored, and there is one set of checks. */
 static struct pb_node *pb_read_file(struct work *work, struct slice text)
 {
@@ -188,6 +198,7 @@ void *protobuf_parse(struct work *work, const struct schema_source *source)
 {
     struct pb_linker l = {.work = work, .types = work_map(work), .extensions = work_map(work), .candidate = {.work = work}};
     struct pb_node *file = pb_read_file(work, source->text);
+    if (source->drops_features) pb_drop_features(work, file);
     if (source->is_new) l.checked = file;
     if (source->is_new && !file->syntax && !file->name.p && !file->children.count && !file->options.count)
         work_fail(work, "The schema is empty");

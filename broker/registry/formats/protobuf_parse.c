@@ -45,7 +45,7 @@ static int pb_peek(struct pb_parser *p)
             if (!pb_skip_past(p, "*/")) pb_refuse(p, "the comment does not end");
         } else {
             if (!str_begins_with(pb_rest(p), "//")) return c;
-            (void)pb_skip_past(p, "\n");
+            while (p->at < p->text.n && p->text.p[p->at] != '\n' && p->text.p[p->at] != '\r') p->at++;
         }
     }
     return -1;

@@ -75,7 +75,14 @@ bool pb_map_types(const struct pb_node *field, const struct pb_type **key, const
         "confluent." name "_meta", PB_META_NUMBER, .as = PB_AS_MESSAGE, .fields = pb_meta                                                  \
     }
 
+#define FEATURES(number) {PB_FEATURES, (number), .as = PB_AS_MESSAGE, .fields = pb_features}
+
 /* clang-format off */
+static const struct pb_known_option pb_features[] = {
+    {"field_presence", 1, CONSTANTS("", "EXPLICIT", "IMPLICIT", "LEGACY_REQUIRED")}, {"enum_type", 2, CONSTANTS("", "OPEN", "CLOSED")},
+    {"repeated_field_encoding", 3, CONSTANTS("", "PACKED", "EXPANDED")}, {"utf8_validation", 4, CONSTANTS("", "", "VERIFY", "NONE")},
+    {"message_encoding", 5, CONSTANTS("", "LENGTH_PREFIXED", "DELIMITED")},
+    {"json_format", 6, CONSTANTS("", "ALLOW", "LEGACY_BEST_EFFORT")}, END};
 static const struct pb_known_option pb_parameter[] = {{"key", 1, STRING}, {"value", 2, STRING}, END};
 static const struct pb_known_option pb_rule[] = {{"name", 1, STRING}, {"doc", 2, STRING}, {"expr", 3, STRING}, {"sql", 4, STRING}, END};
 static const struct pb_known_option pb_meta[] = {
@@ -89,14 +96,15 @@ static const struct pb_known_option pb_file_options[] = {
     {"cc_generic_services", 16, BOOLEAN}, {"java_generic_services", 17, BOOLEAN}, {"py_generic_services", 18, BOOLEAN},
     {"deprecated", 23, BOOLEAN}, {"cc_enable_arenas", 31, BOOLEAN}, {"objc_class_prefix", 36, STRING}, {"csharp_namespace", 37, STRING},
     {"swift_prefix", 39, STRING}, {"php_class_prefix", 40, STRING}, {"php_namespace", 41, STRING}, {"php_metadata_namespace", 44, STRING},
-    {"ruby_package", 45, STRING}, META("file"), END};
+    {"ruby_package", 45, STRING}, FEATURES(50), META("file"), END};
 static const struct pb_known_option pb_message_options[] = {
-    {"no_standard_descriptor_accessor", 2, BOOLEAN}, {"deprecated", 3, BOOLEAN}, {"map_entry", 7, BOOLEAN}, META("message"), END};
+    {"no_standard_descriptor_accessor", 2, BOOLEAN}, {"deprecated", 3, BOOLEAN}, {"map_entry", 7, BOOLEAN}, FEATURES(12), META("message"), END};
 static const struct pb_known_option pb_field_options[] = {
     {"ctype", 1, CONSTANTS("STRING", "CORD", "STRING_PIECE")}, {"packed", 2, BOOLEAN},
     {"jstype", 6, CONSTANTS("JS_NORMAL", "JS_STRING", "JS_NUMBER")}, {"deprecated", 3, BOOLEAN}, {"debug_redact", 16, BOOLEAN},
-    {"retention", 17, CONSTANTS("RETENTION_UNKNOWN", "RETENTION_RUNTIME", "RETENTION_SOURCE")}, META("field"), END};
-static const struct pb_known_option pb_enum_options[] = {{"allow_alias", 2, BOOLEAN}, {"deprecated", 3, BOOLEAN}, META("enum"), END};
+    {"retention", 17, CONSTANTS("RETENTION_UNKNOWN", "RETENTION_RUNTIME", "RETENTION_SOURCE")}, FEATURES(21), META("field"), END};
+static const struct pb_known_option pb_enum_options[] = {
+    {"allow_alias", 2, BOOLEAN}, {"deprecated", 3, BOOLEAN}, FEATURES(7), META("enum"), END};
 static const struct pb_known_option pb_constant_options[] = {
     {"deprecated", 1, BOOLEAN}, {"debug_redact", 3, BOOLEAN}, META("enum_value"), END};
 static const struct pb_known_option pb_service_options[] = {{"deprecated", 33, BOOLEAN}, END};

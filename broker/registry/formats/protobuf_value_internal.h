@@ -29,6 +29,7 @@ struct pb_field {
     bool is_repeated, is_map, is_packed, is_required;
     bool has_presence; /* otherwise its zero value is left out */
     bool needs_utf8;
+    bool may_be_delimited; /* a message that is read as a group, too */
 };
 
 /* A field, by either of its names. */
@@ -53,6 +54,7 @@ struct pb_plan {
     struct items required;     /* of struct pb_field */
     struct pb_choice *choices; /* one for each oneof */
     bool has_oneofs;
+    bool is_closed; /* an enum that takes only its own numbers */
 };
 
 /* These return NULL if the work has failed. */
@@ -61,7 +63,6 @@ struct pb_plan *pb_plan_of_field(struct value_codec *codec, struct pb_field *fie
 
 /* The first constant with this number, or NULL. */
 const struct pb_node *pb_constant_numbered(const struct pb_plan *plan, int32_t number);
-static inline bool pb_is_closed_enum(const struct pb_plan *plan) { return plan->node->file->syntax != 3; }
 /* `name` is relative to the file or message `scope`, and may have dots. NULL if there is no such message. */
 const struct pb_node *pb_message_within(struct work *work, const struct pb_node *scope, struct slice name);
 const struct pb_node *pb_message_by_full_name(struct work *work, const struct pb_node *file, struct slice name);

@@ -27,14 +27,29 @@ const struct pb_scalar pb_scalars[] = {
     [PB_TYPE_SINT64] = {WIRE_VARINT, 64, .is_signed = true, .is_zigzag = true},
 };
 
-static struct pb_field pb_typed_field(const struct pb_node *node, const struct pb_type *type)
+/* The registry stores the descriptor of an edition without a line "syntax", and so does it with most of proto2. What tells the two apart is
+ * lost, so such a file is read by the more lenient rules of both. Older versions of the registry have also dropped its features. */
+static bool pb_may_be_edition(const struct pb_node *node) { return node->file->syntax == 0; }
+
+/* Whether the nearest declaration around the node that sets this feature gives it this value. */
+static bool pb_has_feature(struct work *work, const struct pb_node *node, const char *name, const char *value)
+{
+    for (node = pb_may_be_edition(node) ? node : NULL; node; node = node->parent) {
+        const struct pb_option *all = pb_option_named(work, node->options, PB_FEATURES),
+                               *feature = all ? pb_option_named(work, all->items, name) : NULL;
+        if (feature) return slice_equal_str(feature->text, value);
+    }
+    return false;
+}
+
+static struct pb_field pb_typed_field(struct work *work, const struct pb_node *node, const struct pb_type *type)
 {
     int named = !type->target ? 0 : node->group ? PB_TYPE_GROUP : type->target->kind == PB_ENUM ? PB_TYPE_ENUM : PB_TYPE_MESSAGE;
     return (struct pb_field){.type = type->scalar ? type->scalar : named,
                              .target = type->target,
                              .oneof = -1,
                              .has_presence = true,
-                             .needs_utf8 = node->file->syntax == 3};
+                             .needs_utf8 = node->file->syntax == 3 || pb_has_feature(work, node, "utf8_validation", "VERIFY")};
 }
 
 static struct items pb_names_of_fields(struct work *work, const struct pb_plan *plan)
@@ -69,7 +84,7 @@ static void pb_plan_map(struct work *work, struct pb_field *field, const struct 
     struct pb_plan *entry = WORK_NEW(work, struct pb_plan);
     *entry = (struct pb_plan){.node = node, .fields = work_alloc(work, 2 * sizeof *entry->fields), .field_count = 2};
     for (int i = 0; i < 2; i++) {
-        entry->fields[i] = pb_typed_field(node, i == 0 ? key : value);
+        entry->fields[i] = pb_typed_field(work, node, i == 0 ? key : value);
         entry->fields[i].name = entry->fields[i].json_name = slice_str(i == 0 ? "key" : "value");
         entry->fields[i].number = i + 1;
     }
@@ -89,12 +104,22 @@ static int64_t pb_oneof_index(struct work *work, const struct pb_node *field)
     return -1;
 }
 
+static void pb_apply_features(struct work *work, struct pb_field *field, const struct pb_node *node)
+{
+    bool is_plain = !field->is_repeated && field->oneof < 0;
+    field->may_be_delimited = pb_may_be_edition(node) && field->type == PB_TYPE_MESSAGE && !field->plan;
+    if (is_plain && pb_has_feature(work, node, "field_presence", "LEGACY_REQUIRED")) field->is_required = true;
+    if (is_plain && field->type != PB_TYPE_MESSAGE && pb_has_feature(work, node, "field_presence", "IMPLICIT")) field->has_presence = false;
+    if (field->may_be_delimited && pb_has_feature(work, node, "message_encoding", "DELIMITED")) field->type = PB_TYPE_GROUP;
+    if (pb_may_be_packed(field) && pb_has_feature(work, node, "repeated_field_encoding", "PACKED")) field->is_packed = true;
+}
+
 static struct pb_field pb_plan_field(struct work *work, const struct pb_node *node)
 {
     const struct pb_option *json_name = pb_option_named(work, node->options, "json_name"),
                            *packed = pb_option_named(work, node->options, "packed");
     const struct pb_type *key, *value;
-    struct pb_field field = pb_typed_field(node, &node->type);
+    struct pb_field field = pb_typed_field(work, node, &node->type);
     field.name = node->name;
     field.json_name = json_name && json_name->text.p && text_is_utf8(json_name->text) ? json_name->text : pb_camel_case(work, node->name);
     field.number = node->number;
@@ -104,6 +129,7 @@ static struct pb_field pb_plan_field(struct work *work, const struct pb_node *no
     field.has_presence = node->label != PB_NO_LABEL || field.oneof >= 0 || field.type == PB_TYPE_MESSAGE;
     if (pb_map_types(node, &key, &value) && (field.is_repeated || node->other.name.p)) pb_plan_map(work, &field, node, key, value);
     field.is_packed = pb_may_be_packed(&field) && (packed ? slice_equal_str(packed->text, "true") : node->file->syntax == 3);
+    pb_apply_features(work, &field, node);
     return field;
 }
 
@@ -169,6 +195,7 @@ static void pb_plan_enum(struct work *work, struct pb_plan *plan)
     struct items constants = pb_children(work, plan->node, PB_CONSTANT);
     plan->constants = items_sorted(work, constants, pb_order_of_constants);
     plan->by_name = items_by_name(work, constants);
+    plan->is_closed = plan->node->file->syntax == 2 || pb_has_feature(work, plan->node, "enum_type", "CLOSED");
     if (slice_equal_str(plan->node->full_name, WELL_KNOWN_PACKAGE ".NullValue")) plan->form = PB_FORM_NULL;
 }
 
@@ -237,4 +264,20 @@ const struct pb_node *pb_message_of_url(struct value_codec *codec, struct slice 
         if (message) return message;
     }
     return NULL;
+}
+
+static void pb_list_unknown_types(struct value_codec *codec, const struct pb_node *scope)
+{
+    ITEMS_FOR_EACH (&codec->work, scope->fields, const struct pb_node, field) {
+        if (!field->type.scalar && !field->type.target)
+            value_note_unchecked(codec, "the type", field->type.name, "neither the schema nor its references define it");
+    }
+    ITEMS_FOR_EACH (&codec->work, scope->messages, const struct pb_node, message) pb_list_unknown_types(codec, message);
+}
+
+/* A stored schema may use a type that nothing defines. A check takes any value for such a field, but it cannot be printed. */
+void protobuf_list_unchecked(struct value_codec *codec)
+{
+    ITEMS_FOR_EACH (&codec->work, ((const struct pb_node *)codec->parsed)->files, const struct pb_node, file)
+        pb_list_unknown_types(codec, file);
 }

@@ -103,6 +103,12 @@ static bool pb_push_value(struct value_codec *codec, struct pb_value value)
     return true;
 }
 
+static bool pb_takes_wire_type(const struct pb_field *field, unsigned wire)
+{
+    if (field->may_be_delimited) return wire == WIRE_BYTES || wire == WIRE_GROUP;
+    return wire == pb_scalars[field->type].wire || (wire == WIRE_BYTES && pb_may_be_packed(field)) || field->type == 0;
+}
+
 /* Protobuf's libraries take a value of the wrong wire type for an unknown field, and give the consumer a default. Here it is an error. */
 static bool pb_push_fields(struct value_codec *codec, const struct pb_plan *plan, struct slice bytes)
 {
@@ -113,7 +119,7 @@ static bool pb_push_fields(struct value_codec *codec, const struct pb_plan *plan
         struct pb_field *field = pb_planned_field(plan, tag >> 3);
         struct pb_value value = {.field = field};
         if (field) value_at_name(codec, field->name);
-        if (field && (tag & 7) != pb_scalars[field->type].wire && !((tag & 7) == WIRE_BYTES && pb_may_be_packed(field)))
+        if (field && !pb_takes_wire_type(field, tag & 7))
             return value_refuse(codec, "it has the wire type %u, but its type needs %u", tag & 7, pb_scalars[field->type].wire);
         if (!pb_take_value(codec, &in, tag, &value) || (field && !pb_push_value(codec, value))) return false;
     }
@@ -185,8 +191,7 @@ static bool pb_read_enum(struct value_codec *codec, struct pb_field *field, int3
     const struct pb_plan *plan = pb_plan_of_field(codec, field);
     if (!plan) return false;
     const struct pb_node *constant = pb_constant_numbered(plan, number);
-    if (!constant && pb_is_closed_enum(plan))
-        return value_refuse(codec, "the enum %.*s has no value %d", BRIEF(plan->node->full_name), number);
+    if (!constant && plan->is_closed) return value_refuse(codec, "the enum %.*s has no value %d", BRIEF(plan->node->full_name), number);
     if (plan->form == PB_FORM_NULL)
         value_put_word(codec, "null");
     else if (constant)
@@ -225,6 +230,7 @@ static bool pb_read_message(struct value_codec *codec, const struct pb_plan *pla
 /* What the values of `run` amount to: the merged message, the last scalar, or the default if there are none. */
 static bool pb_read_single(struct value_codec *codec, struct pb_field *field, struct pb_run run, bool is_key)
 {
+    if (field->type == 0 && !codec->prints) return true; /* see protobuf_list_unchecked() */
     if (field->type == PB_TYPE_MESSAGE || field->type == PB_TYPE_GROUP || field->type == 0) {
         const struct pb_plan *plan = pb_plan_of_field(codec, field);
         return plan && pb_read_message(codec, plan, run);
@@ -282,7 +288,12 @@ static bool pb_read_run(struct value_codec *codec, struct pb_field *field, struc
     bool fits = true;
     int64_t index = 0;
     value_put_word(codec, field->is_map ? "{" : "[");
-    for (size_t i = 0; fits && i < run.count; i++) fits = pb_read_element(codec, field, run.first + i, &index);
+    struct items entries = {0};
+    for (size_t i = 0; fits && i < run.count; i++) {
+        if (field->is_map) value_begin_entry(codec, &entries);
+        fits = pb_read_element(codec, field, run.first + i, &index);
+    }
+    if (fits) value_end_entries(codec, entries);
     value_put_word(codec, field->is_map ? "}" : "]");
     return value_leave(codec, fits);
 }

@@ -36,15 +36,17 @@ void pb_insert_length(struct value_codec *codec, size_t start)
     memcpy(content, length, length_size);
 }
 
-/* Either alphabet, with or without padding. Null if it is not base64. */
+/* Either alphabet, with or without padding. Bits behind the last byte are ignored, as in Protobuf's libraries. Null if it is not base64. */
 static struct slice pb_bytes_of_json(struct value_codec *codec, const struct tree *json)
 {
     if (json->kind != TREE_STRING) return SLICE_NULL;
-    uint8_t *digits = work_alloc(&codec->work, json->text.n);
     size_t count = json->text.n;
     while (count > 0 && json->text.p[count - 1] == '=') count--;
+    size_t whole = (count + 3) / 4 * 4;
+    uint8_t *digits = memset(work_alloc(&codec->work, whole), 'A', whole);
     for (size_t i = 0; i < count; i++) digits[i] = (uint8_t)(json->text.p[i] == '+' ? '-' : json->text.p[i] == '/' ? '_' : json->text.p[i]);
-    return base64_decode(&codec->work.arena, BASE64_URL, slice_make(digits, count));
+    struct slice bytes = base64_decode(&codec->work.arena, BASE64_URL, slice_make(digits, whole));
+    return bytes.p && count % 4 != 1 ? slice_make(bytes.p, count * 3 / 4) : SLICE_NULL;
 }
 
 static bool pb_parse_integer(const struct pb_field *field, const struct tree *json, uint64_t *bits)
@@ -247,7 +249,8 @@ static bool pb_write_time(struct value_codec *codec, const struct pb_plan *plan,
 
 static bool pb_write_field_mask(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json)
 {
-    if (json->kind != TREE_STRING) return value_expected(codec, "a string of paths", json);
+    if (json->kind != TREE_STRING || memchr(json->text.p, '_', json->text.n))
+        return value_expected(codec, "a string of paths in lowerCamelCase", json);
     for (struct slice rest = json->text.n ? json->text : SLICE_NULL, path; !codec->work.failed && str_split(&rest, ',', &path);) {
         pb_put_tag(codec, plan->fields, WIRE_BYTES);
         pb_put_sized(codec, pb_snake_case(&codec->work, path));

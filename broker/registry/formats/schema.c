@@ -134,6 +134,21 @@ void schema_visit_fields(const struct schema *schema, void (*visit)(void *user, 
     work_deinit(&work);
 }
 
+static void visit_nested_messages(const struct pb_node *scope, void (*visit)(void *user, struct slice name), void *user)
+{
+    for (uint32_t i = 0; i < scope->children.count; i++) {
+        const struct pb_node *child = scope->children.at[i];
+        if (child->kind != PB_MESSAGE || child->group || child->key) continue;
+        visit(user, child->full_name);
+        visit_nested_messages(child, visit, user);
+    }
+}
+
+void schema_visit_messages(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user)
+{
+    if (schema->type == SCHEMA_PROTOBUF) visit_nested_messages(schema->parsed, visit, user);
+}
+
 bool schema_can_read(const struct schema *reader, const struct schema *writer, struct schema_question question, struct arena *arena,
                      struct schema_findings *findings)
 {

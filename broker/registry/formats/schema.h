@@ -51,6 +51,7 @@ struct schema_source {
      * wrong default or an odd namespace, and it must stay readable. */
     bool is_new;
     bool needs_imports; /* a new .proto file may use only those references that it imports */
+    bool drops_features; /* of a Protobuf edition, as older versions of the registry did */
     struct schema_tag_edits tag_edits;
     size_t memory_max; /* for the parse, and for each print or comparison of the schema; 0, and at most: 64 MiB */
     uint64_t seed; /* for hash maps; no result depends on it */
@@ -77,6 +78,8 @@ struct slice schema_text(const struct schema *schema, enum schema_form form, str
 
 /* Visits the names of the outermost fields: of an Avro record, of a JSON object, or of the messages at the top of a .proto file. */
 void schema_visit_fields(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user);
+/* Visits the full names of the messages that a record of a Protobuf schema can be, in the order of the text. Other types have none. */
+void schema_visit_messages(const struct schema *schema, void (*visit)(void *user, struct slice name), void *user);
 
 /* Why a reader cannot read a writer's records. Each message has the form that Confluent's clients show:
  * {errorType:'...', description:'...'}. */

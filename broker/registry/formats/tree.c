@@ -79,9 +79,12 @@ static uint32_t tree_read_escape(struct tree_parser *p)
     }
     uint32_t high = tree_read_utf16(p);
     if (high < 0xd800 || high > 0xdfff) return high;
+    size_t behind = p->at;
     uint32_t low = high < 0xdc00 && tree_take(p, "\\u") ? tree_read_utf16(p) : 0;
-    if (low < 0xdc00 || low > 0xdfff) tree_refuse(p, "half of a surrogate pair");
-    return p->work->failed ? 0 : 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
+    if (low >= 0xdc00 && low <= 0xdfff) return 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
+    if (p->dialect != TREE_JSON_VALUE) tree_refuse(p, "half of a surrogate pair");
+    p->at = behind;
+    return p->work->failed ? 0 : high;
 }
 
 /* Behind the opening quote. */
@@ -152,8 +155,8 @@ static struct tree *tree_read_number(struct tree_parser *p)
     if (exponent > EXPONENT_MAX) tree_refuse(p, "the exponent is too large");
     struct tree *number = tree_new(p->work, TREE_INTEGER, slice_make(p->text.p + start, p->at - start));
     if (number->text.n > NUMBER_BYTES_MAX) tree_refuse(p, "the number is longer than 1000 characters");
-    if (p->dialect == TREE_VALUE && (is_scaled || fraction.p)) number->kind = TREE_REAL;
-    if (p->work->failed || p->dialect == TREE_VALUE) return number;
+    if (p->dialect >= TREE_VALUE && (is_scaled || fraction.p)) number->kind = TREE_REAL;
+    if (p->work->failed || p->dialect >= TREE_VALUE) return number;
     if (!is_scaled && !fraction.p) {
         if (whole.p[0] == '0') number->text = whole;
         return number;

@@ -13,13 +13,16 @@ struct tree {
     struct slice text;    /* a string's bytes; any other single value as it is printed */
     struct items items;   /* elements or members, in the order of the text */
     struct items by_name; /* the members of a parsed object */
-    const struct tree *target; /* of a "$ref" in a JSON Schema, if it is known */
+    /* In a JSON Schema. Of a "$ref" or the like: what it points to, if that is known. Of an object: its resource, which is the nearest
+     * object with an id around it, or else its document. */
+    struct tree *target;
 };
 
 enum tree_dialect {
     TREE_AVRO,        /* comments are allowed; a real number is a double */
     TREE_JSON_SCHEMA, /* a real number keeps all its digits */
     TREE_VALUE,       /* a number keeps its spelling */
+    TREE_JSON_VALUE,  /* the same, and a string may have half of a surrogate pair, in the three bytes that UTF-8 would give it */
 };
 
 /* Points into `text`. Of two members with one name, the later value stands in the earlier place. */

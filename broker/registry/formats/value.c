@@ -16,10 +16,12 @@ static const struct {
     bool (*write)(struct value_codec *codec, struct slice message, const struct tree *json);
     struct slice (*type_name)(struct value_codec *codec, const struct value_frame *frame);
     bool (*example)(struct value_codec *codec, struct slice message);
+    void (*list_unchecked)(struct value_codec *codec); /* NULL: everything is checked */
 } value_formats[] = {
-    [SCHEMA_AVRO] = {avro_read_value, avro_write_value, avro_type_name, avro_write_example},
-    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value, json_schema_type_name, json_schema_write_example},
-    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value, protobuf_type_name, protobuf_write_example},
+    [SCHEMA_AVRO] = {avro_read_value, avro_write_value, avro_type_name, avro_write_example, NULL},
+    [SCHEMA_JSON] = {json_schema_read_value, json_schema_write_value, json_schema_type_name, json_schema_write_example,
+                     json_schema_list_unchecked},
+    [SCHEMA_PROTOBUF] = {protobuf_read_value, protobuf_write_value, protobuf_type_name, protobuf_write_example, protobuf_list_unchecked},
 };
 
 static PRINTF_LIKE(2, 3) bool refuse_frame(struct value_error *error, const char *format, ...)
@@ -134,6 +136,25 @@ bool value_check_within(struct value_codec *codec, const struct value_frame *fra
     return fits;
 }
 
+/* The list ends where a limit is met. Records that reach the rest of such a schema may meet that limit, too, and are then refused. */
+struct slice value_unchecked(const struct schema *schema, struct arena *arena)
+{
+    if (!value_formats[schema->type].list_unchecked) return SLICE_NULL;
+    struct value_codec *codec = value_codec_create(schema);
+    struct value_error error;
+    codec->budget = WORK_STEPS_MAX;
+    if (schema->memory_max > 0) codec->memory_max = schema->memory_max;
+    begin_value_call(codec, SCHEMA_BYTES_MAX, true, &error);
+    value_formats[codec->type].list_unchecked(codec);
+    if (codec->unchecked_parts > UNCHECKED_NAMED_MAX)
+        value_put_format(codec, "; and %u more", codec->unchecked_parts - UNCHECKED_NAMED_MAX);
+    (void)end_value_call(codec, true);
+    char *text = writer_size(&codec->out) ? arena_text(arena, writer_slice(&codec->out)) : NULL;
+    if (text) value_make_legible(text);
+    value_codec_destroy(codec);
+    return slice_str(text);
+}
+
 struct slice value_type_name(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left, struct value_error *error)
 {
     codec->budget = *steps_left;
@@ -183,7 +204,7 @@ struct slice value_encode(struct value_codec *codec, int32_t id, struct slice me
     writer_i32(&codec->out, id);
     if (!text_is_utf8(json)) work_fail(&codec->work, "The JSON is not valid UTF-8");
     if (message.p && codec->type != SCHEMA_PROTOBUF) work_fail(&codec->work, "Only a Protobuf schema has messages to choose from");
-    const struct tree *tree = tree_parse(&codec->work, json, TREE_VALUE);
+    const struct tree *tree = tree_parse(&codec->work, json, codec->type == SCHEMA_JSON ? TREE_JSON_VALUE : TREE_VALUE);
     bool fits = !codec->work.failed && value_formats[codec->type].write(codec, message, tree);
     return end_value_call(codec, fits) ? writer_slice(&codec->out) : SLICE_NULL;
 }

@@ -47,12 +47,17 @@ size_t value_codec_memory(const struct value_codec *codec);
 void value_codec_limit_memory(struct value_codec *codec, size_t bytes);
 bool value_codec_lacks_memory(const struct value_codec *codec);
 
-/* Whether the data is a value of the schema. */
+/* Whether the data is a value of the schema. Data that exceeds a limit is not. */
 NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
 /* For a caller that bounds the time of many checks. Subtracts the steps that it takes, each some nanoseconds long, from *steps_left. If it
  * returns false and leaves none, the data may still be valid. */
 NODISCARD bool value_check_within(struct value_codec *codec, const struct value_frame *frame, uint64_t *steps_left,
                                   struct value_error *error);
+
+/* What a check cannot evaluate, and so lets pass, as in: the pattern "(a" (missing closing parenthesis). It names up to three such parts of
+ * the schema, and counts the others. Null if there is none. The text is in `arena`, and is UTF-8 without control characters. */
+struct slice value_unchecked(const struct schema *schema, struct arena *arena);
+#define VALUE_UNCHECKED_WORDS "has parts that schema.check=content cannot check, and lets pass"
 
 /* The name that Confluent's RecordNameStrategy takes for the subject: of the Avro type, of the Protobuf message, or the JSON Schema's
  * title. It lives as long as the schema. Null if there is none. `steps_left` is as for value_check_within(). */

@@ -25,7 +25,9 @@ struct value_codec {
     uint64_t plan_steps;        /* those of `lasting` that a call has paid for */
     uint64_t budget;            /* the steps that the caller allows, with those for plans */
     size_t memory_max;          /* of both works */
-    bool is_undecided;          /* JSON Schema: the work has failed on a keyword that cannot be evaluated */
+    uint64_t js_guesses;        /* JSON Schema: json_schema_value.c describes these two */
+    const struct js_scope *js_scope;
+    uint64_t avro_rounding;     /* Avro: grows with each number that a branch of a union rounds */
     struct pb_value *pb_values; /* Protobuf: a stack */
     size_t pb_value_count, pb_value_capacity;
     unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
@@ -33,6 +35,7 @@ struct value_codec {
     bool prints;     /* false while a value is only checked */
     bool prints_defaults;
     unsigned example_values; /* that the current example has tried */
+    unsigned unchecked_parts;
     unsigned trials; /* above 0 while an alternative is tried, whose errors nobody reads */
     struct value_error *error;
     unsigned depth;
@@ -53,6 +56,10 @@ void value_make_legible(char *text);
 bool value_refuse(struct value_codec *codec, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Refuses with "expected `wanted`, but found" and the JSON value. */
 bool value_expected(struct value_codec *codec, const char *wanted, const struct tree *found);
+
+#define UNCHECKED_NAMED_MAX 3u
+/* For value_unchecked(): adds `what` and the text in quotes to the output, and why it cannot be checked. */
+void value_note_unchecked(struct value_codec *codec, const char *what, struct slice text, const char *why);
 
 /* Around each record, message, object, array and map. If value_enter() returns false, the work has failed. */
 NODISCARD bool value_enter(struct value_codec *codec);
@@ -82,6 +89,9 @@ void value_put_base64(struct value_codec *codec, struct slice bytes);
 void value_put_comma(struct value_codec *codec);
 /* The comma, the name and the colon of a member. */
 void value_put_name(struct value_codec *codec, struct slice name);
+/* Before the comma of each entry of a map, and behind the last one. Of the entries with one key, only the last stays in the output. */
+void value_begin_entry(struct value_codec *codec, struct items *entries);
+void value_end_entries(struct value_codec *codec, struct items entries);
 void value_put_varint(struct value_codec *codec, uint64_t number);
 void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t size);
 /* Drops the output behind its first `size` bytes. */
@@ -121,6 +131,8 @@ NODISCARD bool decimal_to_integer(const struct decimal *number, unsigned bits, b
 void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);
 /* The reverse. False if `json` is no such number, or too large. With `may_be_quoted`, any number may be in a string. */
 NODISCARD bool value_parse_real(struct value_codec *codec, const struct tree *json, size_t size, bool may_be_quoted, uint64_t *bits);
+/* Whether those bits are the integer that `json` is, or are printed as its fraction. */
+bool value_real_keeps_digits(struct work *work, const struct tree *json, uint64_t bits, size_t size);
 
 /* Each format reads a frame, and prints it if the codec prints. It writes all that follows the id, also for an example, and names the
  * type. */
@@ -132,9 +144,11 @@ bool json_schema_read_value(struct value_codec *codec, const struct value_frame 
 bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
 bool json_schema_write_example(struct value_codec *codec, struct slice message);
 struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *frame);
+void json_schema_list_unchecked(struct value_codec *codec);
 bool protobuf_read_value(struct value_codec *codec, const struct value_frame *frame);
 bool protobuf_write_value(struct value_codec *codec, struct slice message, const struct tree *json);
 bool protobuf_write_example(struct value_codec *codec, struct slice message);
 struct slice protobuf_type_name(struct value_codec *codec, const struct value_frame *frame);
+void protobuf_list_unchecked(struct value_codec *codec);
 
 #endif

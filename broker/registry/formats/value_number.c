@@ -11,6 +11,8 @@
 
 #define REAL_STEPS        40u /* of one conversion between digits and a double */
 #define REAL_TEXT_MAX     1000u
+#define SHORTEST_TEXT_MAX 40
+#define WHOLE_TEXT_LIMIT  1e37 /* an integer below it fits such a text with all its digits */
 #define UINT64_DIGITS_MAX 20
 
 static struct slice take_decimal_digits(struct reader *in)
@@ -96,22 +98,42 @@ static double real_from_text(const char *text, size_t size)
     return size == sizeof(float) ? (double)strtof(text, NULL) : strtod(text, NULL);
 }
 
+static double real_from_bits(uint64_t bits, size_t size)
+{
+    const union real as_float = {.narrow_bits = (uint32_t)bits}, as_double = {.wide_bits = bits};
+    return size == sizeof(float) ? (double)as_float.narrow : as_double.wide;
+}
+
+static void print_shortest_real(struct work *work, double real, size_t size, char text[static SHORTEST_TEXT_MAX])
+{
+    int digits = size == sizeof(float) ? FLT_DIG : DBL_DIG;
+    do {
+        work_spend(work, REAL_STEPS);
+        (void)snprintf(text, SHORTEST_TEXT_MAX, "%.*g", digits, real);
+    } while (digits++ < DBL_DECIMAL_DIG && real_from_text(text, size) != real);
+}
+
+bool value_real_keeps_digits(struct work *work, const struct tree *json, uint64_t bits, size_t size)
+{
+    char text[SHORTEST_TEXT_MAX];
+    struct decimal given, kept;
+    if (!tree_is_number(json) || !decimal_parse(json->text, &given)) return true;
+    double real = real_from_bits(bits, size);
+    print_shortest_real(work, real, size, text);
+    if (given.exponent >= 0 && fabs(real) < WHOLE_TEXT_LIMIT) (void)snprintf(text, sizeof text, "%.0f", real);
+    return decimal_parse(slice_str(text), &kept) && decimal_compare(&given, &kept) == 0;
+}
+
 void value_put_real(struct value_codec *codec, uint64_t bits, size_t size)
 {
     if (!codec->prints) return;
-    bool is_float = size == sizeof(float);
-    const union real as_float = {.narrow_bits = (uint32_t)bits}, as_double = {.wide_bits = bits};
-    double real = is_float ? (double)as_float.narrow : as_double.wide;
+    double real = real_from_bits(bits, size);
     if (!isfinite(real)) {
         value_put_word(codec, isnan(real) ? "\"NaN\"" : real > 0 ? "\"Infinity\"" : "\"-Infinity\"");
         return;
     }
-    char text[40];
-    int digits = is_float ? FLT_DIG : DBL_DIG;
-    do {
-        work_spend(&codec->work, REAL_STEPS);
-        (void)snprintf(text, sizeof text, "%.*g", digits, real);
-    } while (digits++ < DBL_DECIMAL_DIG && real_from_text(text, size) != real);
+    char text[SHORTEST_TEXT_MAX];
+    print_shortest_real(&codec->work, real, size, text);
     value_put_word(codec, text);
     if (!strpbrk(text, ".e")) value_put_word(codec, ".0");
 }

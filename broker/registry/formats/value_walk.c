@@ -92,6 +92,13 @@ bool value_expected(struct value_codec *codec, const char *wanted, const struct 
                         found->text.p, found->text.n > NAME_SHOWN_MAX ? "..." : "", quote);
 }
 
+void value_note_unchecked(struct value_codec *codec, const char *what, struct slice text, const char *why)
+{
+    if (++codec->unchecked_parts > UNCHECKED_NAMED_MAX) return;
+    const char *before = codec->unchecked_parts > 1 ? "; " : "";
+    value_put(codec, work_printf(&codec->work, "%s%s \"%.*s\" (%s)", before, what, BRIEF(text), why));
+}
+
 bool value_enter(struct value_codec *codec)
 {
     if (codec->depth == VALUE_DEPTH_MAX) work_fail(&codec->work, "The record is nested more than %u levels deep", VALUE_DEPTH_MAX);
@@ -170,6 +177,52 @@ void value_put_name(struct value_codec *codec, struct slice name)
     value_put_comma(codec);
     value_put_string(codec, name);
     value_put_word(codec, ":");
+}
+
+struct printed_entry {
+    struct slice key;  /* as it is printed */
+    size_t start, end; /* in the output, with the comma before it */
+    bool is_replaced;
+};
+
+void value_begin_entry(struct value_codec *codec, struct items *entries)
+{
+    if (!codec->prints) return;
+    struct printed_entry *entry = WORK_NEW(&codec->work, struct printed_entry);
+    entry->start = writer_size(&codec->out);
+    items_add(&codec->work, entries, entry);
+}
+
+static struct slice printed_key(const uint8_t *entry)
+{
+    const uint8_t *key = entry + (*entry == ',');
+    size_t size = 1;
+    while (key[size] != '"') size += key[size] == '\\' ? 2 : 1;
+    return slice_make(key, size);
+}
+
+void value_end_entries(struct value_codec *codec, struct items entries)
+{
+    if (entries.count < 2 || codec->work.failed) return;
+    uint8_t *out = codec->out.buf->data;
+    for (uint32_t i = 0; i < entries.count; i++) {
+        struct printed_entry *entry = entries.at[i];
+        entry->key = printed_key(out + entry->start);
+        entry->end = i + 1 < entries.count ? ((struct printed_entry *)entries.at[i + 1])->start : writer_size(&codec->out);
+    }
+    struct items sorted = items_by_name(&codec->work, entries);
+    if (!items_repeated(sorted)) return;
+    for (uint32_t i = 1; i < sorted.count; i++) {
+        struct printed_entry *earlier = sorted.at[i - 1];
+        earlier->is_replaced = slice_equal(earlier->key, ((struct printed_entry *)sorted.at[i])->key);
+    }
+    size_t first = ((struct printed_entry *)entries.at[0])->start, size = first;
+    ITEMS_FOR_EACH (&codec->work, entries, const struct printed_entry, entry) {
+        size_t from = entry->start + (size == first && out[entry->start] == ',');
+        if (!entry->is_replaced) memmove(out + size, out + from, entry->end - from);
+        if (!entry->is_replaced) size += entry->end - from;
+    }
+    value_truncate(codec, size);
 }
 
 void value_put_varint(struct value_codec *codec, uint64_t number)

@@ -283,8 +283,9 @@ struct text_position text_position(struct slice text, size_t offset)
 {
     struct text_position position = {1, 1};
     for (size_t i = 0; i < offset; i++) {
-        position.column = text.p[i] == '\n' ? 1 : position.column + 1;
-        position.line += text.p[i] == '\n';
+        bool ends_line = text.p[i] == '\n' || (text.p[i] == '\r' && (i + 1 == text.n || text.p[i + 1] != '\n'));
+        position.column = ends_line ? 1 : position.column + 1;
+        position.line += ends_line;
     }
     return position;
 }

@@ -85,7 +85,6 @@ def main(count: int) -> int:
         for text in texts + [mutated(text) for text in texts[:5]]:
             try:
                 instance = json.loads(text.decode(), parse_constant=refuse_constant)
-                json.dumps(instance, ensure_ascii=False).encode()  # half of a surrogate pair
             except ValueError:
                 cases.append(((json.dumps(node), {}), text, False))
             else:

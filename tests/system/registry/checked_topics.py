@@ -10,7 +10,7 @@ from wire_peer import Peer
 AVRO = '{"type":"record","name":"Order","fields":[{"name":"items","type":{"type":"array","items":"shop.Item"}}]}'
 ITEM = '{"type":"record","name":"shop.Item","fields":[{"name":"paid","type":"boolean"}]}'
 PROTOBUF = 'syntax = "proto3"; message Other {} message Order { repeated string notes = 1; }'
-JSON = '{"properties":{"sku":{"pattern":"^[A-Z]+$"}}}'
+JSON = '{"properties":{"sku":{"pattern":"^[A-Z]+$"},"note":{"pattern":"(open"}}}'
 # For each topic: its schema, good data, bad data, and what the refusal says.
 TOPICS = {
     "avro": (
@@ -20,7 +20,7 @@ TOPICS = {
         r"field items\[1\]\.paid",
     ),
     "protobuf": ({"schemaType": "PROTOBUF", "schema": PROTOBUF}, b"\x02\x02\x0a\x01a", b"\x02\x02\x0a\x01\xff", r"field notes\[0\]"),
-    "json": ({"schemaType": "JSON", "schema": JSON}, b'{"sku":"AB"}', b'{"sku":"ab"}', "field sku"),
+    "json": ({"schemaType": "JSON", "schema": JSON}, b'{"sku":"AB","note":"x"}', b'{"sku":"ab"}', "field sku"),
 }
 
 nodes = [RegistryNode(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {"num.shards": 1 + i % 2}, node_id=i) for i in range(3)]
@@ -72,10 +72,14 @@ for leader, (topic, (body, good, bad, words)) in enumerate(TOPICS.items()):
     matches(f"{topic}: the log names its field", f"record 0 .* topic {topic}: .*{words}", logs())
     check(f"{topic}: the good records are there once, and no other", consume(topic) == values)
 
+UNCHECKED = r'subject json-value has parts that .* cannot check, and lets pass: the pattern "\(open"'
+matches("the registry names what cannot be checked", UNCHECKED, nodes[0].log())
+matches("and so does the leader that checks", UNCHECKED, nodes[2].log())
 matches("another topic's schema is refused", "failed to validate", produce("json", [prefixes["avro"] + TOPICS["avro"][1]]))
 matches("and the log names the subject", "is not registered under subject json-value", logs())
 same("a tombstone passes", "", produce("json", [b"key:"], "-K", ":", "-Z"))
 same("the metric counts the refused records", [1, 1, 2], [node.metric("skiff_schema_refused_records_total") for node in nodes])
+check("its parsed schemas have a gauge, also without a registry", nodes[2].metric('skiff_limit_used_ratio{limit="schema_bytes"}') == 0)
 registry.ask("DELETE", "/subjects/protobuf-value")
 check("a deleted schema is soon refused", eventually(lambda: produce("protobuf", [prefixes["protobuf"] + TOPICS["protobuf"][1]])))
 for each in nodes:

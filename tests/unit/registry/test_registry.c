@@ -761,6 +761,26 @@ START_TEST(tags_are_written_into_the_schema)
 }
 END_TEST
 
+START_TEST(serializers_find_no_associations)
+{
+    SAYS("GET /associations/resources/-/orders?resourceType=topic&associationType=value&offset=0&limit=-1", NULL, "[]");
+    ck_assert(is_lasting);
+    SAYS("GET /associations/resources/id", NULL, "[]");
+    SAYS("GET /contexts/.shop/associations/subjects/orders-value", NULL, "[]");
+    REFUSES("POST /associations", "{}", "404", "stores no associations");
+}
+END_TEST
+
+START_TEST(an_edition_that_was_stored_without_its_features_is_still_found)
+{
+    const char *with = "{'schemaType':'PROTOBUF','schema':'message M { optional M m = 1 [features = {message_encoding: DELIMITED}]; }'}";
+    SAYS("POST /subjects/p/versions", "{'schemaType':'PROTOBUF','schema':'message M { optional M m = 1; }'}", "{'id':1}");
+    SHOWS("POST /subjects/p", with, "'id':1");
+    SAYS("POST /subjects/p/versions", with, "{'id':2}");
+    SHOWS("POST /subjects/p", with, "'id':2");
+}
+END_TEST
+
 START_TEST(what_would_have_no_effect_is_refused)
 {
     SAYS("POST /subjects/p/versions", PROTO("option (a) = 1;", ""), "{'id':1}");
@@ -849,6 +869,8 @@ int main(void)
         TEST(modes_are_cleared_in_bounded_batches),
         TEST(tags_are_written_into_the_schema),
         TEST(what_would_have_no_effect_is_refused),
+        TEST(serializers_find_no_associations),
+        TEST(an_edition_that_was_stored_without_its_features_is_still_found),
         TEST(no_option_passes_by_the_rights),
     };
     return check_main("registry", tests, COUNT_OF(tests), set_up, tear_down);

@@ -55,6 +55,7 @@ START_TEST(avro_values_go_both_ways)
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) expect_both_ways(SCHEMA_AVRO, rows[i][0], rows[i][1], rows[i][2]);
     expect_decoded(SCHEMA_AVRO, ARRAY("`int`"), "03 04 0204 02 06 00", "[1,2,3]");
+    expect_decoded(SCHEMA_AVRO, MAP(MAP("`int`")), "04 0261 00 0261 06 0278 02 0279 04 0278 06 00 00", "{`a`:{`y`:2,`x`:3}}");
 }
 END_TEST
 
@@ -72,6 +73,29 @@ START_TEST(avro_takes_plain_and_wrapped_json)
         {PRICE, "04 04d2", "{`p`:`\\u0004Ò`}"},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) expect_encoded(SCHEMA_AVRO, rows[i][0], rows[i][1], rows[i][2]);
+}
+END_TEST
+
+START_TEST(a_union_takes_the_branch_that_keeps_the_digits)
+{
+    static const char *const rows[][3] = {
+        {"[`double`,`long`]", "9007199254740993", "{`long`:9007199254740993}"},
+        {"[`float`,`int`]", "123456790", "{`int`:123456790}"},
+        {"[`double`,`long`]", "3", "{`double`:3.0}"},
+        {"[`float`,`double`]", "0.1", "{`float`:0.1}"},
+        {"[`float`,`double`]", "0.123456789", "{`double`:0.123456789}"},
+        {"[`float`,`double`,`string`]", "0.12345678901234567890123", "{`double`:0.12345678901234568}"},
+        {"[`double`,{`type`:`bytes`,`logicalType`:`decimal`,`precision`:30,`scale`:2}]", "12345678901234567.89",
+         "{`bytes`:12345678901234567.89}"},
+        {"[" NAMED("A", FIELD("x", "[`null`,`float`]")) "," NAMED("B", FIELD("x", "`long`")) "]", "{`x`:16777217}", "{`B`:{`x`:16777217}}"},
+        {"[`float`,`long`]", "{`float`:16777217}", "{`float`:16777216.0}"},
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        struct value_error error;
+        struct slice bytes = row_call(SCHEMA_AVRO, rows[i][0], ROW_ENCODE, row_text(rows[i][1]), &error);
+        struct slice json = row_call(SCHEMA_AVRO, rows[i][0], ROW_DECODE, bytes, &error);
+        ck_assert_msg(slice_equal(json, row_text(rows[i][2])), "%s: %.*s %s", rows[i][1], SLICE_ARG(json), error.message);
+    }
 }
 END_TEST
 
@@ -104,6 +128,8 @@ START_TEST(bad_json_for_avro_names_its_field)
         {ORDER, "{`id`:1,", "invalid JSON at line 1, column 9"},
         {"[`int`,`string`]", "true", "expected one of [int, string], but found true"},
         {SUIT, "`C`", "expected a symbol of Suit, but found `C`"},
+        {"[`int`,`long`]", "9223372036854775808", "expected one of [int, long]"},
+        {"`string`", "`\\ud83d`", "half of a surrogate pair"},
         {"`float`", "1e39", "expected a float"},
         {"`bytes`", "`€`", "U+00FF"},
         {PRICE, "{`p`:1.234}", "field p: 1.234 does not fit a decimal with the precision 4 and the scale 2"},
@@ -134,6 +160,7 @@ int main(void)
         TEST(a_frame_names_its_schema_in_a_prefix_or_a_header),
         TEST(avro_values_go_both_ways),
         TEST(avro_takes_plain_and_wrapped_json),
+        TEST(a_union_takes_the_branch_that_keeps_the_digits),
         TEST(bad_avro_data_names_its_field),
         TEST(bad_json_for_avro_names_its_field),
         TEST(avro_values_meet_their_limits),

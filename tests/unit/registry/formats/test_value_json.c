@@ -3,6 +3,7 @@
 
 #define MODERN(keywords)  "{`$schema`:`https://json-schema.org/draft/2020-12/schema`," keywords "}"
 #define DRAFT_4(keywords) "{`$schema`:`http://json-schema.org/draft-04/schema#`," keywords "}"
+#define ANY_LIST(anchor)  "{`items`:{`$dynamicRef`:`#item`},`$defs`:{`b`:{`" anchor "`:`item`,`if`:{`type`:`string`},`then`:false}}}"
 #define BAD_PATTERN       "{`pattern`:`(a`}"
 
 START_TEST(each_keyword_takes_one_value_and_refuses_another)
@@ -51,6 +52,26 @@ START_TEST(each_keyword_takes_one_value_and_refuses_another)
         {MODERN("`anyOf`:[{`properties`:{`a`:{`const`:1}}},true],`unevaluatedProperties`:false"), "{`a`:1}", "{`a`:2}",
          "field a: the schema"},
         {MODERN("`allOf`:[{`prefixItems`:[true]}],`unevaluatedItems`:false"), "[1]", "[1,2]", "field [1]: the schema"},
+        {"{`maximum`:1e40}", "[0.10000000000000000000001,1E400,-0]", "10000000000000000000000000000000000000001", "expected at most"},
+        {"{`maxLength`:3,`pattern`:`^a`}", "`a\\ud83d\\u000a`", "`\\udc00a`", "expected a match"},
+        {"{`propertyNames`:{`maxLength`:2}}", "{`\\ud83d😀`:1}", "{`\\ud83d\\ud83dx`:1}", "it has 3 characters"},
+        {"{`$id`:`http://h/a/`,`allOf`:[{`$id`:`/b/`,`$ref`:`n`}],`definitions`:{`a`:{`$id`:`n`,`type`:`null`},`b`:{`$id`:`/b/n`}}}",
+         "null", "1", "expected the type null"},
+        {"{`allOf`:[{`$id`:`http://h/b`,`$ref`:`#/definitions/n`,`definitions`:{`n`:{`type`:`null`}}}]}", "null", "1", "the type null"},
+        {"{`default`:{`$id`:`n`},`allOf`:[{`$ref`:`n`}],`definitions`:{`enum`:{`$id`:`n`,`type`:`null`}}}", "null", "1", "the type null"},
+        {"{`$ref`:`http://json-schema.org/draft-07/schema#`}", "{`items`:[true],`type`:[`null`]}", "{`not`:{`minItems`:-1}}",
+         "field not.minItems: expected at least 0"},
+        {"{`$ref`:`http://json-schema.org/draft-04/schema#/definitions/stringArray`}", "[`a`]", "[]", "minItems is 1"},
+        {MODERN("`$id`:`http://h/s`,`$dynamicAnchor`:`meta`,`required`:[`title`],`$ref`:`https://json-schema.org/draft/2020-12/schema`"),
+         "{`title`:`a`,`not`:{`title`:`b`}}", "{`title`:`a`,`not`:{}}", "field not.title: it is required"},
+        {MODERN("`$ref`:`ref`,`$defs`:{`a`:{`$dynamicAnchor`:`item`,`type`:`null`}}") "\f" ANY_LIST("$dynamicAnchor"), "[null]", "[1]",
+         "field [0]: expected the type null"},
+        {MODERN("`$ref`:`ref`,`$defs`:{`a`:{`$dynamicAnchor`:`item`,`type`:`null`}}") "\f" ANY_LIST("$anchor"), "[1]", "[`a`]",
+         "field [0]: the schema does not allow it"},
+        {MODERN("`$recursiveAnchor`:true,`$ref`:`ref`,`maxItems`:1") "\f{`$recursiveAnchor`:true,`items`:{`$recursiveRef`:`#`}}", "[[1]]",
+         "[[1,2]]", "field [0]: it has 2 items"},
+        {MODERN("`$recursiveAnchor`:true,`$ref`:`ref`,`maxItems`:1") "\f{`maxItems`:2,`items`:{`$recursiveRef`:`#`}}", "[[1,2]]",
+         "[[1,2,3]]", "field [0]: it has 3 items"},
         {"{`format`:`date`}", "`x`", "`x` y", "invalid JSON at line 1, column 5"},
         {"true", "`\\u001b`", "`\xff`", "not valid UTF-8"},
     };
@@ -65,16 +86,37 @@ START_TEST(each_keyword_takes_one_value_and_refuses_another)
 }
 END_TEST
 
-START_TEST(what_cannot_be_evaluated_fails_only_a_check)
+/* Each row has a value that passes whatever the part would say, one that another part refuses, and the words that name the part. */
+START_TEST(only_what_cannot_be_evaluated_passes_unchecked)
 {
-    static const char *const schemas[] = {BAD_PATTERN, "{`not`:" BAD_PATTERN "}", MODERN("`$dynamicRef`:`#a`"),
-                                          "{`$ref`:`http://json-schema.org/draft-07/schema#`}"};
-    for (size_t i = 0; i < COUNT_OF(schemas); i++) {
+    static const char *const rows[][4] = {
+        {"{`pattern`:`(a`,`maxLength`:1}", "`é`", "`ab`", "the pattern `(a` (missing closing parenthesis)"},
+        {"{`not`:" BAD_PATTERN "}", "`a`", "1", "the pattern"},
+        {"{`not`:{`not`:" BAD_PATTERN "}}", "`a`", "`a` 1", "the pattern"},
+        {"{`oneOf`:[" BAD_PATTERN ",{`type`:`string`},{`const`:`b`}]}", "`a`", "`b`", "the pattern"},
+        {"{`if`:" BAD_PATTERN ",`then`:{`const`:`a`},`else`:{`const`:`b`}}", "`b`", "`c`", "the pattern"},
+        {MODERN("`contains`:" BAD_PATTERN ",`maxContains`:1"), "[`a`,`b`]", "[1,2]", "the pattern"},
+        {"{`patternProperties`:{`(`:false},`additionalProperties`:false,`required`:[`a`]}", "{`a`:1}", "{}", "the pattern `(`"},
+        {MODERN("`$dynamicRef`:`#a`,`unevaluatedProperties`:false,`type`:`object`"), "{`a`:1}", "1", "the reference `#a`"},
+        {"{`items`:{`$ref`:`http://json-schema.org/geo`},`maxItems`:1}", "[1]", "[1,2]", "URLs are not fetched"},
+        {"{`multipleOf`:1.0000000000000000001,`minimum`:2}", "3", "1", "more than 18 digits"},
+        {DRAFT_4("`oneOf`:[{`const`:1},{`const`:2}],`type`:`integer`"), "1", "1.5", "draft 4 has no such keyword"},
+        {"{`maxItems`:0,`items`:[" BAD_PATTERN "," BAD_PATTERN "," BAD_PATTERN "," BAD_PATTERN "]}", "[]", "[1]", "; and 1 more"},
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
         struct value_error error;
-        expect_error(SCHEMA_JSON, schemas[i], ROW_CHECK, row_text("`é`"), "the record cannot be checked");
-        ck_assert(slice_equal(row_call(SCHEMA_JSON, schemas[i], ROW_DECODE, row_text(" `é`\n"), &error), row_text("`é`")));
-        ck_assert(slice_equal(row_call(SCHEMA_JSON, schemas[i], ROW_ENCODE, row_text(" `é`\n"), &error), row_text("`é`")));
+        for (enum row_call call = ROW_CHECK; call <= ROW_ENCODE; call++) {
+            ck_assert_msg(row_call(SCHEMA_JSON, rows[i][0], call, row_text(rows[i][1]), &error).p, "%s: %s", rows[i][0], error.message);
+            ck_assert_msg(!row_call(SCHEMA_JSON, rows[i][0], call, row_text(rows[i][2]), &error).p, "%s", rows[i][0]);
+        }
+        struct schema *schema = row_schema(SCHEMA_JSON, rows[i][0]);
+        const char *parts = (const char *)value_unchecked(schema, &row_arena).p;
+        ck_assert_msg(parts && strstr(parts, (const char *)row_text(rows[i][3]).p), "%s: %s", rows[i][0], parts);
+        schema_destroy(schema);
     }
+    struct schema *whole = row_schema(SCHEMA_JSON, "{`pattern`:`a`,`items`:{`$ref`:`#`},`definitions`:{`unused`:" BAD_PATTERN "}}");
+    ck_assert(!value_unchecked(whole, &row_arena).p);
+    schema_destroy(whole);
 }
 END_TEST
 
@@ -114,7 +156,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(each_keyword_takes_one_value_and_refuses_another),
-        TEST(what_cannot_be_evaluated_fails_only_a_check),
+        TEST(only_what_cannot_be_evaluated_passes_unchecked),
         TEST(json_values_meet_their_limits),
         TEST(a_budget_ends_a_check_without_a_verdict),
     };
