@@ -3,6 +3,7 @@
 #define SKIFF_BROKER_REGISTRY_FORMATS_AVRO_INTERNAL_H
 
 #include "broker/registry/formats/tree_internal.h"
+#include "broker/registry/formats/value.h"
 
 /* Primitive kinds come first, named ones last. A number can be read as any later number. */
 enum avro_kind {
@@ -62,6 +63,17 @@ struct avro_decimal {
     int64_t precision, scale;
 };
 NODISCARD bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avro_decimal *decimal);
+/* Null if the type has none. */
+struct slice avro_logical_type(struct work *work, const struct avro_type *type);
+/* A logical type of which `units` make `ms` milliseconds. */
+struct avro_time {
+    const char *name;
+    enum avro_kind kind;
+    enum value_time_kind meaning;
+    int64_t units, ms;
+};
+/* NULL if the type is no timestamp or date. */
+const struct avro_time *avro_time_of(struct work *work, const struct avro_type *type);
 /* Negates a big-endian number in two's complement. */
 void avro_negate(uint8_t *number, size_t size);
 /* The only branch of a union, beside null. NULL if it has several. */

@@ -2,39 +2,16 @@
  * union, array or map around it then does without. */
 #include "broker/registry/formats/avro_internal.h"
 #include "broker/registry/formats/value_internal.h"
-#include "common/array.h"
 
-#define EXAMPLE_DAY INT64_C(20454) /* 2026-01-01 */
-#define EXAMPLE_MS  (EXAMPLE_DAY * 86400 * 1000)
+#define EXAMPLE_MS INT64_C(1767225600000) /* 2026-01-01 */
 
 static bool avro_put_example(struct value_codec *codec, const struct avro_type *type, const struct example_scope *scope);
-
-static struct slice avro_logical_type(struct work *work, const struct avro_type *type)
-{
-    ITEMS_FOR_EACH (work, type->properties, const struct tree, property) {
-        if (slice_equal_str(property->name, "logicalType")) return property->text;
-    }
-    return SLICE_NULL;
-}
 
 /* A time shows by its digits which unit it has. */
 static int64_t avro_example_number(struct work *work, const struct avro_type *type)
 {
-    static const struct {
-        const char *name;
-        int64_t number;
-    } TIMES[] = {{"date", EXAMPLE_DAY},
-                 {"timestamp-millis", EXAMPLE_MS},
-                 {"timestamp-micros", EXAMPLE_MS * 1000},
-                 {"timestamp-nanos", EXAMPLE_MS * 1000000},
-                 {"local-timestamp-millis", EXAMPLE_MS},
-                 {"local-timestamp-micros", EXAMPLE_MS * 1000},
-                 {"local-timestamp-nanos", EXAMPLE_MS * 1000000}};
-    struct slice name = avro_logical_type(work, type);
-    for (size_t i = 0; i < ARRAY_COUNT(TIMES); i++) {
-        if (slice_equal_str(name, TIMES[i].name) && (type->kind == AVRO_LONG || TIMES[i].number <= INT32_MAX)) return TIMES[i].number;
-    }
-    return 0;
+    const struct avro_time *time = avro_time_of(work, type);
+    return time ? EXAMPLE_MS * time->units / time->ms : 0;
 }
 
 static void avro_put_example_text(struct value_codec *codec, const char *text)

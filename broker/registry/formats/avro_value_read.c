@@ -1,6 +1,7 @@
 /* Reads Avro's binary encoding, and prints it as JSON. */
 #include "broker/registry/formats/avro_internal.h"
 #include "broker/registry/formats/value_internal.h"
+#include "common/array.h"
 #include "common/charset.h"
 
 #include <inttypes.h>
@@ -19,6 +20,30 @@ bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avr
     if (decimal->precision > AVRO_DECIMAL_DIGITS_MAX) decimal->precision = AVRO_DECIMAL_DIGITS_MAX;
     return is_decimal && has_scale && decimal->precision > 0 && decimal->scale <= decimal->precision &&
            type->size <= AVRO_DECIMAL_BYTES_MAX;
+}
+
+struct slice avro_logical_type(struct work *work, const struct avro_type *type)
+{
+    ITEMS_FOR_EACH (work, type->properties, const struct tree, property) {
+        if (slice_equal_str(property->name, "logicalType")) return property->text;
+    }
+    return SLICE_NULL;
+}
+
+const struct avro_time *avro_time_of(struct work *work, const struct avro_type *type)
+{
+    static const struct avro_time times[] = {{"date", AVRO_INT, VALUE_TIME_DATE, 1, 86400000},
+                                             {"timestamp-millis", AVRO_LONG, VALUE_TIME_INSTANT, 1, 1},
+                                             {"timestamp-micros", AVRO_LONG, VALUE_TIME_INSTANT, 1000, 1},
+                                             {"timestamp-nanos", AVRO_LONG, VALUE_TIME_INSTANT, 1000000, 1},
+                                             {"local-timestamp-millis", AVRO_LONG, VALUE_TIME_LOCAL, 1, 1},
+                                             {"local-timestamp-micros", AVRO_LONG, VALUE_TIME_LOCAL, 1000, 1},
+                                             {"local-timestamp-nanos", AVRO_LONG, VALUE_TIME_LOCAL, 1000000, 1}};
+    struct slice name = avro_logical_type(work, type);
+    for (size_t i = 0; name.p && i < ARRAY_COUNT(times); i++) {
+        if (type->kind == times[i].kind && slice_equal_str(name, times[i].name)) return &times[i];
+    }
+    return NULL;
 }
 
 const struct avro_type *avro_only_branch(const struct avro_type *type)
@@ -118,6 +143,13 @@ static bool avro_print_bytes(struct value_codec *codec, const struct avro_type *
     value_put_string(codec, writer_slice(&text));
     writer_deinit(&text);
     return true;
+}
+
+static void avro_print_integer(struct value_codec *codec, const struct avro_type *type, int64_t number)
+{
+    const struct avro_time *time = avro_time_of(&codec->work, type);
+    if (time) value_note_time(codec, (number / time->units - (number % time->units < 0)) * time->ms, time->meaning);
+    value_put_format(codec, "%" PRId64, number);
 }
 
 static bool avro_read_record(struct value_codec *codec, struct reader *in, const struct avro_type *type)
@@ -237,7 +269,7 @@ static bool avro_read_datum(struct value_codec *codec, struct reader *in, const 
     case AVRO_INT:
     case AVRO_LONG: {
         int64_t number = type->kind == AVRO_INT ? reader_varint32(in) : reader_varint64(in);
-        if (codec->prints) value_put_format(codec, "%" PRId64, number);
+        if (codec->prints) avro_print_integer(codec, type, number);
         break;
     }
     case AVRO_FLOAT:

@@ -31,6 +31,7 @@ static void pb_print_nanos(struct value_codec *codec, int32_t nanos)
 bool pb_print_timestamp(struct value_codec *codec, struct pb_time time)
 {
     if (time.seconds < TIMESTAMP_MIN_S || time.seconds > TIMESTAMP_MAX_S || time.nanos < 0 || time.nanos >= SECOND_NS) return false;
+    value_note_time(codec, time.seconds * 1000 + time.nanos / 1000000, VALUE_TIME_INSTANT);
     int64_t day = (time.seconds - TIMESTAMP_MIN_S) / DAY_S, year = day / 366 + 1, month = 1;
     int second = (int)((time.seconds - TIMESTAMP_MIN_S) % DAY_S);
     while (days_before_year(year + 1) <= day) year++;

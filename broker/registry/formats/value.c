@@ -78,6 +78,7 @@ void value_codec_destroy(struct value_codec *codec)
     mem_free(codec->pb_values);
     work_deinit(&codec->lasting);
     writer_deinit(&codec->out);
+    mem_free(codec->times);
     mem_free(codec);
 }
 

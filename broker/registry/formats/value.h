@@ -70,6 +70,17 @@ struct slice value_decode(struct value_codec *codec, const struct value_frame *f
  * empty list or map. Both texts encode to the same bytes. If the defaults would take the call beyond a limit, they are left out. */
 struct slice value_decode_with_defaults(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
 
+/* A value that its schema calls a time: one of Avro's timestamps or dates, or Protobuf's Timestamp. */
+enum value_time_kind { VALUE_TIME_INSTANT, VALUE_TIME_LOCAL, VALUE_TIME_DATE };
+struct value_time {
+    size_t at;  /* where its number or string begins in the text */
+    int64_t ms; /* since 1970, rounded down */
+    enum value_time_kind kind;
+};
+#define VALUE_TIMES_MAX 1000u
+/* The first times in the text that was just decoded, in its order. Valid until the next call with this codec. */
+const struct value_time *value_times(const struct value_codec *codec, size_t *count);
+
 /* The bytes of a key or value: the magic byte, `id`, Protobuf's message indexes and the data. Null if `json` does not fit the schema. The
  * bytes are valid until the next call with this codec.
  *

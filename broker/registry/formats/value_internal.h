@@ -5,6 +5,7 @@
 #ifndef SKIFF_BROKER_REGISTRY_FORMATS_VALUE_INTERNAL_H
 #define SKIFF_BROKER_REGISTRY_FORMATS_VALUE_INTERNAL_H
 
+#include "broker/registry/formats/decimal.h"
 #include "broker/registry/formats/tree_internal.h"
 #include "broker/registry/formats/value.h"
 #include "common/reader.h"
@@ -32,6 +33,8 @@ struct value_codec {
     size_t pb_value_count, pb_value_capacity;
     unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
     struct writer out;
+    struct value_time *times; /* in `out` */
+    size_t time_count, time_capacity;
     bool prints;     /* false while a value is only checked */
     bool prints_defaults;
     unsigned example_values; /* that the current example has tried */
@@ -94,6 +97,8 @@ void value_begin_entry(struct value_codec *codec, struct items *entries);
 void value_end_entries(struct value_codec *codec, struct items entries);
 void value_put_varint(struct value_codec *codec, uint64_t number);
 void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t size);
+/* The value that is printed next is this time. */
+void value_note_time(struct value_codec *codec, int64_t ms, enum value_time_kind kind);
 /* Drops the output behind its first `size` bytes. */
 void value_truncate(struct value_codec *codec, size_t size);
 
@@ -110,22 +115,6 @@ struct example_scope {
 bool example_is_within(const struct example_scope *scope, const void *type);
 /* Counts a value. False once the example is so large or so deep that it gets only what is required. */
 bool example_has_room(struct value_codec *codec);
-
-/* A number of JSON, exactly: the digits of `head` and `tail`, times 10 to the `exponent`. The digits neither begin nor end with 0, so zero
- * has none. */
-struct decimal {
-    bool is_negative;
-    struct slice head, tail;
-    int64_t exponent;
-};
-/* False unless the whole text is a number. */
-NODISCARD bool decimal_parse(struct slice text, struct decimal *number);
-static inline size_t decimal_digit_count(const struct decimal *number) { return number->head.n + number->tail.n; }
-/* The digit at `index` from the left, and 0 behind the last. */
-unsigned decimal_digit(const struct decimal *number, size_t index);
-int decimal_compare(const struct decimal *a, const struct decimal *b);
-/* The number in two's complement. False unless it is an integer that fits `bits` bits. */
-NODISCARD bool decimal_to_integer(const struct decimal *number, unsigned bits, bool is_signed, uint64_t *integer);
 
 /* Prints the IEEE 754 number of `size` bytes with the fewest digits that read back. NaN and the infinities become strings. */
 void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);

@@ -1,6 +1,7 @@
 /* What the walk over a value needs in every format: its steps, errors with their path, and the output. */
 #include "broker/registry/formats/value_internal.h"
 
+#include "common/array.h"
 #include "common/charset.h"
 #include "common/checked.h"
 #include "common/json.h"
@@ -201,6 +202,26 @@ static struct slice printed_key(const uint8_t *entry)
     return slice_make(key, size);
 }
 
+static void drop_replaced_entries(struct value_codec *codec, struct items entries)
+{
+    uint8_t *out = codec->out.buf->data;
+    size_t first = ((struct printed_entry *)entries.at[0])->start, size = first, time = 0;
+    while (time < codec->time_count && codec->times[time].at < first) time++;
+    size_t kept_times = time;
+    ITEMS_FOR_EACH (&codec->work, entries, const struct printed_entry, entry) {
+        size_t from = entry->start + (size == first && out[entry->start] == ',');
+        for (; time < codec->time_count && codec->times[time].at < entry->end; time++) {
+            codec->times[time].at -= from - size;
+            if (!entry->is_replaced) codec->times[kept_times++] = codec->times[time];
+        }
+        if (entry->is_replaced) continue;
+        memmove(out + size, out + from, entry->end - from);
+        size += entry->end - from;
+    }
+    codec->time_count = kept_times;
+    value_truncate(codec, size);
+}
+
 void value_end_entries(struct value_codec *codec, struct items entries)
 {
     if (entries.count < 2 || codec->work.failed) return;
@@ -216,13 +237,7 @@ void value_end_entries(struct value_codec *codec, struct items entries)
         struct printed_entry *earlier = sorted.at[i - 1];
         earlier->is_replaced = slice_equal(earlier->key, ((struct printed_entry *)sorted.at[i])->key);
     }
-    size_t first = ((struct printed_entry *)entries.at[0])->start, size = first;
-    ITEMS_FOR_EACH (&codec->work, entries, const struct printed_entry, entry) {
-        size_t from = entry->start + (size == first && out[entry->start] == ',');
-        if (!entry->is_replaced) memmove(out + size, out + from, entry->end - from);
-        if (!entry->is_replaced) size += entry->end - from;
-    }
-    value_truncate(codec, size);
+    drop_replaced_entries(codec, entries);
 }
 
 void value_put_varint(struct value_codec *codec, uint64_t number)
@@ -237,8 +252,22 @@ void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t si
     value_put(codec, slice_make(bytes, size));
 }
 
+void value_note_time(struct value_codec *codec, int64_t ms, enum value_time_kind kind)
+{
+    if (!codec->prints || codec->time_count == VALUE_TIMES_MAX) return;
+    ARRAY_GROW(codec->times, codec->time_count, codec->time_capacity, 4);
+    codec->times[codec->time_count++] = (struct value_time){writer_size(&codec->out), ms, kind};
+}
+
+const struct value_time *value_times(const struct value_codec *codec, size_t *count)
+{
+    *count = codec->time_count;
+    return codec->times;
+}
+
 void value_truncate(struct value_codec *codec, size_t size)
 {
+    while (codec->time_count > 0 && codec->times[codec->time_count - 1].at >= size) codec->time_count--;
     if (codec->out.buf) codec->out.buf->size = size;
 }
 

@@ -99,6 +99,34 @@ START_TEST(a_union_takes_the_branch_that_keeps_the_digits)
 }
 END_TEST
 
+/* The last time in a value. */
+static struct value_time time_in(enum schema_type type, const char *row, const char *hex, size_t count, const char *text)
+{
+    struct schema *schema = row_schema(type, row);
+    struct value_codec *codec = value_codec_create(schema);
+    struct value_error error;
+    struct slice json = value_decode(codec, &(struct value_frame){.data = row_bytes(hex)}, &error);
+    size_t found = 0;
+    const struct value_time *times = value_times(codec, &found);
+    ck_assert_uint_eq(found, count);
+    struct value_time last = times[count - 1];
+    ck_assert(slice_equal(slice_make(json.p + last.at, json.n - last.at), row_text(text)));
+    value_codec_destroy(codec);
+    schema_destroy(schema);
+    return last;
+}
+
+START_TEST(times_are_found_in_the_decoded_text)
+{
+    struct value_time day = time_in(SCHEMA_AVRO, MAP("{`type`:`int`,`logicalType`:`date`}"), "06 0261 02 0262 04 0261 06 00", 2, "3}");
+    ck_assert(day.kind == VALUE_TIME_DATE && day.ms == INT64_C(3) * 86400000);
+    struct value_time local = time_in(SCHEMA_AVRO, "{`type`:`long`,`logicalType`:`local-timestamp-micros`}", "01", 1, "-1");
+    ck_assert(local.kind == VALUE_TIME_LOCAL && local.ms == -1);
+    const char *message = "syntax = `proto3`; message M { google.protobuf.Timestamp t = 1; }";
+    ck_assert_int_eq(time_in(SCHEMA_PROTOBUF, message, "00 0a02 0802", 1, "`1970-01-01T00:00:02Z`}").ms, 2000);
+}
+END_TEST
+
 START_TEST(bad_avro_data_names_its_field)
 {
     static const char *const rows[][3] = {
@@ -161,6 +189,7 @@ int main(void)
         TEST(avro_values_go_both_ways),
         TEST(avro_takes_plain_and_wrapped_json),
         TEST(a_union_takes_the_branch_that_keeps_the_digits),
+        TEST(times_are_found_in_the_decoded_text),
         TEST(bad_avro_data_names_its_field),
         TEST(bad_json_for_avro_names_its_field),
         TEST(avro_values_meet_their_limits),
