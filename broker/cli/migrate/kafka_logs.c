@@ -1,6 +1,6 @@
 /* The partitions of a Kafka broker: what Skiff cannot serve, and what it must know of the rest. */
 #include "broker/cli/migrate/migration_internal.h"
-#include "broker/cli/offline/coordinator_record.h"
+#include "broker/cli/reader/coordinator_record.h"
 #include "broker/storage/log/epoch_cache.h"
 #include "broker/storage/log/log_clean.h"
 #include "broker/storage/log/removal.h"

@@ -1,6 +1,6 @@
 /* Dumps a .log file: its batches, and their records. */
-#include "broker/cli/offline/coordinator_record.h"
 #include "broker/cli/offline/dump_internal.h"
+#include "broker/cli/reader/coordinator_record.h"
 #include "common/checked.h"
 
 #define CONTROL_ABORT  0

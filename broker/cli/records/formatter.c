@@ -1,6 +1,6 @@
 #include "broker/cli/records/formatter.h"
 
-#include "broker/cli/offline/coordinator_record.h"
+#include "broker/cli/reader/coordinator_record.h"
 #include "common/os/terminal.h"
 
 static bool fits_deserializers(const struct formatter *formatter, const rd_kafka_message_t *message)

@@ -1,8 +1,8 @@
 /* The records of the coordinators' topics as the JSON that Kafka's tools print. */
-#ifndef SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
-#define SKIFF_BROKER_CLI_OFFLINE_COORDINATOR_RECORD_H
+#ifndef SKIFF_BROKER_CLI_READER_COORDINATOR_RECORD_H
+#define SKIFF_BROKER_CLI_READER_COORDINATOR_RECORD_H
 
-#include "common/os/terminal.h"
+#include "common/json.h"
 #include "proto/codec.h"
 
 enum coordinator_topic { TOPIC_OF_GROUPS, TOPIC_OF_TRANSACTIONS, TOPIC_OF_SHARE_STATES };

@@ -1,4 +1,4 @@
-#include "broker/cli/offline/coordinator_record.h"
+#include "broker/cli/reader/coordinator_record.h"
 
 #include "common/array.h"
 #include "proto/codec_visit.h"
