@@ -1,205 +1,209 @@
 #include "broker/cli/schemas/record_codec.h"
 
-#include "broker/registry/core/document.h"
-#include "common/array.h"
+#include "broker/cli/schemas/schema_search.h"
 #include "common/map.h"
+#include "common/mem.h"
+#include "common/writer.h"
 
-#include <stdio.h>
 #include <time.h>
 
-#define CACHED_SCHEMAS_MAX 1000 /* for decoding; one more empties the cache */
-#define RETRY_AFTER_S      10   /* so that a registry that is down does not delay each record */
-#define PATH_BYTES         64
-#define HTTP_SERVER_ERROR  500
+#define CACHED_MAX        1000 /* in each cache; one more empties it */
+#define OUTAGE_RETRY_S    10   /* so that a registry that is down does not delay each record */
+#define RECHECK_AFTER_S   60   /* what is not the topic's may become so */
+#define FORMAT_TIMEOUT_MS 3000 /* records without a schema wait for it */
 
-/* Also an entry of the cache for decoding. */
+/* Also an entry of the caches. */
 struct record_encoder {
-    char path[PATH_BYTES]; /* the key in the cache */
-    int32_t id;
-    enum schema_type type;
-    struct schema *schema;
-    struct value_codec *values; /* NULL: `failure` says why */
-    char *failure;
-    struct record_encoder *next;
+    struct buf *key;
+    struct loaded_schema loaded;
+    enum schema_relation relation;
+    char *reason;
+    int64_t expires_s; /* 0: never */
+};
+
+struct schema_cache_map {
+    struct map entries; /* key -> struct record_encoder */
+    int64_t retry_at_s; /* after an outage nothing is fetched before this time */
+    char *outage;
 };
 
 struct record_codec {
     struct registry_client *registry;
-    struct map cache; /* path -> struct record_encoder */
-    struct record_encoder *encoders;
-    int64_t retry_at_s;
-    bool may_recover; /* the last request has failed, and the next may not */
+    struct schema_cache_map by_id, formats, encoders;
+    struct writer key;
     struct value_error error;
-    char reason[SCHEMA_MESSAGE_MAX * 2];
+    char *reason; /* why there is no encoder */
 };
 
-/* A schema's references and theirs, while they are fetched. */
-struct reference_list {
-    struct arena arena;
-    struct map seen; /* of names */
-    struct schema_reference *at;
-    size_t count, capacity, bytes;
-};
+/* ---- the caches ---- */
 
-static bool fail_codec(struct record_codec *codec, const char *reason)
+static void replace_codec_text(char **kept, const char *text)
 {
-    (void)snprintf(codec->reason, sizeof codec->reason, "%s", reason);
-    return false;
-}
-
-/* The caller drops the reference. */
-static json_t *fetch_schema_document(struct record_codec *codec, const char *path)
-{
-    const struct registry_response *response = registry_request(codec->registry, "GET", path, SLICE_NULL);
-    codec->may_recover = response->status == 0 || response->status >= HTTP_SERVER_ERROR;
-    if (!response->json) (void)fail_codec(codec, registry_reason(codec->registry));
-    return json_incref(response->json);
-}
-
-/* Adds each reference behind those that it refers to. `document` is a schema as the registry returns it. */
-static bool fetch_schema_references(struct record_codec *codec, struct reference_list *list, json_t *document)
-{
-    json_t *references = doc_get(document, "references");
-    for (size_t i = 0; i < doc_size(references); i++) {
-        const json_t *reference = doc_at(references, i);
-        struct slice name = slice_str(arena_text(&list->arena, slice_str(doc_text(reference, "name"))));
-        int32_t version = -1;
-        if (map_get(&list->seen, name)) continue;
-        if (map_count(&list->seen) == SCHEMA_REFERENCES_MAX || list->bytes > SCHEMA_BYTES_MAX)
-            return fail_codec(codec, "the schema has more than 1,000 references, or 4 MiB of them");
-        map_put(&list->seen, name, list);
-        (void)doc_number(reference, "version", &version);
-        const char *path = ARENA_TEXT(&list->arena, "/subjects/%s/versions/%d?deleted=true",
-                                      registry_escape(&list->arena, slice_str(doc_text(reference, "subject"))), version);
-        json_t *referred = fetch_schema_document(codec, path);
-        if (!referred) return false;
-        struct slice text = slice_str(arena_text(&list->arena, slice_str(doc_text(referred, "schema"))));
-        list->bytes += text.n;
-        bool is_fetched = fetch_schema_references(codec, list, referred);
-        doc_unref(referred);
-        if (!is_fetched) return false;
-        ARRAY_GROW_IN(&list->arena, list->at, list->count, list->capacity, 8);
-        list->at[list->count++] = (struct schema_reference){name, text};
-    }
-    return true;
-}
-
-static bool parse_fetched_schema(struct record_codec *codec, json_t *document, struct record_encoder *entry)
-{
-    const char *type = doc_text(document, "schemaType");
-    struct reference_list list = {0};
-    struct slice error = SLICE_NULL;
-    if (!doc_text(document, "schema") || !schema_type_parse(slice_str(type ? type : "AVRO"), &entry->type))
-        return fail_codec(codec, "the registry has returned no schema of Avro, Protobuf or JSON");
-    (void)doc_number(document, "id", &entry->id);
-    arena_init(&list.arena, SIZE_MAX);
-    map_init(&list.seen, 0);
-    if (fetch_schema_references(codec, &list, document)) {
-        struct schema_source source = {
-            .type = entry->type, .text = slice_str(doc_text(document, "schema")), .references = list.at, .reference_count = list.count};
-        entry->schema = schema_parse(&source, &list.arena, &error);
-        if (!entry->schema) (void)fail_codec(codec, ARENA_TEXT(&list.arena, "the schema cannot be read: %.*s", SLICE_ARG(error)));
-    }
-    map_deinit(&list.seen);
-    arena_deinit(&list.arena);
-    if (entry->schema) entry->values = value_codec_create(entry->schema);
-    return entry->schema != NULL;
-}
-
-static void fetch_schema(struct record_codec *codec, const char *path, struct record_encoder *entry)
-{
-    json_t *document = fetch_schema_document(codec, path);
-    if (document) (void)parse_fetched_schema(codec, document, entry);
-    doc_unref(document);
+    mem_free(*kept);
+    *kept = text ? mem_strdup(text) : NULL;
 }
 
 static void destroy_codec_entry(struct record_encoder *entry)
 {
-    value_codec_destroy(entry->values);
-    if (entry->schema) schema_destroy(entry->schema);
-    mem_free(entry->failure);
+    loaded_schema_deinit(&entry->loaded);
+    buf_unref(entry->key);
+    mem_free(entry->reason);
     mem_free(entry);
 }
 
-static void empty_schema_cache(struct record_codec *codec)
+static void empty_schema_cache(struct schema_cache_map *cache)
 {
-    MAP_FOR_EACH (&codec->cache, struct record_encoder, entry) destroy_codec_entry(entry);
-    map_deinit(&codec->cache);
-    map_init(&codec->cache, 0);
+    MAP_FOR_EACH (&cache->entries, struct record_encoder, entry) destroy_codec_entry(entry);
+    map_deinit(&cache->entries);
+    map_init(&cache->entries, 0);
 }
 
-/* ---- decoding ---- */
-
-static void write_schema_path(const struct value_frame *frame, char path[static PATH_BYTES])
+static struct slice make_cache_key(struct record_codec *codec, struct slice subject, struct slice schema)
 {
-    if (slice_is_null(frame->guid)) {
-        (void)snprintf(path, PATH_BYTES, "/schemas/ids/%d", frame->id);
-        return;
-    }
-    char *end = path + snprintf(path, PATH_BYTES, "/schemas/guids/");
-    for (size_t i = 0; i < VALUE_GUID_SIZE; i++)
-        end += snprintf(end, 4, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x", frame->guid.p[i]);
+    if (codec->key.buf) codec->key.buf->size = 0;
+    writer_bytes(&codec->key, subject);
+    writer_u8(&codec->key, 0);
+    writer_bytes(&codec->key, schema);
+    return writer_slice(&codec->key);
 }
 
-/* Returns NULL if the registry has failed in a way that may pass. A record is written after its schema, so an unknown id stays unknown. */
-static struct record_encoder *find_schema_of_frame(struct record_codec *codec, const struct value_frame *frame)
+static struct record_encoder *create_codec_entry(struct slice key)
 {
-    char path[PATH_BYTES];
-    write_schema_path(frame, path);
-    struct record_encoder *entry = map_get(&codec->cache, slice_str(path));
-    if (entry || time(NULL) < codec->retry_at_s) return entry;
-    entry = mem_alloc(sizeof *entry);
-    fetch_schema(codec, path, entry);
-    if (codec->may_recover) {
-        codec->retry_at_s = time(NULL) + RETRY_AFTER_S;
-        destroy_codec_entry(entry);
-        return NULL;
-    }
-    if (!entry->values) entry->failure = mem_strdup(codec->reason);
-    if (map_count(&codec->cache) == CACHED_SCHEMAS_MAX) empty_schema_cache(codec);
-    memcpy(entry->path, path, sizeof path);
-    map_put(&codec->cache, slice_str(entry->path), entry);
+    struct record_encoder *entry = mem_alloc(sizeof *entry);
+    struct writer copy = {0};
+    writer_bytes(&copy, key);
+    entry->key = writer_take(&copy);
     return entry;
+}
+
+static struct schema_match match_of_entry(const struct record_encoder *entry)
+{
+    return (struct schema_match){entry->relation, entry->loaded.schema.values ? &entry->loaded.schema : NULL, entry->reason};
+}
+
+/* Returns false if the registry is to be asked. An old answer serves while it is down. */
+static bool find_cached_match(const struct schema_cache_map *cache, struct slice key, struct schema_match *match)
+{
+    const struct record_encoder *entry = map_get(&cache->entries, key);
+    *match = entry ? match_of_entry(entry) : (struct schema_match){RELATION_UNKNOWN, NULL, cache->outage};
+    return (entry && (!entry->expires_s || time(NULL) < entry->expires_s)) || time(NULL) < cache->retry_at_s;
+}
+
+/* Takes the entry and the fetch. */
+static struct schema_match keep_fetched_match(struct schema_cache_map *cache, struct record_encoder *entry, struct schema_fetch *fetch,
+                                              int64_t retry_after_s)
+{
+    struct record_encoder *old = map_get(&cache->entries, buf_slice(entry->key));
+    bool is_outage = entry->relation == RELATION_UNKNOWN && fetch->failure == FETCH_OUTAGE;
+    if (entry->relation != RELATION_OWN) {
+        replace_codec_text(is_outage ? &cache->outage : &entry->reason, fetch->reason);
+        entry->expires_s = time(NULL) + RECHECK_AFTER_S;
+    }
+    schema_fetch_deinit(fetch);
+    if (is_outage) {
+        cache->retry_at_s = time(NULL) + retry_after_s;
+        destroy_codec_entry(entry);
+        return old ? match_of_entry(old) : (struct schema_match){RELATION_UNKNOWN, NULL, cache->outage};
+    }
+    if (old) destroy_codec_entry(map_remove(&cache->entries, buf_slice(entry->key)));
+    if (map_count(&cache->entries) == CACHED_MAX) empty_schema_cache(cache);
+    map_put(&cache->entries, buf_slice(entry->key), entry);
+    return match_of_entry(entry);
+}
+
+/* ---- for the reader ---- */
+
+static enum schema_relation fetch_latest_schema(struct schema_fetch *fetch, const char *subject, struct loaded_schema *loaded)
+{
+    fetch->reason = ARENA_TEXT(&fetch->arena, "there is no subject %s, since the cluster has no schemas", subject);
+    if (!registry_may_have_schemas(fetch->registry)) return RELATION_MISSING;
+    int64_t timeout_ms = registry_set_timeout(fetch->registry, FORMAT_TIMEOUT_MS);
+    bool is_loaded = schema_fetch_version(fetch, subject, "latest", loaded);
+    (void)registry_set_timeout(fetch->registry, timeout_ms);
+    if (is_loaded) return RELATION_OWN;
+    return fetch->failure == FETCH_MISSING || registry_is_absent(fetch->registry) ? RELATION_MISSING : RELATION_UNKNOWN;
+}
+
+static struct schema_match supply_latest_schema(void *user, const char *subject)
+{
+    struct record_codec *codec = user;
+    struct schema_match match;
+    struct schema_fetch fetch;
+    if (find_cached_match(&codec->formats, slice_str(subject), &match)) return match;
+    struct record_encoder *entry = create_codec_entry(slice_str(subject));
+    schema_fetch_init(&fetch, codec->registry);
+    entry->relation = fetch_latest_schema(&fetch, subject, &entry->loaded);
+    return keep_fetched_match(&codec->formats, entry, &fetch, RECHECK_AFTER_S);
+}
+
+static const char *find_format_subject(void *user, const char *subject)
+{
+    struct schema_match latest = supply_latest_schema(user, subject);
+    return latest.schema ? latest.schema->subject : NULL;
+}
+
+/* The subject may have come into being since it was looked for. */
+static void forget_missing_format(struct record_codec *codec, const char *subject)
+{
+    struct record_encoder *format = map_get(&codec->formats.entries, slice_str(subject));
+    if (format && format->relation == RELATION_MISSING) format->expires_s = 1;
+}
+
+static struct schema_match supply_named_schema(void *user, const char *subject, const struct value_frame *frame)
+{
+    struct record_codec *codec = user;
+    struct slice key = make_cache_key(codec, slice_str(subject), frame->guid.p ? frame->guid : MAP_KEY(&frame->id));
+    struct schema_match match;
+    struct schema_fetch fetch;
+    if (find_cached_match(&codec->by_id, key, &match)) return match;
+    struct record_encoder *entry = create_codec_entry(key);
+    schema_fetch_init(&fetch, codec->registry);
+    entry->relation = schema_search_run(&(struct schema_search){&fetch, subject, frame, find_format_subject, codec}, &entry->loaded);
+    if (entry->relation == RELATION_OWN) forget_missing_format(codec, subject);
+    return keep_fetched_match(&codec->by_id, entry, &fetch, OUTAGE_RETRY_S);
+}
+
+struct schema_supplier record_codec_supplier(struct record_codec *codec)
+{
+    return (struct schema_supplier){supply_named_schema, supply_latest_schema, codec};
 }
 
 struct decoded_value record_codec_decode(struct record_codec *codec, struct slice bytes, struct slice header)
 {
-    struct decoded_value decoded = {.schema_id = -1};
     struct value_frame frame;
-    /* No schema has the id 0, but a small number in eight bytes begins with five zeros. */
-    if (slice_is_null(bytes) || !value_read_frame(bytes, header, &frame, &codec->error) || frame.id == 0) return decoded;
-    decoded.schema_id = frame.id;
-    const struct record_encoder *entry = find_schema_of_frame(codec, &frame);
-    if (!entry || !entry->values) {
-        decoded.failure = entry ? entry->failure : codec->reason;
-        return decoded;
-    }
-    decoded.schema_type = schema_type_name(entry->type);
-    decoded.json = value_decode(entry->values, &frame, &codec->error);
-    if (slice_is_null(decoded.json)) decoded.failure = codec->error.message;
-    return decoded;
+    if (!bytes.p || !value_read_frame(bytes, header, &frame, &codec->error) || frame.id == 0)
+        return (struct decoded_value){.schema_id = -1};
+    struct schema_match match = supply_named_schema(codec, ":.:", &frame);
+    if (!match.schema) return (struct decoded_value){.failure = match.reason, .schema_id = frame.id};
+    struct slice json = value_decode(match.schema->values, &frame, &codec->error);
+    return (struct decoded_value){json, json.p ? NULL : codec->error.message, frame.id, schema_type_name(match.schema->type)};
 }
 
 /* ---- encoding ---- */
 
 struct record_encoder *record_codec_encoder(struct record_codec *codec, struct slice subject, const char *version)
 {
-    struct record_encoder *encoder = mem_alloc(sizeof *encoder);
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    encoder->next = codec->encoders;
-    codec->encoders = encoder;
-    fetch_schema(codec,
-                 ARENA_TEXT(&arena, "/subjects/%s/versions/%s", registry_escape(&arena, subject),
-                            registry_escape(&arena, slice_str(version ? version : "latest"))),
-                 encoder);
-    arena_deinit(&arena);
-    return encoder->values ? encoder : NULL;
+    if (!version) version = "latest";
+    struct slice key = make_cache_key(codec, subject, slice_str(version));
+    struct record_encoder *encoder = map_get(&codec->encoders.entries, key);
+    struct schema_fetch fetch;
+    if (encoder) return encoder;
+    encoder = create_codec_entry(key);
+    schema_fetch_init(&fetch, codec->registry);
+    bool is_loaded = schema_fetch_version(&fetch, arena_text(&fetch.arena, subject), version, &encoder->loaded);
+    replace_codec_text(&codec->reason, fetch.reason);
+    schema_fetch_deinit(&fetch);
+    if (is_loaded) map_put(&codec->encoders.entries, buf_slice(encoder->key), encoder);
+    if (!is_loaded) destroy_codec_entry(encoder);
+    return is_loaded ? encoder : NULL;
 }
+
+const char *record_codec_reason(const struct record_codec *codec) { return codec->reason ? codec->reason : ""; }
+const struct record_schema *record_encoder_schema(const struct record_encoder *encoder) { return &encoder->loaded.schema; }
 
 struct slice record_encode(struct record_encoder *encoder, struct slice message, struct slice json, struct value_error *error)
 {
-    return value_encode(encoder->values, encoder->id, message, json, error);
+    return value_encode(encoder->loaded.schema.values, encoder->loaded.schema.id, message, json, error);
 }
 
 /* ---- the codec ---- */
@@ -208,20 +212,26 @@ struct record_codec *record_codec_create(struct registry_client *registry)
 {
     struct record_codec *codec = mem_alloc(sizeof *codec);
     codec->registry = registry;
-    map_init(&codec->cache, 0);
+    map_init(&codec->by_id.entries, 0);
+    map_init(&codec->formats.entries, 0);
+    map_init(&codec->encoders.entries, 0);
     return codec;
+}
+
+static void free_schema_cache(struct schema_cache_map *cache)
+{
+    empty_schema_cache(cache);
+    map_deinit(&cache->entries);
+    mem_free(cache->outage);
 }
 
 void record_codec_destroy(struct record_codec *codec)
 {
     if (!codec) return;
-    empty_schema_cache(codec);
-    map_deinit(&codec->cache);
-    for (struct record_encoder *next = NULL; codec->encoders; codec->encoders = next) {
-        next = codec->encoders->next;
-        destroy_codec_entry(codec->encoders);
-    }
+    free_schema_cache(&codec->by_id);
+    free_schema_cache(&codec->formats);
+    free_schema_cache(&codec->encoders);
+    writer_deinit(&codec->key);
+    mem_free(codec->reason);
     mem_free(codec);
 }
-
-const char *record_codec_reason(const struct record_codec *codec) { return codec->reason; }

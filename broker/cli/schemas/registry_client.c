@@ -10,6 +10,7 @@
 #include "common/mem.h"
 #include "common/store/curl_library.h"
 #include "common/str.h"
+#include "controller/metadata/image.h"
 #include "gen/kmsg.h"
 
 #include <ctype.h>
@@ -337,6 +338,22 @@ void registry_client_destroy(struct registry_client *registry)
 
 const char *registry_reason(const struct registry_client *registry) { return registry->reason; }
 bool registry_is_absent(const struct registry_client *registry) { return registry->is_absent; }
+bool registry_names_context(const struct registry_client *registry) { return registry->url && strstr(registry->url, "/contexts/"); }
+
+bool registry_may_have_schemas(struct registry_client *registry)
+{
+    struct metadata_response_topics *topic;
+    if (registry->url || registry->options.urls || find_registry_setting(registry, "url")) return true;
+    return registry->options.client && admin_describe_topic(registry->options.client, CLIENT_ANY_NODE, SLICE_LITERAL(SCHEMAS_TOPIC),
+                                                            &topic) != KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+int64_t registry_set_timeout(struct registry_client *registry, int64_t timeout_ms)
+{
+    int64_t before_ms = registry->options.timeout_ms;
+    registry->options.timeout_ms = timeout_ms;
+    return before_ms;
+}
 
 const char *registry_escape(struct arena *arena, struct slice text)
 {

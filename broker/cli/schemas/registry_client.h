@@ -46,6 +46,12 @@ const char *registry_reason(const struct registry_client *registry);
 const char *registry_url(struct registry_client *registry);
 /* Whether the last request has failed because there is neither a URL nor a broker with a registry. */
 bool registry_is_absent(const struct registry_client *registry);
+/* Whether the URL of the server that has responded names a context, to which all requests then apply. */
+bool registry_names_context(const struct registry_client *registry);
+/* False if there is no URL, and the cluster lacks the topic of its registry. A request would create that topic. */
+bool registry_may_have_schemas(struct registry_client *registry);
+/* Of the next requests. Returns the one before. */
+int64_t registry_set_timeout(struct registry_client *registry, int64_t timeout_ms);
 /* Percent-encodes a subject or a version for a path. */
 const char *registry_escape(struct arena *arena, struct slice text);
 

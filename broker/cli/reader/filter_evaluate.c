@@ -1,0 +1,219 @@
+/* The meaning of the filter language. A test holds if it holds for any value at its path, and a field that is missing counts as null. */
+#include "broker/cli/reader/filter_internal.h"
+#include "broker/cli/reader/json_text.h"
+#include "common/array.h"
+#include "common/str.h"
+
+#include <inttypes.h>
+
+#define NOT_COMPARABLE 2 /* beside -1, 0 and 1 */
+
+struct field_value {
+    enum field_kind { FIELD_MISSING, FIELD_NULL, FIELD_FLAG, FIELD_NUMBER, FIELD_STRING, FIELD_CONTAINER } kind;
+    struct slice text; /* a string's content, or else JSON */
+    bool is_time;
+    int64_t time_ms;
+};
+
+struct field_test {
+    struct record_filter *filter;
+    struct filter_node *node;
+    const struct record_part *part; /* for ROOT_KEY and ROOT_VALUE */
+};
+
+static bool has_backslash(struct slice text) { return text.n > 0 && memchr(text.p, '\\', text.n); }
+
+static struct slice without_escapes(struct record_filter *filter, size_t scratch, struct slice text)
+{
+    if (!has_backslash(text)) return text;
+    struct writer *out = filter_scratch(filter, scratch);
+    json_text_unescape(text, out);
+    return writer_slice(out);
+}
+
+/* ---- one value ---- */
+
+static int order_of_field(const struct field_test *test, struct field_value value)
+{
+    const struct filter_literal *literal = &test->node->literal;
+    const struct filter_clock *clock = &test->filter->clock;
+    struct decimal number;
+    if (literal->kind == LITERAL_NULL || value.kind <= FIELD_NULL)
+        return literal->kind == LITERAL_NULL && value.kind <= FIELD_NULL ? 0 : NOT_COMPARABLE;
+    if (literal->kind == LITERAL_FLAG) return slice_equal(value.text, literal->text) ? 0 : NOT_COMPARABLE;
+    /* Protobuf's 64-bit integers, headers and plain keys are numbers in strings. */
+    if (literal->is_number && (literal->kind == LITERAL_NUMBER || value.kind == FIELD_NUMBER) && decimal_parse(value.text, &number))
+        return decimal_compare(&number, &literal->number);
+    if (literal->is_time && value.kind == FIELD_STRING && filter_looks_like_date(value.text))
+        value.is_time = clock->parse_time(value.text, clock->now_ms, &value.time_ms);
+    if (literal->is_time && value.is_time) return compare_i64_values(value.time_ms, literal->time_ms);
+    if (literal->kind != LITERAL_STRING || (value.kind != FIELD_STRING && value.kind != FIELD_FLAG)) return NOT_COMPARABLE;
+    return compare_i64_values(slice_compare(value.text, literal->text), 0);
+}
+
+/* JSON within a text or a field may have escaped what is looked for. */
+static bool field_contains_literal(const struct field_test *test, struct field_value value)
+{
+    struct caseless *wanted = test->node->caseless;
+    if (value.kind <= FIELD_NULL) return false;
+    return caseless_is_in(wanted, value.text) ||
+           (has_backslash(value.text) && caseless_is_in(wanted, without_escapes(test->filter, 1, value.text)));
+}
+
+static bool test_field_value(const struct field_test *test, struct field_value value)
+{
+    enum filter_operator op = test->node->op;
+    test->node->was_seen |= value.kind != FIELD_MISSING;
+    if (op == OP_EXISTS) return value.kind != FIELD_MISSING;
+    if (op == OP_CONTAINS) return field_contains_literal(test, value);
+    int order = order_of_field(test, value);
+    if (order == 0) return op == OP_EQ || op == OP_LE || op == OP_GE;
+    return op == OP_NE || (order == -1 && (op == OP_LT || op == OP_LE)) || (order == 1 && (op == OP_GT || op == OP_GE));
+}
+
+static bool test_missing_field(const struct field_test *test)
+{
+    return test_field_value(test, (struct field_value){.kind = FIELD_MISSING});
+}
+
+static bool test_field_bytes(const struct field_test *test, struct slice bytes)
+{
+    return test_field_value(test, (struct field_value){bytes.p ? FIELD_STRING : FIELD_NULL, .text = bytes});
+}
+
+/* ---- JSON ---- */
+
+static bool is_part_of_type(const struct record_part *part, enum schema_type type)
+{
+    return part->is_json && part->schema_type == schema_type_name(type);
+}
+
+/* Avro wraps a member of a union of several types, as in {"long":1}. */
+static struct slice unwrap_avro_union(struct slice json)
+{
+    struct json_items items = json_items_of(json);
+    struct slice name, value;
+    bool is_wrapper = json_items_next(&items, &name, &value) && items.at + 1 == items.end &&
+                      str_list_has(SLICE_LITERAL("boolean,int,long,float,double,bytes,string"), name);
+    return is_wrapper ? value : json;
+}
+
+static void find_time_of_field(const struct record_part *part, struct field_value *value)
+{
+    for (size_t i = 0; i < part->time_count; i++) {
+        if (part->text.p + part->times[i].at != value->text.p) continue;
+        value->is_time = true;
+        value->time_ms = part->times[i].ms;
+    }
+}
+
+static bool test_json_value(const struct field_test *test, struct slice json)
+{
+    if (json.p[0] == '{' && is_part_of_type(test->part, SCHEMA_AVRO)) json = unwrap_avro_union(json);
+    struct field_value value = {FIELD_NUMBER, .text = json};
+    uint8_t first = json.p[0];
+    if (first == '"')
+        value = (struct field_value){FIELD_STRING, .text = without_escapes(test->filter, 0, slice_make(json.p + 1, json.n - 2))};
+    if (first == 'n') value.kind = FIELD_NULL;
+    if (first == 't' || first == 'f') value.kind = FIELD_FLAG;
+    if (first == '{' || first == '[') value.kind = FIELD_CONTAINER;
+    if (value.kind == FIELD_NUMBER && test->node->literal.is_time) find_time_of_field(test->part, &value);
+    return test_field_value(test, value);
+}
+
+/* The last member with that name counts. Null if there is none, or if `object` is not one JSON object. */
+static struct slice find_json_member(const struct field_test *test, struct slice object, const struct filter_step *step)
+{
+    struct json_items items = json_items_of(object);
+    struct slice name, value, found = SLICE_NULL, renamed = SLICE_NULL;
+    while (json_items_next(&items, &name, &value)) {
+        if (name.n > step->name.n) name = without_escapes(test->filter, 0, name);
+        if (slice_equal(name, step->name)) found = value;
+        if (test->part->message && slice_equal(name, step->json_name)) renamed = value;
+    }
+    return items.at != items.end ? SLICE_NULL : found.p ? found : renamed;
+}
+
+static bool test_json_path(const struct field_test *test, struct slice json, size_t depth)
+{
+    if (depth == test->node->step_count) return test_json_value(test, json);
+    const struct filter_step *step = &test->node->steps[depth];
+    struct slice name, value;
+    if (step->name.p) {
+        value = json.p[0] == '{' ? find_json_member(test, json, step) : SLICE_NULL;
+        return value.p ? test_json_path(test, value, depth + 1) : test_missing_field(test);
+    }
+    bool is_any = step->index == ALL_ELEMENTS;
+    if (json.p[0] != '[' && !(is_any && json.p[0] == '{')) return test_missing_field(test);
+    struct json_items items = json_items_of(json);
+    for (int64_t index = 0; json_items_next(&items, &name, &value); index++) {
+        if (!is_any && index == step->index) return test_json_path(test, value, depth + 1);
+        if (is_any && test_json_path(test, value, depth + 1)) return true;
+    }
+    return !is_any && test_missing_field(test);
+}
+
+/* ---- the parts of a record ---- */
+
+/* Bytes that are not decoded are a text, and have fields if they are JSON. The search for a member checks its object. */
+static bool test_part_field(const struct field_test *test)
+{
+    const struct record_part *part = test->part;
+    if (part->is_json) return test_json_path(test, part->text, 0);
+    if (test->node->step_count == 0) return part->text.p ? test_field_bytes(test, part->text) : test_missing_field(test);
+    struct slice json = json_text_trim(part->text);
+    bool is_json = json.n > 0 && (test->node->steps[0].name.p || json_text_is_value(json));
+    return is_json ? test_json_path(test, json, 0) : test_missing_field(test);
+}
+
+static enum filter_truth test_record_part(struct field_test *test, struct record_reader *reader, const char **reason)
+{
+    enum filter_operator op = test->node->op;
+    const struct record_part *part = test->part = record_reader_part(reader, (enum part_side)test->node->root, op != OP_UNDECODABLE);
+    bool is_unknown = part->mark == MARK_UNDECODED || (op == OP_UNDECODABLE && part->mark == MARK_UNSURE && !part->is_json);
+    if (is_unknown && !(op == OP_CONTAINS && test_part_field(test))) {
+        *reason = part->reason;
+        return TRUTH_UNKNOWN;
+    }
+    test->node->was_sought = true;
+    return (op == OP_UNDECODABLE ? part->mark == MARK_BAD : test_part_field(test)) ? TRUTH_YES : TRUTH_NO;
+}
+
+static bool test_record_headers(const struct field_test *test, const struct plain_record *record)
+{
+    bool is_there = false;
+    test->node->was_sought = true;
+    for (size_t i = 0; i < record->header_count; i++) {
+        if (test->node->header.p && !slice_equal(record->headers[i].key, test->node->header)) continue;
+        if (test_field_bytes(test, record->headers[i].value)) return true;
+        is_there = true;
+    }
+    return !is_there && test_missing_field(test);
+}
+
+static bool test_record_place(const struct field_test *test, const struct plain_record *record)
+{
+    char digits[sizeof "-9223372036854775808"];
+    enum filter_root root = test->node->root;
+    if (root == ROOT_TOPIC) return test_field_bytes(test, slice_str(record->topic));
+    if (root == ROOT_TIME && record->timestamp < 0) return test_missing_field(test);
+    if (root == ROOT_TIME) return test_field_value(test, (struct field_value){FIELD_NUMBER, .is_time = true, .time_ms = record->timestamp});
+    (void)snprintf(digits, sizeof digits, "%" PRId64, root == ROOT_PARTITION ? record->partition : record->offset);
+    return test_field_value(test, (struct field_value){FIELD_NUMBER, .text = slice_str(digits)});
+}
+
+enum filter_truth filter_evaluate(struct record_filter *filter, struct filter_node *node, struct record_reader *reader, const char **reason)
+{
+    struct field_test test = {.filter = filter, .node = node};
+    if (node->op == OP_NOT) return (enum filter_truth)(TRUTH_YES - filter_evaluate(filter, node->first, reader, reason));
+    if (node->op < OP_NOT && node->root <= ROOT_VALUE) return test_record_part(&test, reader, reason);
+    if (node->op < OP_NOT)
+        return (node->root == ROOT_HEADER ? test_record_headers : test_record_place)(&test, record_reader_record(reader)) ? TRUTH_YES
+                                                                                                                          : TRUTH_NO;
+    enum filter_truth decisive = node->op == OP_AND ? TRUTH_NO : TRUTH_YES, result = node->op == OP_AND ? TRUTH_YES : TRUTH_NO;
+    for (struct filter_node *operand = node->first; operand && result != decisive; operand = operand->next) {
+        enum filter_truth truth = filter_evaluate(filter, operand, reader, reason);
+        if (truth == decisive || truth == TRUTH_UNKNOWN) result = truth;
+    }
+    return result;
+}

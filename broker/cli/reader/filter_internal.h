@@ -1,0 +1,76 @@
+/* What the files of the filter share. */
+#ifndef SKIFF_BROKER_CLI_READER_FILTER_INTERNAL_H
+#define SKIFF_BROKER_CLI_READER_FILTER_INTERNAL_H
+
+#include "broker/cli/reader/caseless.h"
+#include "broker/cli/reader/record_filter.h"
+#include "broker/registry/formats/decimal.h"
+
+#define ALL_ELEMENTS (-1)
+
+/* The comparisons come first. */
+enum filter_operator { OP_EQ, OP_NE, OP_LT, OP_LE, OP_GT, OP_GE, OP_CONTAINS, OP_EXISTS, OP_UNDECODABLE, OP_NOT, OP_AND, OP_OR };
+/* The first two are those of enum part_side. */
+enum filter_root { ROOT_KEY, ROOT_VALUE, ROOT_HEADER, ROOT_TOPIC, ROOT_PARTITION, ROOT_OFFSET, ROOT_TIME };
+
+struct filter_step {
+    struct slice name;      /* null: an index */
+    struct slice json_name; /* as Protobuf's JSON has it */
+    int64_t index;          /* or ALL_ELEMENTS */
+};
+
+struct filter_literal {
+    enum literal_kind { LITERAL_NULL, LITERAL_FLAG, LITERAL_NUMBER, LITERAL_STRING } kind;
+    struct slice text;
+    bool is_number, is_time; /* a string may be either */
+    struct decimal number;
+    int64_t time_ms;
+};
+
+struct filter_node {
+    enum filter_operator op;
+    struct filter_node *first, *next; /* the operands of OP_NOT, OP_AND and OP_OR */
+    struct filter_node *next_made;
+    enum filter_root root;
+    struct slice header; /* its name; null: any */
+    const struct filter_step *steps;
+    size_t step_count;
+    struct filter_literal literal;
+    struct caseless *caseless; /* of OP_CONTAINS */
+    const char *path;          /* as it was written; NULL if each record has this field */
+    bool was_sought, was_seen;
+};
+
+struct record_filter {
+    struct filter_clock clock;
+    struct arena arena;
+    struct filter_condition *conditions;
+    struct filter_node *made; /* all nodes, the newest first */
+    struct writer scratch[2];
+    int64_t unchecked_count;
+    const char *unchecked_reason;
+};
+
+static inline struct writer *filter_scratch(struct record_filter *filter, size_t which)
+{
+    if (filter->scratch[which].buf) filter->scratch[which].buf->size = 0;
+    return &filter->scratch[which];
+}
+
+/* Whether the text begins like 2026-12-27. */
+bool filter_looks_like_date(struct slice text);
+
+/* filter_parse.c. Returns NULL after an error. */
+struct filter_node *filter_parse(struct record_filter *filter, struct slice text, struct filter_error *error);
+
+/* filter_evaluate.c. In this order, so that `and` is the least and `or` the greatest. */
+enum filter_truth { TRUTH_NO, TRUTH_UNKNOWN, TRUTH_YES };
+/* With TRUTH_UNKNOWN, *reason says why, until the next record. */
+enum filter_truth filter_evaluate(struct record_filter *filter, struct filter_node *node, struct record_reader *reader,
+                                  const char **reason);
+
+/* text_search.c */
+struct text_search *text_search_create(struct record_filter *filter, struct slice text, unsigned places);
+bool text_search_matches(struct record_filter *filter, const struct text_search *search, struct record_reader *reader);
+
+#endif

@@ -1,0 +1,350 @@
+#include "broker/cli/reader/record_reader.h"
+
+#include "common/array.h"
+#include "common/limits.h"
+
+#include <stdio.h>
+
+#define TOPIC_SUBJECT_SIZE (TOPIC_NAME_MAX + sizeof "-value")
+#define PREFIX_SIZE        5u /* the magic byte and an id */
+#define LONG_SIZE          8u
+#define NO_ID              "it has no schema id"
+#define ASK_FOR_IT         "the decoder 'registry' reads it by that schema"
+
+/* The headers in which Kafka's share groups, Connect, Streams and Spring name the topic that a dead letter comes from. */
+static const char *const ORIGIN_HEADERS[] = {"__dlq.errors.topic", "__connect.errors.topic", "__streams.errors.topic",
+                                             "kafka_dlt-original-topic"};
+
+/* Protobuf's message indexes for a decoder's `message`. */
+struct message_choice {
+    int32_t schema_id;
+    struct writer indexes; /* empty until they are known */
+};
+
+struct record_reader {
+    struct schema_supplier supplier;
+    struct decoder decoders[PART_SIDES];
+    struct message_choice messages[PART_SIDES];
+    char topic[TOPIC_NAME_MAX + 1], subjects[PART_SIDES][TOPIC_SUBJECT_SIZE];
+    bool is_internal_topic;
+    struct plain_record record;
+    struct record_part parts[PART_SIDES][2]; /* by `with_defaults` */
+    bool is_ready[PART_SIDES][2];
+    struct arena arena; /* from `start` on, that of the current record */
+    struct arena_mark start;
+    struct writer scratch;
+};
+
+/* One key or value, while it is decoded. */
+struct part_job {
+    struct record_reader *reader;
+    enum part_side side;
+    bool with_defaults;
+    struct record_part *part;
+    const char *subject;
+    struct slice id_header;
+    bool has_frame;
+    struct value_frame frame;
+    struct value_error error;
+};
+
+static const char *keep_for_record(struct record_reader *reader, const char *text)
+{
+    return text ? arena_text(&reader->arena, slice_str(text)) : NULL;
+}
+
+static void mark_part(struct part_job *job, enum part_mark mark, const char *reason)
+{
+    job->part->mark = mark;
+    job->part->reason = keep_for_record(job->reader, reason);
+}
+
+static struct slice last_record_header(const struct plain_record *record, const char *name)
+{
+    struct slice wanted = slice_str(name);
+    for (size_t i = record->header_count; i-- > 0;)
+        if (slice_equal(record->headers[i].key, wanted)) return record->headers[i].value;
+    return SLICE_NULL;
+}
+
+/* ---- by a schema ---- */
+
+static void describe_part_schema(struct part_job *job, const struct record_schema *schema)
+{
+    struct record_part *part = job->part;
+    part->schema_type = schema_type_name(schema->type);
+    part->subject = keep_for_record(job->reader, schema->subject);
+    part->version = schema->version;
+}
+
+/* If the bytes do not fit, job->error says why. */
+static bool decode_part_by(struct part_job *job, const struct record_schema *schema, const struct value_frame *frame)
+{
+    struct record_part *part = job->part;
+    struct arena *arena = &job->reader->arena;
+    struct slice json = (job->with_defaults ? value_decode_with_defaults : value_decode)(schema->values, frame, &job->error);
+    describe_part_schema(job, schema);
+    if (slice_is_null(json)) return false;
+    part->text = arena_copy(arena, json);
+    part->decoder = DECODER_REGISTRY;
+    part->is_json = true;
+    const struct value_time *times = value_times(schema->values, &part->time_count);
+    if (part->time_count)
+        part->times = memcpy(arena_calloc(arena, part->time_count, sizeof *times), times, part->time_count * sizeof *times);
+    if (schema->type == SCHEMA_PROTOBUF)
+        part->message = arena_text(arena, value_type_name(schema->values, frame, &(uint64_t){UINT64_MAX}, &job->error));
+    return true;
+}
+
+/* `doubt` is NULL if the schema is surely the record's. */
+static void decode_framed_part(struct part_job *job, const struct record_schema *schema, const char *doubt)
+{
+    if (!decode_part_by(job, schema, &job->frame))
+        mark_part(job, MARK_BAD, job->error.message);
+    else if (doubt)
+        mark_part(job, MARK_UNSURE, doubt);
+}
+
+/* ---- by the schema that the record names ---- */
+
+static struct schema_match find_part_schema(const struct part_job *job, const char *subject)
+{
+    return job->reader->supplier.find(job->reader->supplier.user, subject, &job->frame);
+}
+
+static struct schema_match find_part_format(const struct part_job *job)
+{
+    return job->reader->supplier.latest(job->reader->supplier.user, job->subject);
+}
+
+/* A dead letter has the schema of the topic that it comes from. */
+static struct schema_match find_schema_of_origin(const struct part_job *job)
+{
+    struct schema_match match = find_part_schema(job, job->subject);
+    struct slice origin = SLICE_NULL;
+    for (size_t i = 0; match.relation != RELATION_OWN && !origin.p && i < ARRAY_COUNT(ORIGIN_HEADERS); i++)
+        origin = last_record_header(&job->reader->record, ORIGIN_HEADERS[i]);
+    if (origin.n == 0 || origin.n > TOPIC_NAME_MAX) return match;
+    match = find_part_schema(job, ARENA_TEXT(&job->reader->arena, "%.*s-%s", SLICE_ARG(origin), part_side_name(job->side)));
+    return match.relation == RELATION_OWN ? match : find_part_schema(job, job->subject);
+}
+
+static void judge_frameless_part(struct part_job *job)
+{
+    struct arena *arena = &job->reader->arena;
+    struct schema_match format = find_part_format(job);
+    if (format.relation == RELATION_UNKNOWN)
+        mark_part(job, MARK_UNSURE, ARENA_TEXT(arena, "the topic's format is not known: %s", format.reason));
+    if (format.relation != RELATION_OWN) return;
+    mark_part(job, MARK_BAD,
+              ARENA_TEXT(arena, NO_ID ", but %s has a schema (%s)", format.schema->subject, schema_type_name(format.schema->type)));
+}
+
+/* A long from 16,777,216 on begins like an id, and so may other bytes. An id in a header, or a GUID that exists, is no accident. */
+static void judge_other_schema(struct part_job *job, struct schema_match match)
+{
+    struct arena *arena = &job->reader->arena;
+    enum schema_relation format = find_part_format(job).relation;
+    bool has_guid = job->frame.guid.p != NULL, may_be_long = !job->id_header.p && job->part->bytes.n == LONG_SIZE;
+    bool is_likely = match.relation == RELATION_LIKELY || (format != RELATION_OWN && match.schema && (has_guid || job->id_header.p));
+    if (is_likely && may_be_long)
+        mark_part(job, MARK_UNDECODED, ARENA_TEXT(arena, "%s, and its eight bytes may be a number; " ASK_FOR_IT, match.reason));
+    else if (is_likely)
+        decode_framed_part(job, match.schema, has_guid && format == RELATION_MISSING ? NULL : match.reason);
+    else if (format != RELATION_MISSING || match.relation != RELATION_MISSING || !may_be_long)
+        mark_part(job, format == RELATION_OWN ? MARK_BAD : MARK_UNDECODED,
+                  match.schema ? ARENA_TEXT(arena, "%s; " ASK_FOR_IT, match.reason) : match.reason);
+}
+
+/* The user has said that the bytes name their schema. */
+static void trust_other_schema(struct part_job *job, struct schema_match match)
+{
+    if (match.schema)
+        decode_framed_part(job, match.schema, find_part_format(job).relation == RELATION_OWN ? match.reason : NULL);
+    else
+        mark_part(job, match.relation == RELATION_MISSING ? MARK_BAD : MARK_UNDECODED, match.reason);
+}
+
+static void decode_named_schema(struct part_job *job, bool trusts)
+{
+    if (!job->has_frame) {
+        if (trusts) mark_part(job, MARK_BAD, NO_ID);
+        if (!trusts) judge_frameless_part(job);
+        return;
+    }
+    struct schema_match match = find_schema_of_origin(job);
+    job->part->schema_id = job->frame.id;
+    if (match.relation == RELATION_OWN)
+        decode_framed_part(job, match.schema, NULL);
+    else if (match.relation == RELATION_UNKNOWN)
+        mark_part(job, MARK_UNDECODED, match.reason);
+    else
+        (trusts ? trust_other_schema : judge_other_schema)(job, match);
+}
+
+/* ---- by a given schema ---- */
+
+/* The indexes of a message are what its encoding has behind the id. What follows them is not read. */
+static struct slice find_message_indexes(struct part_job *job, const struct record_schema *schema)
+{
+    struct slice message = slice_str(job->reader->decoders[job->side].message);
+    struct message_choice *choice = &job->reader->messages[job->side];
+    if (!message.p || schema->type != SCHEMA_PROTOBUF) return SLICE_LITERAL("");
+    if (writer_size(&choice->indexes) > 0 && choice->schema_id == schema->id) return writer_slice(&choice->indexes);
+    struct slice bytes = value_example(schema->values, message, &job->error);
+    if (bytes.p) bytes = value_encode(schema->values, 1, message, arena_copy(&job->reader->arena, bytes), &job->error);
+    if (!bytes.p) return SLICE_NULL;
+    writer_deinit(&choice->indexes);
+    writer_bytes(&choice->indexes, slice_make(bytes.p + PREFIX_SIZE, bytes.n - PREFIX_SIZE));
+    choice->schema_id = schema->id;
+    return writer_slice(&choice->indexes);
+}
+
+/* Avro without a prefix may begin like one, so both readings are tried. */
+static void decode_with_or_without_id(struct part_job *job, const struct record_schema *schema, const char *doubt)
+{
+    struct value_error bare_error;
+    if (job->has_frame && decode_part_by(job, schema, &job->frame)) {
+        struct value_frame bare = {.id = -1, .data = job->part->bytes};
+        job->part->schema_id = job->frame.id;
+        if (schema->type == SCHEMA_AVRO && !job->id_header.p && value_check(schema->values, &bare, &bare_error))
+            doubt = "it fits the schema both with and without a schema id at its start, and is shown as if it had one";
+        if (doubt) mark_part(job, MARK_UNSURE, doubt);
+        return;
+    }
+    const char *framed_reason = job->has_frame ? keep_for_record(job->reader, job->error.message) : NULL;
+    struct value_frame bare = {.id = -1, .indexes = find_message_indexes(job, schema), .data = job->part->bytes};
+    if (!bare.indexes.p || !decode_part_by(job, schema, &bare))
+        mark_part(job, MARK_BAD, framed_reason ? framed_reason : job->error.message);
+}
+
+static void decode_by_subject(struct part_job *job)
+{
+    struct schema_match match = job->has_frame ? find_part_schema(job, job->subject) : (struct schema_match){.relation = RELATION_MISSING};
+    if (match.relation == RELATION_OWN) {
+        job->part->schema_id = job->frame.id;
+        decode_framed_part(job, match.schema, NULL);
+        return;
+    }
+    struct schema_match latest = match.relation == RELATION_UNKNOWN ? match : find_part_format(job);
+    if (latest.relation == RELATION_OWN)
+        decode_with_or_without_id(job, latest.schema, "its schema id is none of that subject, so the latest version is used");
+    else
+        mark_part(job, MARK_UNDECODED, latest.reason);
+}
+
+/* ---- choosing ---- */
+
+static void decode_schema_part(struct part_job *job, const struct decoder *decoder)
+{
+    job->subject = decoder->kind == DECODER_SCHEMA ? decoder->subject : job->reader->subjects[job->side];
+    job->id_header = last_record_header(&job->reader->record, job->side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER);
+    /* Most plain text ends here, without the cost of an error message. No schema has the id 0, which is how small numbers begin. */
+    bool may_have_frame = job->id_header.p || (job->part->bytes.n > 0 && job->part->bytes.p[0] <= 1);
+    job->has_frame = may_have_frame && value_read_frame(job->part->bytes, job->id_header, &job->frame, &job->error) && job->frame.id != 0;
+    if (decoder->kind != DECODER_SCHEMA)
+        decode_named_schema(job, decoder->kind == DECODER_REGISTRY);
+    else if (decoder->schema)
+        decode_with_or_without_id(job, decoder->schema, NULL);
+    else
+        decode_by_subject(job);
+    if (job->part->is_json && decoder->kind == DECODER_SCHEMA) job->part->decoder = DECODER_SCHEMA;
+}
+
+static void decode_schemaless_part(struct part_job *job, enum decoder_kind kind)
+{
+    const struct plain_record *record = &job->reader->record;
+    struct record_part *part = job->part;
+    struct writer *out = &job->reader->scratch;
+    if (out->buf) out->buf->size = 0;
+    if (kind == DECODER_INTERNAL
+            ? !decode_internal_record(record->topic, record->key, job->side == PART_KEY ? SLICE_NULL : record->value, out, &job->error)
+            : !decode_without_schema(kind, part->bytes, out, &job->error)) {
+        mark_part(job, MARK_BAD, job->error.message);
+    } else if (kind != DECODER_TEXT) {
+        part->text = arena_copy(&job->reader->arena, writer_slice(out));
+        part->decoder = kind;
+        part->is_json = kind != DECODER_HEX;
+    }
+}
+
+static NOINLINE void decode_record_part(struct record_reader *reader, enum part_side side, bool with_defaults, struct record_part *part)
+{
+    const struct decoder *decoder = &reader->decoders[side];
+    struct part_job job = {.reader = reader, .side = side, .with_defaults = with_defaults, .part = part};
+    if (decoder->kind >= DECODER_TEXT && decoder->kind <= DECODER_INTERNAL)
+        decode_schemaless_part(&job, decoder->kind);
+    else if (decoder->kind != DECODER_AUTO || !reader->is_internal_topic)
+        decode_schema_part(&job, decoder);
+}
+
+const struct record_part *record_reader_part(struct record_reader *reader, enum part_side side, bool with_defaults)
+{
+    struct record_part *part = &reader->parts[side][with_defaults];
+    const struct record_part *other = &reader->parts[side][!with_defaults];
+    if (reader->is_ready[side][with_defaults]) return part;
+    if (reader->is_ready[side][!with_defaults] && !other->message) return other;
+    struct slice bytes = side == PART_KEY ? reader->record.key : reader->record.value;
+    *part = (struct record_part){.bytes = bytes, .text = bytes, .decoder = DECODER_RAW, .schema_id = -1, .version = -1};
+    if (!slice_is_null(bytes) && reader->decoders[side].kind != DECODER_RAW) decode_record_part(reader, side, with_defaults, part);
+    reader->is_ready[side][with_defaults] = true;
+    return part;
+}
+
+/* ---- the reader ---- */
+
+static void write_topic_subject(const char *topic, enum part_side side, char subject[static TOPIC_SUBJECT_SIZE])
+{
+    (void)snprintf(subject, TOPIC_SUBJECT_SIZE, "%.*s-%s", TOPIC_NAME_MAX, topic, part_side_name(side));
+}
+
+void record_reader_take(struct record_reader *reader, const struct plain_record *record)
+{
+    arena_rewind(&reader->arena, reader->start);
+    reader->record = *record;
+    memset(reader->is_ready, 0, sizeof reader->is_ready);
+    if (strcmp(reader->topic, record->topic) == 0) return;
+    (void)snprintf(reader->topic, sizeof reader->topic, "%s", record->topic);
+    reader->is_internal_topic = decoder_is_internal_topic(record->topic);
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++) write_topic_subject(record->topic, side, reader->subjects[side]);
+}
+
+void record_reader_take_stored(struct record_reader *reader, const char *topic, int32_t partition, const char *timestamp_type,
+                               struct record record)
+{
+    record_reader_take(reader, &(struct plain_record){topic, partition, record.offset, record.timestamp, timestamp_type, record.key,
+                                                      record.value, NULL, 0});
+    size_t count = record.header_count > 0 ? (size_t)record.header_count : 0;
+    struct record_header *headers = arena_calloc(&reader->arena, count, sizeof *headers);
+    reader->record.headers = headers;
+    while (reader->record.header_count < count && record_next_header(&record, headers++)) reader->record.header_count++;
+}
+
+const struct plain_record *record_reader_record(const struct record_reader *reader) { return &reader->record; }
+
+struct schema_match record_reader_format(struct record_reader *reader, const char *topic, enum part_side side)
+{
+    char subject[TOPIC_SUBJECT_SIZE];
+    write_topic_subject(topic, side, subject);
+    return reader->supplier.latest(reader->supplier.user, subject);
+}
+
+struct record_reader *record_reader_create(struct schema_supplier supplier, const struct decoder *decoders)
+{
+    struct record_reader *reader = mem_alloc(sizeof *reader);
+    reader->supplier = supplier;
+    if (decoders) memcpy(reader->decoders, decoders, sizeof reader->decoders);
+    arena_init(&reader->arena, SIZE_MAX);
+    (void)arena_alloc(&reader->arena, 1); /* so that the first chunk stays, and most records allocate nothing */
+    reader->start = arena_mark(&reader->arena);
+    return reader;
+}
+
+void record_reader_destroy(struct record_reader *reader)
+{
+    if (!reader) return;
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++) writer_deinit(&reader->messages[side].indexes);
+    writer_deinit(&reader->scratch);
+    arena_deinit(&reader->arena);
+    mem_free(reader);
+}
