@@ -55,6 +55,7 @@ bool value_read_frame(struct slice bytes, struct slice header, struct value_fram
 struct value_codec *value_codec_create(const struct schema *schema)
 {
     struct value_codec *codec = mem_alloc(sizeof *codec);
+    codec->schema = schema;
     codec->type = schema->type;
     codec->parsed = schema->parsed;
     work_init(&codec->work, schema->seed);
@@ -66,6 +67,7 @@ struct value_codec *value_codec_create(const struct schema *schema)
     return codec;
 }
 
+const struct schema *value_codec_schema(const struct value_codec *codec) { return codec->schema; }
 void value_codec_limit_memory(struct value_codec *codec, size_t bytes) { codec->memory_max = bytes; }
 bool value_codec_lacks_memory(const struct value_codec *codec)
 {

@@ -41,6 +41,7 @@ struct value_codec;
 struct value_codec *value_codec_create(const struct schema *schema);
 /* `codec` may be NULL. */
 void value_codec_destroy(struct value_codec *codec);
+const struct schema *value_codec_schema(const struct value_codec *codec);
 /* The memory that the codec keeps between calls. `codec` may be NULL. */
 size_t value_codec_memory(const struct value_codec *codec);
 /* Limits that and the memory of a call together. If a check fails and value_codec_lacks_memory() is true, the data may still be valid. */

@@ -18,6 +18,7 @@ struct value_level {
 };
 
 struct value_codec {
+    const struct schema *schema;
     enum schema_type type;
     const void *parsed;
     struct work work;           /* of the current call */
