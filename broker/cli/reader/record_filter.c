@@ -9,6 +9,7 @@ enum condition_kind { CONDITION_HEADER, CONDITION_KEY, CONDITION_TEXT, CONDITION
 struct filter_condition {
     enum condition_kind kind;
     struct filter_condition *next;
+    unsigned places; /* of enum search_place */
     struct slice name, value;
     const struct text_search *search;
     struct filter_node *expression;
@@ -50,12 +51,13 @@ static struct slice copy_for_filter(struct record_filter *filter, struct slice t
 
 void record_filter_add_text(struct record_filter *filter, struct slice text, unsigned places)
 {
-    add_filter_condition(filter, (struct filter_condition){CONDITION_TEXT, .search = text_search_create(filter, text, places)});
+    add_filter_condition(filter,
+                         (struct filter_condition){CONDITION_TEXT, .places = places, .search = text_search_create(filter, text, places)});
 }
 
 void record_filter_add_key(struct record_filter *filter, struct slice key)
 {
-    add_filter_condition(filter, (struct filter_condition){CONDITION_KEY, .value = copy_for_filter(filter, key)});
+    add_filter_condition(filter, (struct filter_condition){CONDITION_KEY, .places = SEARCH_KEY, .value = copy_for_filter(filter, key)});
 }
 
 void record_filter_add_header(struct record_filter *filter, struct slice name, struct slice value)
@@ -105,6 +107,19 @@ static bool has_wanted_key(struct record_reader *reader, struct slice wanted)
     return slice_equal(key->text, wanted) || slice_equal(record_reader_part(reader, PART_KEY, true)->text, wanted);
 }
 
+/* A search that has found nothing in bytes that could not be decoded says nothing about the record. */
+static enum filter_truth judge_failed_search(struct record_reader *reader, unsigned places, const char **reason)
+{
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++) {
+        const struct record_part *part =
+            places & (side == PART_KEY ? SEARCH_KEY : SEARCH_VALUE) ? record_reader_part(reader, side, true) : NULL;
+        if (!part || part->mark != MARK_UNDECODED) continue;
+        *reason = part->reason;
+        return TRUTH_UNKNOWN;
+    }
+    return TRUTH_NO;
+}
+
 static enum filter_truth test_filter_condition(struct record_filter *filter, const struct filter_condition *condition,
                                                struct record_reader *reader, const char **reason)
 {
@@ -115,7 +130,7 @@ static enum filter_truth test_filter_condition(struct record_filter *filter, con
     case CONDITION_TEXT: holds = text_search_matches(filter, condition->search, reader); break;
     case CONDITION_EXPRESSION: return filter_evaluate(filter, condition->expression, reader, reason);
     }
-    return holds ? TRUTH_YES : TRUTH_NO;
+    return holds ? TRUTH_YES : judge_failed_search(reader, condition->places, reason);
 }
 
 bool record_filter_matches(struct record_filter *filter, struct record_reader *reader)

@@ -42,7 +42,7 @@ bool record_filter_matches(struct record_filter *filter, struct record_reader *r
 
 /* What limits the worth of a search. */
 struct filter_doubts {
-    int64_t unchecked_count;      /* records on which an expression could not be decided, because they could not be decoded or checked */
+    int64_t unchecked_count;      /* records on which the filter could not decide, because they could not be decoded or checked */
     const char *unchecked_reason; /* of the first of them */
     const char *unseen_field;     /* a path that was looked for and that no record had, so it may be misspelt; or NULL */
 };

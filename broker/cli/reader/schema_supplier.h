@@ -10,7 +10,6 @@ struct record_schema {
     const char *text;
     int32_t id, version; /* -1 if they are not known */
     const char *subject; /* with its context; NULL if it is not known */
-    struct schema *parsed;
 };
 
 /* What a schema has to do with the subject that was asked for. */

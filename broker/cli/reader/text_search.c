@@ -213,15 +213,17 @@ static bool is_in_record_part(struct record_filter *filter, const struct text_se
            is_in_decoded_json(search, record_reader_part(reader, side, false)->text);
 }
 
+/* The console shows `name: value` on a line each, and `skiff consume` shows `a=1,b=2`. */
 static bool is_in_joined_headers(struct record_filter *filter, const struct text_search *search, const struct plain_record *record,
-                                 const char *between, char separator)
+                                 bool is_console)
 {
     struct writer *out = filter_scratch(filter, 0);
     for (size_t i = 0; i < record->header_count; i++) {
-        if (i) writer_u8(out, (uint8_t)separator);
+        if (i) writer_u8(out, is_console ? '\n' : ',');
         writer_bytes(out, record->headers[i].key);
-        writer_bytes(out, slice_str(between));
-        writer_bytes(out, record->headers[i].value.p ? record->headers[i].value : SLICE_LITERAL("null"));
+        writer_bytes(out, slice_str(is_console ? ": " : "="));
+        struct slice value = record->headers[i].value.p ? record->headers[i].value : SLICE_LITERAL("null");
+        if (!is_console || !is_shown_as_hex(value) || !decode_without_schema(DECODER_HEX, value, out, NULL)) writer_bytes(out, value);
     }
     return find_bytes_in(writer_slice(out), search->text) || find_bytes_in(writer_slice(out), search->unescaped);
 }
@@ -232,7 +234,7 @@ static bool is_in_record_headers(struct record_filter *filter, const struct text
         if (is_in_plain_bytes(filter, search, record->headers[i].key) || is_in_plain_bytes(filter, search, record->headers[i].value))
             return true;
     return search->may_span_header &&
-           (is_in_joined_headers(filter, search, record, "=", ',') || is_in_joined_headers(filter, search, record, ": ", '\n'));
+           (is_in_joined_headers(filter, search, record, false) || is_in_joined_headers(filter, search, record, true));
 }
 
 bool text_search_matches(struct record_filter *filter, const struct text_search *search, struct record_reader *reader)

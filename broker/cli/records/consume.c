@@ -1,38 +1,81 @@
-/* `skiff consume`: prints the records of a topic, decoded. */
+/* `skiff consume`: prints the records of some topics, decoded. */
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/records/last_records.h"
 #include "broker/cli/records/receiver.h"
+#include "broker/cli/records/record_choices.h"
 #include "common/array.h"
 #include "common/checked.h"
 
-#define TIMEOUT_MS 30000
-#define NOT_GIVEN  INT64_MIN
+#include <unistd.h>
+
+#define TIMEOUT_MS       30000
+#define NOT_GIVEN        INT64_MIN
+#define NAMED_RANGES_MAX 10
 
 struct consume_run {
     struct console console;
     struct topic_access access;
+    struct topic_list topics;
+    struct record_choices choices;
     struct record_lines lines;
-    const char *group, *columns;
+    struct record_line line;
+    const char *group;
     int64_t from_ms, until_ms, offset; /* or NOT_GIVEN */
     int64_t last, count_max, timeout_ms;
-    int64_t count;
+    bool is_filtered;
 };
 
 /* ---- output ---- */
 
 static void print_consumed(struct consume_run *run, const rd_kafka_message_t *message)
 {
-    struct writer line = {0};
-    if (!record_lines_format(&run->lines, message, &line)) return;
-    run->count++;
-    if (fwrite(writer_slice(&line).p, 1, writer_size(&line), stdout) < writer_size(&line)) (void)console_flush(&run->console);
-    writer_deinit(&line);
+    if (record_lines_format(&run->lines, message, &run->line)) record_lines_print(&run->lines, &run->line);
 }
 
 static bool wants_more_records(const struct consume_run *run)
 {
-    return !run->console.output_errno && (!run->count_max || run->count < run->count_max);
+    return !run->console.output_errno && (!run->count_max || run->lines.printed_count < run->count_max);
+}
+
+/* ---- how far a search got ---- */
+
+/* NULL if all that was asked for has been read. */
+static const char *describe_unsearched(struct consume_run *run, const struct range_reader *reader)
+{
+    struct names parts = {.arena = &run->console.arena};
+    size_t count = 0;
+    for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++) {
+        int64_t left = range_reader_offsets_left(range);
+        if ((!left && !range->is_leaderless) || count++ >= NAMED_RANGES_MAX) continue;
+        if (left)
+            NAMES_ADD(&parts, "%s from offset %lld to %lld", range_reader_name(reader, range), (long long)range->from,
+                      (long long)(range->from + left - 1));
+        else
+            names_add(&parts, range_reader_name(reader, range));
+    }
+    if (count > NAMED_RANGES_MAX) NAMES_ADD(&parts, "and parts of %zu more", count - NAMED_RANGES_MAX);
+    return count ? names_join(&parts, ", ") : reader->has_failed ? "the records that are named above" : NULL;
+}
+
+/* Scripts with the older filters get no such line after a search that went well. Returns false if a condition could not be decided. */
+static bool report_search(struct consume_run *run, const char *unsearched)
+{
+    const struct cli_command *command = run->console.command;
+    struct filter_doubts doubts = record_filter_doubts(run->lines.filter);
+    long long found = run->lines.printed_count;
+    bool has_condition = cli_has(command, "--where"), is_cut_short = unsearched && (console_signal() || wants_more_records(run));
+    bool is_printed = console_flush(&run->console);
+    if (!run->is_filtered || (!is_printed && !console_signal())) return true;
+    if (!is_printed) cli_note(command, "the last records that were found are not printed");
+    if (has_condition || is_cut_short || doubts.unchecked_count || isatty(STDERR_FILENO))
+        cli_note(command, "%lld record%s found among %s%lld%s%s", found, found == 1 ? "" : "s",
+                 run->last && !cli_has(command, "--follow") ? "the newest " : "", (long long)run->lines.read_count,
+                 unsearched ? "; not searched: " : "", unsearched ? unsearched : "");
+    if (doubts.unseen_field) cli_note(command, "no record that was tested has %s", doubts.unseen_field);
+    if (doubts.unchecked_count)
+        cli_note(command, "%lld of them could not be tested: %s", (long long)doubts.unchecked_count, doubts.unchecked_reason);
+    return !has_condition || !doubts.unchecked_count;
 }
 
 /* ---- without a group ---- */
@@ -69,32 +112,42 @@ static bool choose_consumed_ranges(struct consume_run *run, struct range_reader 
 
 static void print_consumed_ranges(struct consume_run *run, struct range_reader *reader)
 {
-    bool is_filtered = cli_count(run->console.command, "--filter --key --header") > 0;
-    struct progress *progress = is_filtered && !reader->follows ? progress_begin("searching %s", run->access.topic) : NULL;
+    struct progress *progress = run->is_filtered && !reader->follows ? progress_begin("searching %s", topic_list_text(&run->topics)) : NULL;
+    int64_t offset_count = 0;
+    for (int32_t i = 0; i < reader->count; i++) offset_count += range_reader_offsets_left(&reader->ranges[i]);
     range_reader_start(reader);
-    for (int64_t read_count = 0; wants_more_records(run) && range_reader_has_more(reader);) {
+    while (wants_more_records(run) && range_reader_has_more(reader)) {
         rd_kafka_message_t *message = range_reader_next(reader, 0);
         if (!message && console_flush(&run->console) && range_reader_has_more(reader)) message = range_reader_next(reader, CONSOLE_POLL_MS);
         if (!message) continue;
-        progress_update(progress, ++read_count, 0);
-        print_consumed(run, message);
+        bool is_found = record_lines_format(&run->lines, message, &run->line);
         run->console.rd.message_destroy(message);
-        if (!run->count) continue;
+        progress_update(progress, run->lines.read_count, offset_count);
+        if (!is_found) continue;
         progress_end(progress); /* from here on the records show the progress */
         progress = NULL;
+        record_lines_print(&run->lines, &run->line);
     }
     progress_end(progress);
 }
 
-static bool consume_without_group(struct consume_run *run)
+static bool read_consumed_ranges(struct consume_run *run, struct range_reader *reader)
 {
     const struct cli_command *command = run->console.command;
-    struct range_reader reader = {.console = &run->console, .access = &run->access, .timeout_ms = run->timeout_ms};
-    bool is_open = range_reader_open(&reader) && choose_consumed_ranges(run, &reader);
-    if (is_open && run->last) last_records_print(&reader, &run->lines, (size_t)run->last);
-    reader.follows = run->last ? cli_has(command, "--follow") : !cli_count(command, "--until --exit-at-end");
-    if (is_open && !console_signal()) print_consumed_ranges(run, &reader);
-    return range_reader_close(&reader) && is_open;
+    if (run->last && !last_records_print(reader, &run->lines, (size_t)run->last)) {
+        cli_note(command, "stopped after %lld records, before the newest were known", (long long)run->lines.read_count);
+        return true;
+    }
+    reader->follows = run->last ? cli_has(command, "--follow") : !cli_count(command, "--until --exit-at-end");
+    if (!console_signal()) print_consumed_ranges(run, reader);
+    return report_search(run, describe_unsearched(run, reader));
+}
+
+static bool consume_without_group(struct consume_run *run)
+{
+    struct range_reader reader = {.console = &run->console, .access = &run->access, .list = &run->topics, .timeout_ms = run->timeout_ms};
+    bool is_read = range_reader_open(&reader) && choose_consumed_ranges(run, &reader) && read_consumed_ranges(run, &reader);
+    return range_reader_close(&reader) && is_read;
 }
 
 /* ---- with a group ---- */
@@ -102,7 +155,14 @@ static bool consume_without_group(struct consume_run *run)
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
-    struct receiver receiver = {&run->console, run->access.topic, .partition = RECEIVER_ALL_PARTITIONS, .group = run->group};
+    struct receiver receiver = {&run->console,
+                                run->topics.pattern ? NULL : run->access.topic,
+                                run->topics.pattern,
+                                .partition = RECEIVER_ALL_PARTITIONS,
+                                .group = run->group,
+                                .stops_at_end = cli_has(run->console.command, "--exit-at-end"),
+                                .from_ms = run->from_ms == NOT_GIVEN ? 0 : max_i64(run->from_ms, 1)};
+    if (!run->topics.is_regex && run->topics.pattern) pairs_set(&run->console.settings, "exclude.internal.topics", "false");
     pairs_default(&run->console.settings, "auto.offset.reset", cli_has(run->console.command, "--from-end") ? "latest" : "earliest");
     if (!receiver_open(&receiver)) return false;
     while (wants_more_records(run) && receiver_may_go_on(&receiver)) {
@@ -112,7 +172,9 @@ static bool consume_with_group(struct consume_run *run)
         if (console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
-    return receiver_close(&receiver);
+    bool is_cut_short = receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count);
+    bool is_decided = report_search(run, is_cut_short ? "the records behind the group's offsets" : NULL);
+    return receiver_close(&receiver) && is_decided;
 }
 
 /* ---- the command ---- */
@@ -120,35 +182,48 @@ static bool consume_with_group(struct consume_run *run)
 static int check_consume_options(struct consume_run *run)
 {
     const struct cli_command *command = run->console.command;
-    if (!record_lines_init(&run->lines, run->columns))
-        return cli_misused(command, "--print takes some of " RECORD_COLUMN_NAMES ", not '%s'", run->columns);
+    if (run->offset != NOT_GIVEN && (command->word_count > 1 || cli_has(command, "--regex")))
+        return cli_misused(command, "each topic has offsets of its own: --offset takes one topic");
     if (run->group && !*run->group) return cli_misused(command, "the name of the group is empty");
     if (!run->timeout_ms) return cli_misused(command, "--timeout must be more than 0");
     if (run->until_ms != NOT_GIVEN && run->from_ms >= run->until_ms) return cli_misused(command, "--from must be earlier than --until");
-    return CLI_OK;
+    return record_choices_read(&run->choices, &run->lines);
+}
+
+static bool consume_listed_topics(struct consume_run *run)
+{
+    struct console *console = &run->console;
+    pairs_default(&console->settings, "client.id", "skiff-consume");
+    pairs_default(&console->settings, "check.crcs", "true");
+    if (cli_has(console->command, "--uncommitted")) pairs_set(&console->settings, "isolation.level", "read_uncommitted");
+    pairs_default(&console->settings, "isolation.level", "read_committed");
+    if (!topic_list_open(&run->topics, &run->access, console) ||
+        !record_choices_open(&run->choices, &run->lines, record_codec_supplier(run->access.codec)))
+        return false;
+    run->is_filtered = cli_count(console->command, FILTER_OPTION_NAMES) > 0;
+    run->lines.names_topics = run->topics.pattern != NULL;
+    if (decoder_is_internal_topic(run->topics.at->name) && run->choices.decoders[PART_VALUE].kind == DECODER_AUTO)
+        cli_note(console->command, "--decoder internal prints the records of %s as JSON", run->topics.at->name);
+    return run->group ? consume_with_group(run) : consume_without_group(run);
 }
 
 static int run_consume(struct console *console)
 {
     struct consume_run *run = CONTAINER_OF(console, struct consume_run, console);
     int status = check_consume_options(run);
-    if (status != CLI_OK) return status;
-    pairs_default(&console->settings, "client.id", "skiff-consume");
-    pairs_default(&console->settings, "check.crcs", "true");
-    if (cli_has(console->command, "--uncommitted")) pairs_set(&console->settings, "isolation.level", "read_uncommitted");
-    pairs_default(&console->settings, "isolation.level", "read_committed");
-    bool is_whole = topic_access_open(&run->access, console) && (run->group ? consume_with_group(run) : consume_without_group(run));
+    if (status == CLI_OK && !consume_listed_topics(run)) status = CLI_FAILED;
+    record_line_deinit(&run->line);
+    record_lines_end(&run->lines);
+    record_choices_deinit(&run->choices);
+    topic_list_close(&run->topics);
     topic_access_close(&run->access);
-    if (run->lines.undecoded_count > 1)
-        cli_note(console->command, "%lld keys and values were not decoded; --raw does not try", (long long)run->lines.undecoded_count);
-    return console_end_output(console) && is_whole ? CLI_OK : CLI_FAILED;
+    return console_end_output(console) ? status : CLI_FAILED;
 }
 
 int command_consume(int argc, char **argv)
 {
     struct consume_run run = {.access.partition = ALL_PARTITIONS,
-                              .lines = {.console = &run.console, .access = &run.access},
-                              .columns = "value",
+                              .lines.console = &run.console,
                               .from_ms = NOT_GIVEN,
                               .until_ms = NOT_GIVEN,
                               .offset = NOT_GIVEN,
@@ -159,20 +234,17 @@ int command_consume(int argc, char **argv)
         {"--follow", NULL, "after those of --last, wait for new records", .letter = 'f', .only_with = "--last",
          .not_with = "--until --exit-at-end"},
         {"--from", "TIME", "begin at a time: 2026-12-27T09:30, or 1h for an hour ago", .time_ms = &run.from_ms,
-         .not_with = "--group --offset --from-end"},
+         .not_with = "--offset --from-end"},
         {"--from-end", NULL, "only new records", .not_with = "--offset --until --exit-at-end"},
         {"--offset", "N", "begin at this offset", .integer = &run.offset, .max = INT64_MAX, .not_with = "--group"},
         {"--until", "TIME", "stop before a time, or at the end", .time_ms = &run.until_ms, .not_with = "--group"},
-        {"--exit-at-end", NULL, "stop behind the records that are there now", .letter = 'e', .not_with = "--group"},
+        {"--exit-at-end", NULL, "stop behind the records that are there now", .letter = 'e'},
         {"--max", "N", "stop after printing N records", .number = &run.count_max, .letter = 'n'},
         {"--partition", "N", "only this partition", .integer = &run.access.partition, .max = INT32_MAX, .letter = 'p',
          .not_with = "--group"},
-        {"--filter", "TEXT", "only records with this text in key, value or headers", .texts = &run.lines.texts},
-        {"--key", "KEY", "only records with this key", .text = &run.lines.key, .letter = 'k'},
-        {"--header", "NAME[=VALUE]", "only records with this header", .texts = &run.lines.headers, .letter = 'H'},
+        {"--regex", .help = "each TOPIC is a regular expression for whole names", .letter = 'r'},
         {"--group", "GROUP", "go on where this group stopped, and commit what is read", .text = &run.group, .letter = 'g'},
-        {"--print", "COLUMN,...", "some of " RECORD_COLUMN_NAMES " (value)", .text = &run.columns, .not_with = "--json"},
-        {"--raw", NULL, "do not decode by schemas", .flag = &run.lines.is_raw},
+        RECORD_CHOICE_OPTIONS(&run.choices),
         {"--uncommitted", .help = "also the records of open and aborted transactions"},
         {"--timeout", "DURATION", "fail if records that are there do not come (30s)", .duration_ms = &run.timeout_ms,
          .not_with = "--group"},
@@ -180,10 +252,13 @@ int command_consume(int argc, char **argv)
     };
     struct cli_command command = {
         .name = "consume",
-        .arguments = "TOPIC",
+        .arguments = "TOPIC...",
         .usage = "It begins with the oldest record, and waits for new ones until ^C. Records with a\n"
-                 "schema are printed as JSON, which the filters see. Filters may be repeated.\n",
-        .example = "orders --last 10\norders --from 2h --until 1h --filter '\"city\":\"Oslo\"'\norders -e --print offset,key,value",
+                 "schema are printed as JSON, which the filters see. Filters may be repeated.\n"
+                 "With --group, --from and --from-end apply where the group has no offset yet.\n",
+        .example = "orders --last 10\norders --from 2h --until 1h --filter '\"city\":\"Oslo\"'\norders -e --print offset,key,value\n"
+                   "orders -e --where 'value.status == \"NEW\" and value.total > 100'\norders -e --where 'cannot be decoded' --json\n"
+                   "--regex 'orders.*' --format '%t %p %o %s\\n'",
         .options = options,
         .option_count = ARRAY_COUNT(options)};
     return console_run(&run.console, &command, argc, argv, run_consume);

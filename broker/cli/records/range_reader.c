@@ -13,13 +13,60 @@
 #define REFRESH_TIMEOUT_MS 500
 #define LEADER_WAIT_MS     5000 /* longer than a failover takes */
 
+struct read_topic {
+    const char *name;
+    rd_kafka_topic_t *handle;
+    int32_t *range_indexes; /* by partition */
+    int32_t count;
+};
+
+/* ---- topics and ranges ---- */
+
+static void add_read_ranges(struct range_reader *reader, const char *name, int32_t partition_count)
+{
+    struct read_topic *topic = map_get(&reader->topics, slice_str(name));
+    int64_t wanted = reader->access->partition;
+    if (!topic) {
+        topic = arena_alloc(&reader->console->arena, sizeof *topic);
+        topic->name = CONSOLE_TEXT(reader->console, "%s", name);
+        map_put(&reader->topics, slice_str(topic->name), topic);
+    }
+    for (; topic->count < partition_count; topic->count++, reader->count++) {
+        ARRAY_GROW_BY_COUNT(topic->range_indexes, (size_t)topic->count);
+        ARRAY_GROW_BY_COUNT(reader->ranges, (size_t)reader->count);
+        topic->range_indexes[topic->count] = reader->count;
+        reader->ranges[reader->count] =
+            (struct read_range){topic, topic->count, .is_skipped = wanted != ALL_PARTITIONS && wanted != topic->count};
+    }
+}
+
+static struct read_range *find_read_range(struct range_reader *reader, struct slice topic, int32_t partition)
+{
+    if (!reader->last_topic || !slice_equal_str(topic, reader->last_topic->name)) reader->last_topic = map_get(&reader->topics, topic);
+    return &reader->ranges[reader->last_topic->range_indexes[partition]];
+}
+
+int32_t range_reader_index_of(struct range_reader *reader, const rd_kafka_message_t *message)
+{
+    return (int32_t)(find_read_range(reader, slice_str(reader->console->rd.topic_name(message->rkt)), message->partition) - reader->ranges);
+}
+
+const char *range_reader_name(const struct range_reader *reader, const struct read_range *range)
+{
+    bool names_topic = reader->list->pattern != NULL;
+    return CONSOLE_TEXT(reader->console, "partition %d%s%s", range->partition, names_topic ? " of " : "",
+                        names_topic ? range->topic->name : "");
+}
+
+int64_t range_reader_offsets_left(const struct read_range *range) { return max_i64(min_i64(range->to, range->end) - range->from, 0); }
+
 /* ---- offsets ---- */
 
-static void skip_leaderless_range(struct range_reader *reader, int32_t partition, int16_t error)
+static void skip_leaderless_range(struct range_reader *reader, struct read_range *range, int16_t error)
 {
-    cli_note(reader->console->command, "partition %d is not read, so its records are missing: %s", partition,
+    cli_note(reader->console->command, "%s is not read, so its records are missing: %s", range_reader_name(reader, range),
              error ? kafka_error_message(error) : "it has no leader; skiff doctor says why");
-    reader->ranges[partition] = (struct read_range){.is_skipped = true};
+    *range = (struct read_range){range->topic, range->partition, .is_skipped = true, .is_leaderless = true};
     reader->has_failed = true;
 }
 
@@ -30,18 +77,20 @@ static int64_t *ask_range_offsets(struct range_reader *reader, int64_t timestamp
     const char *isolation = pairs_get(&reader->console->settings, "isolation.level", "read_committed");
     struct group_rows rows = {.arena = &reader->console->arena, .is_read_committed = strcasecmp(isolation, "read_committed") == 0};
     int64_t *offsets = arena_calloc(rows.arena, (size_t)reader->count, sizeof *offsets);
-    for (int32_t p = 0; p < reader->count; p++)
-        if (!reader->ranges[p].is_skipped) (void)group_rows_add(&rows, slice_str(reader->access->topic), p);
+    for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++)
+        if (!range->is_skipped) (void)group_rows_add(&rows, slice_str(range->topic->name), range->partition);
     client_set_timeout(client, min_i64(reader->timeout_ms, LEADER_WAIT_MS));
     int16_t error = group_find_leaders(client, &rows);
     if (error) {
-        cli_note(reader->console->command, "the leaders of %s are not known: %s", reader->access->topic, kafka_error_message(error));
+        cli_note(reader->console->command, "the leaders of %s are not known: %s", topic_list_text(reader->list),
+                 kafka_error_message(error));
         return NULL;
     }
     (void)group_ask_offsets(client, &rows, timestamp);
     for (const struct group_row *row = rows.at; row < rows.at + rows.count; row++) {
-        offsets[row->partition] = row->found == ROW_UNKNOWN ? reader->ranges[row->partition].end : row->found;
-        if (row->error || row->leader < 0) skip_leaderless_range(reader, row->partition, row->error);
+        struct read_range *range = find_read_range(reader, row->topic, row->partition);
+        offsets[range - reader->ranges] = row->found == ROW_UNKNOWN ? range->end : row->found;
+        if (row->error || row->leader < 0) skip_leaderless_range(reader, range, row->error);
     }
     return offsets;
 }
@@ -56,19 +105,20 @@ const int64_t *range_reader_find_time(struct range_reader *reader, int64_t time_
 static bool measure_ranges(struct range_reader *reader)
 {
     const int64_t *starts = ask_range_offsets(reader, OFFSETS_EARLIEST), *ends = starts ? ask_range_offsets(reader, OFFSETS_LATEST) : NULL;
-    for (int32_t p = 0; ends && p < reader->count; p++)
-        if (!reader->ranges[p].is_skipped) reader->ranges[p] = (struct read_range){starts[p], ends[p], starts[p], ends[p], false, false};
+    for (int32_t i = 0; ends && i < reader->count; i++) {
+        struct read_range *range = &reader->ranges[i];
+        if (range->is_skipped) continue;
+        range->start = range->from = starts[i];
+        range->end = range->to = ends[i];
+    }
     return ends != NULL;
 }
 
 bool range_reader_open(struct range_reader *reader)
 {
     struct console *console = reader->console;
-    const struct topic_access *access = reader->access;
-    reader->count = access->partition_count;
-    reader->ranges = mem_calloc((size_t)reader->count, sizeof *reader->ranges);
-    for (int32_t p = 0; p < reader->count; p++)
-        reader->ranges[p].is_skipped = access->partition != ALL_PARTITIONS && access->partition != p;
+    map_init(&reader->topics, 0);
+    for (size_t i = 0; i < reader->list->count; i++) add_read_ranges(reader, reader->list->at[i].name, reader->list->at[i].partition_count);
     /* Partitions start one by one, and the later ones wait behind the fetch for the first, which may be empty. */
     if (!pairs_get(&console->settings, "fetch.wait.max.ms", NULL)) pairs_default(&console->settings, "fetch.max.wait.ms", "100");
     pairs_set(&console->settings, "group.id", "");
@@ -79,36 +129,35 @@ bool range_reader_open(struct range_reader *reader)
     reader->handle = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
     if (!reader->handle) return false;
     reader->queue = console->rd.queue_new(reader->handle);
-    reader->topic = console->rd.topic_new(reader->handle, access->topic, NULL);
-    return reader->topic ||
-           !cli_failed(console->command, "cannot read %s: %s", access->topic, console->rd.err2str(console->rd.last_error()));
+    return true;
 }
 
 /* ---- reading ---- */
 
-static void start_read_range(struct range_reader *reader, int32_t partition)
+static void start_read_range(struct range_reader *reader, struct read_range *range)
 {
     const struct rdkafka *rd = &reader->console->rd;
-    struct read_range *range = &reader->ranges[partition];
+    struct read_topic *topic = range->topic;
     if (reader->follows) range->to = RANGE_WITHOUT_END;
     if (range->is_skipped || range->from >= range->to) return;
-    range->is_reading = rd->consume_start_queue(reader->topic, partition, range->from, reader->queue) == 0;
+    if (!topic->handle) topic->handle = rd->topic_new(reader->handle, topic->name, NULL);
+    range->is_reading = topic->handle && rd->consume_start_queue(topic->handle, range->partition, range->from, reader->queue) == 0;
     reader->reading_count += range->is_reading;
     if (range->is_reading) return;
-    cli_note(reader->console->command, "cannot read partition %d: %s", partition, rd->err2str(rd->last_error()));
+    cli_note(reader->console->command, "cannot read %s: %s", range_reader_name(reader, range), rd->err2str(rd->last_error()));
     reader->console->is_broken = true;
 }
 
-static void stop_read_range(struct range_reader *reader, int32_t partition)
+static void stop_read_range(struct range_reader *reader, struct read_range *range)
 {
-    (void)reader->console->rd.consume_stop(reader->topic, partition);
-    reader->ranges[partition].is_reading = false;
+    (void)reader->console->rd.consume_stop(range->topic->handle, range->partition);
+    range->is_reading = false;
     reader->reading_count--;
 }
 
 void range_reader_start(struct range_reader *reader)
 {
-    for (int32_t p = 0; p < reader->count; p++) start_read_range(reader, p);
+    for (int32_t i = 0; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
     reader->progress_us = console_now_us();
     reader->refresh_at_us = reader->progress_us + REFRESH_PERIOD_US;
 }
@@ -118,25 +167,24 @@ static void follow_new_partitions(struct range_reader *reader)
 {
     const struct rdkafka *rd = &reader->console->rd;
     const rd_kafka_metadata_t *metadata = NULL;
+    int32_t known_count = reader->count;
     reader->refresh_at_us = console_now_us() + REFRESH_PERIOD_US;
-    if (!reader->follows || reader->access->partition != ALL_PARTITIONS) return;
-    if (rd->metadata(reader->handle, 0, reader->topic, &metadata, REFRESH_TIMEOUT_MS)) return;
-    int32_t count = metadata->topic_cnt == 1 ? metadata->topics->partition_cnt : 0;
+    if (!reader->follows || rd->metadata(reader->handle, reader->list->is_regex, NULL, &metadata, REFRESH_TIMEOUT_MS)) return;
+    for (const rd_kafka_metadata_topic_t *topic = metadata->topics; topic < metadata->topics + metadata->topic_cnt; topic++)
+        if (map_get(&reader->topics, slice_str(topic->topic)) || topic_list_matches(reader->list, topic->topic))
+            add_read_ranges(reader, topic->topic, topic->partition_cnt);
     rd->metadata_destroy(metadata);
-    if (count > reader->count) reader->ranges = mem_realloc(reader->ranges, (size_t)count, sizeof *reader->ranges);
-    for (; reader->count < count; reader->count++) {
-        reader->ranges[reader->count] = (struct read_range){0};
-        start_read_range(reader, reader->count);
-    }
+    for (int32_t i = known_count; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
 }
 
 static void give_up_stalled_ranges(struct range_reader *reader)
 {
-    for (int32_t p = 0; p < reader->count; p++) {
-        if (!reader->ranges[p].is_reading) continue;
-        cli_note(reader->console->command, "partition %d has sent nothing for %s (--timeout): its records from offset %lld on are missing",
-                 p, units_duration_text(&reader->console->arena, reader->timeout_ms), (long long)reader->ranges[p].from);
-        stop_read_range(reader, p);
+    for (struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++) {
+        if (!range->is_reading) continue;
+        cli_note(reader->console->command, "%s has sent nothing for %s (--timeout): its records from offset %lld on are missing",
+                 range_reader_name(reader, range), units_duration_text(&reader->console->arena, reader->timeout_ms),
+                 (long long)range->from);
+        stop_read_range(reader, range);
     }
     reader->has_failed = true;
 }
@@ -154,19 +202,19 @@ static bool take_range_message(struct range_reader *reader, const rd_kafka_messa
             console_warn(console, console->rd.message_errstr(message));
         return false;
     }
-    struct read_range *range = &reader->ranges[message->partition];
+    struct read_range *range = &reader->ranges[range_reader_index_of(reader, message)];
     if (!range->is_reading) return false;
     if (!reader->follows && message->offset < range->from) {
-        cli_note(console->command, "partition %d was truncated or created anew: its records from offset %lld on are missing",
-                 message->partition, (long long)range->from);
-        stop_read_range(reader, message->partition);
+        cli_note(console->command, "%s was truncated or created anew: its records from offset %lld on are missing",
+                 range_reader_name(reader, range), (long long)range->from);
+        stop_read_range(reader, range);
         reader->has_failed = true;
         return false;
     }
     if (is_at_end && !reader->follows && message->offset < range->to) return false; /* a new leader's high watermark may lag */
     bool is_wanted = !is_at_end && message->offset < range->to;
-    if (is_wanted) range->from = message->offset + 1;
-    if (!reader->follows && (!is_wanted || range->from == range->to)) stop_read_range(reader, message->partition);
+    range->from = is_wanted ? message->offset + 1 : max_i64(range->from, min_i64(message->offset, range->to));
+    if (!reader->follows && (!is_wanted || range->from == range->to)) stop_read_range(reader, range);
     reader->progress_us = 0;
     return is_wanted;
 }
@@ -194,10 +242,14 @@ bool range_reader_has_more(const struct range_reader *reader)
 bool range_reader_close(struct range_reader *reader)
 {
     const struct rdkafka *rd = &reader->console->rd;
-    for (int32_t p = 0; p < reader->count; p++)
-        if (reader->ranges[p].is_reading) stop_read_range(reader, p);
+    for (int32_t i = 0; i < reader->count; i++)
+        if (reader->ranges[i].is_reading) stop_read_range(reader, &reader->ranges[i]);
     if (reader->queue) rd->queue_destroy(reader->queue);
-    if (reader->topic) rd->topic_destroy(reader->topic);
+    MAP_FOR_EACH (&reader->topics, struct read_topic, topic) {
+        if (topic->handle) rd->topic_destroy(topic->handle);
+        mem_free(topic->range_indexes);
+    }
+    map_deinit(&reader->topics);
     if (reader->handle) rd->destroy(reader->handle);
     mem_free(reader->ranges);
     return !reader->has_failed && !reader->console->is_broken;

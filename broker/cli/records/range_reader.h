@@ -1,40 +1,52 @@
-/* Reads a range of offsets from each partition of a topic, without a group. */
+/* Reads a range of offsets from each partition of some topics, without a group. */
 #ifndef SKIFF_BROKER_CLI_RECORDS_RANGE_READER_H
 #define SKIFF_BROKER_CLI_RECORDS_RANGE_READER_H
 
-#include "broker/cli/records/topic_access.h"
+#include "broker/cli/records/topic_list.h"
+#include "common/map.h"
 
 #define RANGE_WITHOUT_END INT64_MAX
 
 struct read_range {
+    struct read_topic *topic;
+    int32_t partition;
     int64_t start, end; /* of the log at the opening; start == end if the partition is not read */
     int64_t from, to;   /* what range_reader_start() reads; `from` follows the records */
     bool is_reading;
     bool is_skipped; /* it is not wanted, or has no leader */
+    bool is_leaderless;
 };
 
 /* Set the first members, and leave the rest zero. */
 struct range_reader {
     struct console *console;
     const struct topic_access *access;
+    const struct topic_list *list;
     int64_t timeout_ms; /* for which a range with an end may make no progress */
     rd_kafka_t *handle;
-    rd_kafka_topic_t *topic;
+    struct map topics; /* name -> struct read_topic */
+    struct read_topic *last_topic;
     rd_kafka_queue_t *queue;
-    struct read_range *ranges; /* by partition */
+    struct read_range *ranges;
     int32_t count, reading_count;
-    bool follows; /* the ranges have no end, and new partitions are read, too */
+    bool follows; /* the ranges have no end, and new partitions and topics are read, too */
     int64_t progress_us, refresh_at_us;
     bool has_failed; /* some records are missing */
 };
 
 /* Sets `start` and `end`, and `from` and `to` to the same offsets. */
 NODISCARD bool range_reader_open(struct range_reader *reader);
-/* For each partition, the first offset with this timestamp or a later one, or else `end`. In the console's arena. NULL: a failure. */
+/* For each range, the first offset with this timestamp or a later one, or else `end`. In the console's arena. NULL: a failure. */
 const int64_t *range_reader_find_time(struct range_reader *reader, int64_t time_ms);
 void range_reader_start(struct range_reader *reader);
 /* The next record, which the caller destroys. NULL: none has come within the time. */
 rd_kafka_message_t *range_reader_next(struct range_reader *reader, int timeout_ms);
+/* The index of the range that a record is from. */
+int32_t range_reader_index_of(struct range_reader *reader, const rd_kafka_message_t *message);
+/* "partition 3", with its topic if there may be several. In the console's arena. */
+const char *range_reader_name(const struct range_reader *reader, const struct read_range *range);
+/* The offsets that were there at the opening and are not read yet. */
+int64_t range_reader_offsets_left(const struct read_range *range);
 /* Whether a range has not ended, and neither a signal nor an error has stopped the reader. */
 bool range_reader_has_more(const struct range_reader *reader);
 /* Also after a failure. Returns false if records are missing. */

@@ -1,6 +1,7 @@
 #include "broker/cli/records/receiver.h"
 
 #include "broker/cli/command/progress.h"
+#include "broker/cli/reader/decoders.h"
 #include "broker/cli/records/java_settings.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -37,11 +38,11 @@ static void fail_receiver(struct receiver *receiver, const char *what, const cha
 /* ---- which topics ---- */
 
 /* POSIX lacks Java's \d and (?: ). Before Kafka 2.0 a comma meant "or"; no topic has one in its name. */
-static bool compile_topic_pattern(struct receiver *receiver)
+bool receiver_compile_pattern(struct console *console, const char *pattern, regex_t *expression)
 {
     struct writer posix = {0};
     bool is_in_class = false, is_in_count = false;
-    for (const char *at = receiver->pattern; *at; at++) {
+    for (const char *at = pattern; *at; at++) {
         struct slice piece = slice_make(at, *at == '\\' && at[1] ? 2 : 1);
         if (*at == '[' || *at == ']') is_in_class = *at == '[';
         if (*at == '{' || *at == '}') is_in_count = *at == '{';
@@ -52,13 +53,12 @@ static bool compile_topic_pattern(struct receiver *receiver)
         if (slice_equal_str(piece, "\\-") && is_in_class) piece = SLICE_LITERAL(",--"); /* a range: musl has no [.-.] */
         writer_bytes(&posix, piece);
     }
-    int error = regcomp(&receiver->expression, CONSOLE_TEXT(receiver->console, "^(%.*s)$", SLICE_ARG(writer_slice(&posix))),
-                        REG_EXTENDED | REG_NOSUB);
+    int error = regcomp(expression, CONSOLE_TEXT(console, "^(%.*s)$", SLICE_ARG(writer_slice(&posix))), REG_EXTENDED | REG_NOSUB);
     writer_deinit(&posix);
     if (!error) return true;
     char why[CONSOLE_ERROR_MAX];
-    (void)regerror(error, &receiver->expression, why, sizeof why);
-    cli_note(receiver->console->command, "'%s' is not a POSIX regular expression such as 'orders.*|users': %s", receiver->pattern, why);
+    (void)regerror(error, expression, why, sizeof why);
+    cli_note(console->command, "'%s' is not a POSIX regular expression such as 'orders.*|users': %s", pattern, why);
     return false;
 }
 
@@ -66,9 +66,7 @@ static bool is_topic_wanted(struct receiver *receiver, const rd_kafka_metadata_t
 {
     if (told->err || told->partition_cnt <= receiver->partition) return false;
     if (receiver->topic) return strcmp(told->topic, receiver->topic) == 0;
-    bool is_internal = strcmp(told->topic, "__consumer_offsets") == 0 || strcmp(told->topic, "__transaction_state") == 0 ||
-                       strcmp(told->topic, "__share_group_state") == 0;
-    if (is_internal && pairs_flag(&receiver->console->settings, "exclude.internal.topics", true)) return false;
+    if (decoder_is_internal_topic(told->topic) && pairs_flag(&receiver->console->settings, "exclude.internal.topics", true)) return false;
     return regexec(&receiver->expression, told->topic, 0, NULL, 0) == (receiver->is_negated ? REG_NOMATCH : 0);
 }
 
@@ -179,6 +177,16 @@ static void look_for_topics(struct receiver *receiver)
 
 /* ---- the member ---- */
 
+static void note_partition_end(struct receiver *receiver, const char *topic, int32_t partition, bool is_at_end)
+{
+    struct names *unfinished = &receiver->unfinished;
+    char name[TOPIC_NAME_MAX + sizeof ":-2147483648"];
+    (void)snprintf(name, sizeof name, "%s:%d", topic, partition);
+    for (size_t i = 0; i < unfinished->count; i++)
+        if (strcmp(unfinished->at[i], name) == 0) unfinished->at[i] = unfinished->at[--unfinished->count];
+    if (!is_at_end) NAMES_ADD(unfinished, "%s", name);
+}
+
 static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t *partitions, void *user)
 {
     struct receiver *receiver = ((struct console *)user)->owner;
@@ -187,6 +195,8 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
     if (is_assigned && receiver->joining_since_us) receiver->joining_us += console_now_us() - receiver->joining_since_us;
     receiver->joining_since_us = is_assigned ? 0 : console_now_us();
     receiver->has_joined = true;
+    for (int i = 0; receiver->stops_at_end && i < partitions->cnt; i++)
+        note_partition_end(receiver, partitions->elems[i].topic, partitions->elems[i].partition, !is_assigned);
     if (is_assigned && receiver->group && receiver->from_ms && !rd->committed(member, partitions, SEEK_TIMEOUT_MS))
         seek_by_duration(receiver, partitions);
     if (!slice_equal_str(slice_str(rd->rebalance_protocol(member)), "COOPERATIVE")) {
@@ -243,8 +253,12 @@ static bool read_reset_duration(struct receiver *receiver)
 bool receiver_open(struct receiver *receiver)
 {
     struct console *console = receiver->console;
-    if (!read_reset_duration(receiver) || (receiver->pattern && !compile_topic_pattern(receiver))) return false;
+    if (!read_reset_duration(receiver) ||
+        (receiver->pattern && !receiver_compile_pattern(console, receiver->pattern, &receiver->expression)))
+        return false;
     console->owner = receiver;
+    receiver->unfinished.arena = &console->arena;
+    if (receiver->stops_at_end) pairs_set(&console->settings, "enable.partition.eof", "true");
     pairs_default(&console->settings, "isolation.level", "read_uncommitted");
     /* Partitions start one by one, and the later ones wait behind the fetch for the first, which may be empty. */
     if (!pairs_get(&console->settings, "fetch.wait.max.ms", NULL)) pairs_default(&console->settings, "fetch.max.wait.ms", "100");
@@ -302,7 +316,9 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
     rd_kafka_message_t *message = receiver->group && receiver->member ? rd->consumer_poll(receiver->member, timeout_ms)
                                                                       : rd->consume_queue(receiver->queue, timeout_ms);
     if (!message || !message->err) return message;
-    if (receiver_is_lasting_error(message->err))
+    if (receiver->stops_at_end && message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)
+        note_partition_end(receiver, rd->topic_name(message->rkt), message->partition, true);
+    else if (receiver_is_lasting_error(message->err))
         fail_receiver(receiver, "cannot continue reading", rd->message_errstr(message));
     else
         console_warn(receiver->console, rd->message_errstr(message));
@@ -315,7 +331,11 @@ void receiver_confirm(struct receiver *receiver, const rd_kafka_message_t *messa
     (void)receiver->console->rd.offset_store(message->rkt, message->partition, message->offset);
 }
 
-bool receiver_may_go_on(const struct receiver *receiver) { return !console_signal() && !receiver->console->is_broken; }
+bool receiver_may_go_on(const struct receiver *receiver)
+{
+    bool is_at_end = receiver->stops_at_end && receiver->has_joined && !receiver->joining_since_us && receiver->unfinished.count == 0;
+    return !is_at_end && !console_signal() && !receiver->console->is_broken;
+}
 
 /* ---- the end ---- */
 

@@ -7,6 +7,7 @@
 #ifndef SKIFF_BROKER_CLI_RECORDS_RECEIVER_H
 #define SKIFF_BROKER_CLI_RECORDS_RECEIVER_H
 
+#include "broker/cli/admin/names.h"
 #include "broker/cli/records/console.h"
 
 #include <regex.h>
@@ -23,16 +24,20 @@ struct receiver {
     int64_t partition;
     int64_t offset;    /* where the scout begins; may be RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END */
     const char *group; /* NULL: the scout reads */
+    bool stops_at_end; /* of the partitions that the group assigns */
+    struct names unfinished;
     rd_kafka_t *scout, *member;
     rd_kafka_queue_t *queue; /* of the scout's records */
     regex_t expression;
     struct received_topic *topics;
     bool has_looked, is_subscribed, has_joined;
     int64_t opened_us, look_at_us, serve_at_us;
-    int64_t from_ms;                      /* of auto.offset.reset=by_duration; otherwise 0 */
+    int64_t from_ms;                      /* where partitions without an offset begin, as with auto.offset.reset=by_duration; or 0 */
     int64_t joining_since_us, joining_us; /* the time in rebalances */
 };
 
+/* A Java pattern for whole names of topics. The caller calls regfree() unless it fails. */
+NODISCARD bool receiver_compile_pattern(struct console *console, const char *pattern, regex_t *expression);
 NODISCARD bool receiver_open(struct receiver *receiver);
 /* The next record, which the caller destroys. NULL: none has come. */
 rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms);

@@ -1,220 +1,137 @@
 #include "broker/cli/records/record_line.h"
 
-#include "broker/cli/command/units.h"
-#include "broker/cli/offline/value_type.h"
-#include "common/charset.h"
-#include "common/str.h"
+#include "broker/cli/reader/json_line.h"
+#include "common/array.h"
 
-#include <unistd.h>
+#define NOTED_REASONS_MAX 10
+#define NOTE_WINDOW_US    1000000
+#define WINDOW_NOTES_MAX  10 /* so that a topic full of bad records does not bury the output */
 
-#define FAILURES_NOTED_MAX 3
-
-/* In the order of RECORD_COLUMN_NAMES. */
-enum line_column { LINE_TIMESTAMP, LINE_PARTITION, LINE_OFFSET, LINE_KEY, LINE_HEADERS, LINE_VALUE };
-
-/* A key or a value. */
-struct line_part {
-    struct slice bytes; /* its JSON, if it is decoded */
+struct line_note {
+    struct line_note *next;
+    enum part_mark mark;
+    enum part_side side;
     bool is_decoded;
-    int32_t schema_id;
-    const char *failure;
+    int32_t partition;
+    int64_t offset;
+    char *topic, *reason;
 };
 
-struct line_record {
-    const struct rdkafka *rd;
-    const rd_kafka_message_t *message;
-    struct line_part key, value;
-};
+/* ---- from a message to a line ---- */
 
-bool record_lines_init(struct record_lines *lines, const char *columns)
+static void take_consumed_message(struct record_lines *lines, const rd_kafka_message_t *message)
 {
-    struct slice rest = slice_str(columns), given, name;
-    lines->escapes = isatty(STDOUT_FILENO);
-    while (str_split(&rest, ',', &given)) {
-        struct slice names = SLICE_LITERAL(RECORD_COLUMN_NAMES);
-        uint8_t column = 0;
-        while (str_split(&names, ',', &name) && !slice_equal(name, str_trim(given))) column++;
-        if (column > LINE_VALUE || lines->column_count == RECORD_COLUMNS_MAX) return false;
-        lines->columns[lines->column_count++] = column;
+    const struct rdkafka *rd = &lines->console->rd;
+    struct plain_record record = {rd->topic_name(message->rkt), message->partition, message->offset, .key = key_of_message(message),
+                                  .value = value_of_message(message)};
+    struct slice value;
+    record.timestamp_type = timestamp_of_message(rd, message, &record.timestamp);
+    for (const char *name; (name = header_of_message(rd, message, record.header_count, &value));) {
+        ARRAY_GROW(lines->headers, record.header_count, lines->header_capacity, 8);
+        lines->headers[record.header_count++] = (struct record_header){slice_str(name), value};
     }
+    record.headers = lines->headers;
+    record_reader_take(lines->reader, &record);
+}
+
+static void add_line_note(struct record_lines *lines, enum part_side side, struct record_line *line)
+{
+    const struct plain_record *record = record_reader_record(lines->reader);
+    const struct record_part *part = record_reader_part(lines->reader, side, lines->layout.with_defaults);
+    if (!part->mark) return;
+    struct line_note *note = mem_alloc(sizeof *note);
+    *note = (struct line_note){line->notes,
+                               part->mark,
+                               side,
+                               part->is_json,
+                               record->partition,
+                               record->offset,
+                               mem_strdup(record->topic),
+                               mem_strdup(part->reason)};
+    line->notes = note;
+}
+
+bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *message, struct record_line *line)
+{
+    lines->read_count++;
+    take_consumed_message(lines, message);
+    if (!record_filter_matches(lines->filter, lines->reader)) return false;
+    if (lines->console->is_json)
+        json_line_write(lines->reader, lines->layout.with_defaults, &line->text);
+    else
+        record_layout_write(&lines->layout, lines->reader, &line->text);
+    add_line_note(lines, PART_VALUE, line);
+    add_line_note(lines, PART_KEY, line);
     return true;
 }
 
-/* ---- decoding ---- */
+/* ---- notes ---- */
 
-static struct slice last_header_named(const struct line_record *record, const char *name)
+/* A bad record is worth a note of its own. A doubt has one for each reason. */
+static bool is_note_due(struct record_lines *lines, const struct line_note *note)
 {
-    struct slice value, found = SLICE_NULL;
-    const char *key = NULL;
-    for (size_t i = 0; (key = header_of_message(record->rd, record->message, i, &value)); i++)
-        if (strcmp(key, name) == 0) found = value;
-    return found;
+    if (note->mark != MARK_BAD) {
+        lines->noted_reasons.arena = &lines->console->arena;
+        if (lines->noted_reasons.count == NOTED_REASONS_MAX || names_contain(&lines->noted_reasons, note->reason)) return false;
+        NAMES_ADD(&lines->noted_reasons, "%s", note->reason);
+        return true;
+    }
+    int64_t now_us = console_now_us();
+    if (now_us - lines->note_window_us > NOTE_WINDOW_US) lines->note_window_us = now_us, lines->window_note_count = 0;
+    bool is_due = lines->window_note_count++ < WINDOW_NOTES_MAX;
+    lines->noted_bad_count += is_due;
+    return is_due;
 }
 
-/* Any bytes may begin like those with a schema, so a failure is only a note. */
-static struct line_part decode_line_part(struct record_lines *lines, const struct line_record *record, struct slice bytes,
-                                         const char *header, const char *what)
+static void print_line_note(struct record_lines *lines, const struct line_note *note)
 {
-    if (lines->is_raw) return (struct line_part){bytes, false, -1, NULL};
-    struct decoded_value decoded = record_codec_decode(lines->access->codec, bytes, last_header_named(record, header));
-    if (!slice_is_null(decoded.json)) return (struct line_part){decoded.json, true, decoded.schema_id, NULL};
-    if (decoded.failure && lines->undecoded_count++ < FAILURES_NOTED_MAX)
-        cli_note(lines->console->command, "the %s at offset %lld of partition %d is not decoded: %s", what,
-                 (long long)record->message->offset, record->message->partition, decoded.failure);
-    return (struct line_part){bytes, false, decoded.schema_id,
-                              decoded.failure ? CONSOLE_TEXT(lines->console, "%s", decoded.failure) : NULL};
+    const char *verdict = note->mark == MARK_BAD         ? "cannot be decoded"
+                          : note->mark == MARK_UNDECODED ? "is not decoded"
+                          : note->is_decoded             ? "and others like it are decoded by a schema that may not be theirs"
+                                                         : "is not checked";
+    if (note->mark != MARK_UNSURE) lines->mark_counts[note->mark]++;
+    if (is_note_due(lines, note))
+        cli_note(lines->console->command, "the %s at offset %lld of partition %d%s%s %s: %s", part_side_name(note->side),
+                 (long long)note->offset, note->partition, lines->names_topics ? " of " : "", lines->names_topics ? note->topic : "",
+                 verdict, note->reason);
 }
 
-/* ---- filters ---- */
-
-static bool bytes_contain(struct slice bytes, const char *text) { return bytes.p && memmem(bytes.p, bytes.n, text, strlen(text)); }
-
-static bool record_has_text(const struct line_record *record, const char *text)
+static void drop_line_notes(struct record_line *line)
 {
-    struct slice value;
-    const char *name = NULL;
-    if (bytes_contain(record->key.bytes, text) || bytes_contain(record->value.bytes, text)) return true;
-    for (size_t i = 0; (name = header_of_message(record->rd, record->message, i, &value)); i++)
-        if (strstr(name, text) || bytes_contain(value, text)) return true;
-    return false;
-}
-
-/* `wanted` is NAME, or NAME=VALUE. */
-static bool record_has_header(const struct line_record *record, const char *wanted)
-{
-    struct slice value, wanted_value = slice_str(wanted), wanted_name;
-    const char *name = NULL;
-    (void)str_split(&wanted_value, '=', &wanted_name);
-    for (size_t i = 0; (name = header_of_message(record->rd, record->message, i, &value)); i++)
-        if (slice_equal_str(wanted_name, name) && (slice_is_null(wanted_value) || slice_equal(value, wanted_value))) return true;
-    return false;
-}
-
-/* A key that decodes to a string also matches without its quotes. */
-static bool record_has_key(const struct line_part *key, const char *wanted)
-{
-    bool is_string = key->is_decoded && key->bytes.n >= 2 && key->bytes.p[0] == '"';
-    return !slice_is_null(key->bytes) &&
-           (slice_equal_str(key->bytes, wanted) || (is_string && slice_equal_str(slice_make(key->bytes.p + 1, key->bytes.n - 2), wanted)));
-}
-
-static bool passes_line_filters(const struct record_lines *lines, const struct line_record *record)
-{
-    for (size_t i = 0; i < lines->texts.count; i++)
-        if (!record_has_text(record, lines->texts.at[i])) return false;
-    for (size_t i = 0; i < lines->headers.count; i++)
-        if (!record_has_header(record, lines->headers.at[i])) return false;
-    return true;
-}
-
-/* ---- text ---- */
-
-static void write_line_bytes(const struct record_lines *lines, struct slice bytes, struct writer *out)
-{
-    if (slice_is_null(bytes)) bytes = SLICE_LITERAL("null");
-    if (!lines->escapes) writer_bytes(out, bytes);
-    for (size_t at = 0, size = 0; lines->escapes && at < bytes.n; at += size) {
-        char escape[sizeof "\\xFF"];
-        size = charset_utf8_size(bytes.p + at, bytes.n - at);
-        if (size && !charset_is_control(bytes.p + at, size)) {
-            writer_bytes(out, slice_make(bytes.p + at, size));
-            continue;
-        }
-        size = 1;
-        (void)snprintf(escape, sizeof escape, bytes.p[at] == '\n' ? "\\n" : bytes.p[at] == '\t' ? "\\t" : "\\x%02X", bytes.p[at]);
-        writer_bytes(out, slice_str(escape));
+    for (struct line_note *next; line->notes; line->notes = next) {
+        next = line->notes->next;
+        mem_free(line->notes->topic);
+        mem_free(line->notes->reason);
+        mem_free(line->notes);
     }
 }
 
-static void write_line_headers(const struct record_lines *lines, const struct line_record *record, struct writer *out)
+void record_lines_print(struct record_lines *lines, struct record_line *line)
 {
-    struct slice value;
-    const char *name = NULL;
-    for (size_t i = 0; (name = header_of_message(record->rd, record->message, i, &value)); i++) {
-        if (i) writer_u8(out, ',');
-        write_line_bytes(lines, slice_str(name), out);
-        writer_u8(out, '=');
-        write_line_bytes(lines, value, out);
-    }
+    struct slice text = writer_slice(&line->text);
+    lines->printed_count++;
+    if (fwrite(text.p, 1, text.n, stdout) < text.n) (void)console_flush(lines->console);
+    if (line->text.buf) line->text.buf->size = 0;
+    for (const struct line_note *note = line->notes; note; note = note->next) print_line_note(lines, note);
+    drop_line_notes(line);
 }
 
-static void write_line_column(const struct record_lines *lines, const struct line_record *record, enum line_column column,
-                              struct writer *out)
+void record_lines_end(struct record_lines *lines)
 {
-    struct arena *arena = &lines->console->arena;
-    int64_t timestamp = 0;
-    switch (column) {
-    case LINE_TIMESTAMP:
-        writer_bytes(out,
-                     slice_str(timestamp_of_message(record->rd, record->message, &timestamp) ? units_time_text(arena, timestamp) : "-"));
-        break;
-    case LINE_PARTITION: writer_bytes(out, arena_printf(arena, "%d", record->message->partition)); break;
-    case LINE_OFFSET: writer_bytes(out, arena_printf(arena, "%lld", (long long)record->message->offset)); break;
-    case LINE_KEY: write_line_bytes(lines, record->key.bytes, out); break;
-    case LINE_HEADERS: write_line_headers(lines, record, out); break;
-    case LINE_VALUE: write_line_bytes(lines, record->value.bytes, out); break;
-    }
+    const struct cli_command *command = lines->console->command;
+    if (lines->mark_counts[MARK_BAD] > lines->noted_bad_count)
+        cli_note(command, "%lld keys and values cannot be decoded; --print offset,error names each, and --raw does not try",
+                 (long long)lines->mark_counts[MARK_BAD]);
+    if (lines->mark_counts[MARK_UNDECODED] > 1)
+        cli_note(command, "%lld keys and values were not decoded; --decoder and --key-decoder choose how, and --raw does not try",
+                 (long long)lines->mark_counts[MARK_UNDECODED]);
+    record_filter_destroy(lines->filter);
+    record_reader_destroy(lines->reader);
+    mem_free(lines->headers);
 }
 
-/* ---- JSON ---- */
-
-static void put_line_part(struct arena *arena, struct json *json, const char *name, const struct line_part *part)
+void record_line_deinit(struct record_line *line)
 {
-    if (part->is_decoded) {
-        json_put_members(json, arena_printf(arena, "\"%s\":", name));
-        writer_bytes(json->buffer, part->bytes);
-    } else {
-        value_put_json(NULL, json, name, part->bytes);
-    }
-    if (part->is_decoded || part->failure) json_put_known(json, ARENA_TEXT(arena, "%s_schema_id", name), part->schema_id);
-    if (part->failure) json_put_text(json, ARENA_TEXT(arena, "%s_error", name), slice_str(part->failure));
-}
-
-static void write_json_line(const struct record_lines *lines, const struct line_record *record, struct writer *out)
-{
-    struct json json = {.buffer = out, .is_inline = true};
-    struct slice value;
-    int64_t timestamp = 0;
-    const char *name = NULL, *timestamp_type = timestamp_of_message(record->rd, record->message, &timestamp);
-    json_begin_object(&json, NULL);
-    json_put_text(&json, "topic", slice_str(lines->access->topic));
-    json_put_number(&json, "partition", record->message->partition);
-    json_put_number(&json, "offset", record->message->offset);
-    json_put_known(&json, "timestamp", timestamp);
-    json_put_text(&json, "timestamp_type", slice_str(timestamp_type));
-    json_begin_array(&json, "headers");
-    for (size_t i = 0; (name = header_of_message(record->rd, record->message, i, &value)); i++) {
-        json_begin_object(&json, NULL);
-        json_put_text(&json, "key", slice_str(name));
-        value_put_json(NULL, &json, "value", value);
-        json_end(&json);
-    }
-    json_end(&json);
-    put_line_part(&lines->console->arena, &json, "key", &record->key);
-    put_line_part(&lines->console->arena, &json, "value", &record->value);
-    json_end(&json);
-}
-
-static bool write_record_line(struct record_lines *lines, struct line_record *record, struct writer *out)
-{
-    record->key = decode_line_part(lines, record, key_of_message(record->message), VALUE_KEY_HEADER, "key");
-    if (lines->key && !record_has_key(&record->key, lines->key)) return false;
-    if (record->key.is_decoded) record->key.bytes = arena_copy(&lines->console->arena, record->key.bytes); /* the codec keeps one result */
-    record->value = decode_line_part(lines, record, value_of_message(record->message), VALUE_VALUE_HEADER, "value");
-    if (!passes_line_filters(lines, record)) return false;
-    if (lines->console->is_json) write_json_line(lines, record, out);
-    for (size_t i = 0; !lines->console->is_json && i < lines->column_count; i++) {
-        if (i) writer_u8(out, '\t');
-        write_line_column(lines, record, (enum line_column)lines->columns[i], out);
-    }
-    writer_u8(out, '\n');
-    return true;
-}
-
-bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *message, struct writer *out)
-{
-    struct arena_mark mark = arena_mark(&lines->console->arena);
-    bool is_written = write_record_line(lines, &(struct line_record){.rd = &lines->console->rd, .message = message}, out);
-    arena_rewind(&lines->console->arena, mark);
-    return is_written;
+    writer_deinit(&line->text);
+    drop_line_notes(line);
 }

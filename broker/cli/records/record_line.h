@@ -1,29 +1,40 @@
-/* Turns a record into the line that `skiff consume` prints: decodes it, applies the filters, and formats it. */
+/* The way of a record from librdkafka to the output of `skiff consume`: through the reader and the filter, into a line, and with a note on
+ * stderr if it is marked. */
 #ifndef SKIFF_BROKER_CLI_RECORDS_RECORD_LINE_H
 #define SKIFF_BROKER_CLI_RECORDS_RECORD_LINE_H
 
-#include "broker/cli/records/topic_access.h"
-#include "common/writer.h"
+#include "broker/cli/admin/names.h"
+#include "broker/cli/reader/record_filter.h"
+#include "broker/cli/records/console.h"
+#include "broker/cli/records/record_text.h"
 
-#define RECORD_COLUMN_NAMES "timestamp,partition,offset,key,headers,value"
-#define RECORD_COLUMNS_MAX  16
+/* All zero is empty. */
+struct record_line {
+    struct writer text;
+    struct line_note *notes;
+};
 
 /* Set the first members, and leave the rest zero. */
 struct record_lines {
     struct console *console;
-    const struct topic_access *access;
-    bool is_raw;                     /* nothing is decoded */
-    struct cli_texts texts, headers; /* a record must have all of these, and the key */
-    const char *key;
-    uint8_t columns[RECORD_COLUMNS_MAX];
-    size_t column_count;
-    bool escapes; /* control characters, since stdout is a terminal */
-    int64_t undecoded_count;
+    struct record_reader *reader;
+    struct record_filter *filter;
+    struct record_layout layout; /* unless the console prints JSON */
+    bool names_topics;           /* in notes, since there may be several */
+    int64_t read_count, printed_count;
+    struct record_header *headers;
+    size_t header_capacity;
+    int64_t mark_counts[MARK_BAD + 1]; /* of printed keys and values */
+    struct names noted_reasons;
+    int64_t noted_bad_count, note_window_us, window_note_count;
 };
 
-/* `columns` is a list of RECORD_COLUMN_NAMES. Returns false if it is not. */
-NODISCARD bool record_lines_init(struct record_lines *lines, const char *columns);
-/* Appends the line with its end. Returns false, and appends nothing, if a filter rejects the record. */
-bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *message, struct writer *out);
+/* Fills an empty line. Returns false, and leaves it empty, if the filter rejects the record. */
+bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *message, struct record_line *line);
+/* Leaves the line empty, but keeps its memory. */
+void record_lines_print(struct record_lines *lines, struct record_line *line);
+/* Says how many marks there were, unless each had its note. Frees the reader and the filter. */
+void record_lines_end(struct record_lines *lines);
+void record_line_deinit(struct record_line *line);
 
 #endif

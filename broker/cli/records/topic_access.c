@@ -17,9 +17,11 @@ static void report_missing_topic(const struct topic_access *access, struct conso
         cli_note(console->command, "there is no topic %s; skiff topic create makes one", access->topic);
 }
 
-static bool count_topic_partitions(struct topic_access *access, struct console *console)
+bool topic_access_choose(struct topic_access *access, struct console *console, const char *name)
 {
     struct metadata_response_topics *topic;
+    access->topic = name;
+    if (strlen(name) > TOPIC_NAME_MAX) return !cli_failed(console->command, "a topic's name has at most %d bytes", TOPIC_NAME_MAX);
     int16_t error = admin_describe_topic(access->client, CLIENT_ANY_NODE, slice_str(access->topic), &topic);
     if (!topic) return !cli_failed(console->command, "%s", client_reason(access->client));
     access->partition_count = topic->partitions_count;
@@ -33,11 +35,9 @@ static bool count_topic_partitions(struct topic_access *access, struct console *
     return access->partition_count > 0 && access->partition < access->partition_count;
 }
 
-bool topic_access_open(struct topic_access *access, struct console *console)
+bool topic_access_connect(struct topic_access *access, struct console *console)
 {
     struct bootstrap bootstrap = console->bootstrap;
-    access->topic = console->command->words[0];
-    if (strlen(access->topic) > TOPIC_NAME_MAX) return !cli_failed(console->command, "a topic's name has at most %d bytes", TOPIC_NAME_MAX);
     if (!bootstrap.servers) bootstrap.servers = pairs_find(&console->settings, "bootstrap.servers");
     bootstrap.start_wait_ms = BOOTSTRAP_NO_WAIT;
     access->client = bootstrap_connect(console->command, &bootstrap);
@@ -45,7 +45,12 @@ bool topic_access_open(struct topic_access *access, struct console *console)
     access->registry =
         registry_client_create(&(struct registry_options){access->client, access->registry_urls, pairs_find, .user = &console->settings});
     access->codec = record_codec_create(access->registry);
-    return count_topic_partitions(access, console);
+    return true;
+}
+
+bool topic_access_open(struct topic_access *access, struct console *console)
+{
+    return topic_access_connect(access, console) && topic_access_choose(access, console, console->command->words[0]);
 }
 
 void topic_access_close(struct topic_access *access)

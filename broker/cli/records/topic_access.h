@@ -27,6 +27,9 @@ struct topic_access {
 
 /* Connects. The command's first word names the topic. A missing topic or partition is an error, so that a typo creates nothing. */
 NODISCARD bool topic_access_open(struct topic_access *access, struct console *console);
+/* Its two steps, for a command with several topics. */
+NODISCARD bool topic_access_connect(struct topic_access *access, struct console *console);
+NODISCARD bool topic_access_choose(struct topic_access *access, struct console *console, const char *topic);
 /* Also after a failure. */
 void topic_access_close(struct topic_access *access);
 

@@ -3,7 +3,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
-#include "broker/cli/schemas/registry_client.h"
+#include "broker/cli/schemas/schema_file.h"
 #include "broker/registry/core/document.h"
 #include "broker/registry/formats/schema.h"
 #include "common/str.h"
@@ -218,20 +218,14 @@ static bool get_schema_text(struct tool *tool)
 
 /* ---- register, check ---- */
 
-/* A file that ends with .json may hold Avro or JSON Schema. */
 static const char *choose_schema_type(struct tool *tool, const char *path, struct slice text)
 {
     const char *given = tool_value(tool, "--type");
     for (enum schema_type type = SCHEMA_AVRO; given && type <= SCHEMA_PROTOBUF; type++)
         if (strcasecmp(given, schema_type_name(type)) == 0) return schema_type_name(type);
     if (given) return TOOL_MISUSED(tool, "--type takes avro, protobuf or json, not '%s'", given) ? given : NULL;
-    if (str_ends_with(path, ".avsc")) return schema_type_name(SCHEMA_AVRO);
-    if (str_ends_with(path, ".proto")) return schema_type_name(SCHEMA_PROTOBUF);
-    json_t *document = doc_parse_object(text);
-    bool is_json_schema = doc_get(document, "$schema") || doc_get(document, "properties");
-    bool is_avro = doc_get(document, "name") && (doc_get(document, "fields") || doc_get(document, "symbols"));
-    doc_unref(document);
-    if (is_avro != is_json_schema) return schema_type_name(is_avro ? SCHEMA_AVRO : SCHEMA_JSON);
+    enum schema_type guessed;
+    if (schema_file_guess_type(path, text, &guessed)) return schema_type_name(guessed);
     (void)TOOL_MISUSED(tool, "the name and text of %s do not show its format: add --type avro, protobuf or json", path);
     return NULL;
 }

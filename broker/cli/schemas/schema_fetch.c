@@ -121,18 +121,17 @@ bool schema_fetch_version(struct schema_fetch *fetch, const char *subject, const
 const char *loaded_schema_parse(struct loaded_schema *loaded, const struct schema_source *source, struct arena *arena)
 {
     struct slice error = SLICE_NULL;
-    struct schema *parsed = schema_parse(source, arena, &error);
-    if (!parsed) return ARENA_TEXT(arena, "the schema cannot be read: %.*s", SLICE_ARG(error));
+    loaded->parsed = schema_parse(source, arena, &error);
+    if (!loaded->parsed) return ARENA_TEXT(arena, "the schema cannot be read: %.*s", SLICE_ARG(error));
     loaded->text = mem_strdup(arena_text(arena, source->text));
-    loaded->schema =
-        (struct record_schema){value_codec_create(parsed), source->type, loaded->text, .id = -1, .version = -1, .parsed = parsed};
+    loaded->schema = (struct record_schema){value_codec_create(loaded->parsed), source->type, loaded->text, .id = -1, .version = -1};
     return NULL;
 }
 
 void loaded_schema_deinit(struct loaded_schema *loaded)
 {
     value_codec_destroy(loaded->schema.values);
-    if (loaded->schema.parsed) schema_destroy(loaded->schema.parsed);
+    if (loaded->parsed) schema_destroy(loaded->parsed);
     mem_free(loaded->text);
     mem_free(loaded->subject);
 }

@@ -23,6 +23,7 @@ struct schema_fetch {
 /* Owns what its `schema` points to. All zero is empty. */
 struct loaded_schema {
     struct record_schema schema; /* `values` is NULL until it is loaded */
+    struct schema *parsed;
     char *text, *subject;
 };
 

@@ -66,8 +66,8 @@ static void set_up(void)
         struct slice error;
         parsed[id] = schema_parse(&(struct schema_source){.type = SCHEMAS[id].type, .text = slice_str(SCHEMAS[id].text)}, &arena, &error);
         ck_assert_ptr_nonnull(parsed[id]);
-        schemas[id] = (struct record_schema){
-            value_codec_create(parsed[id]), SCHEMAS[id].type, SCHEMAS[id].text, id, 1, SCHEMAS[id].subject, parsed[id]};
+        schemas[id] =
+            (struct record_schema){value_codec_create(parsed[id]), SCHEMAS[id].type, SCHEMAS[id].text, id, 1, SCHEMAS[id].subject};
     }
     arena_deinit(&arena);
     is_down = false;
@@ -425,6 +425,9 @@ START_TEST(plain_search_finds_each_form_that_is_shown)
              {"2026-12-27 00:00:01Z", true}, {"2026-12-27 01:00:01+01:00", true}, {"2026-12-27 00:00:02Z", false}, {"4e 45", false});
     take("plain", SLICE_LITERAL("\x1b[2J\n\xff"));
     SEARCHES({"\\x1B[2J\\n\\xFF", true}, {"4a 0a ff", true}, {"ff", false}, {"2026-12-27", false});
+    struct record_header binary = {B("id"), B("\0\7")};
+    record_reader_take(reader, &(struct plain_record){"plain", .headers = &binary, .header_count = 1});
+    SEARCHES({"id: 00 07", true}, {"id=\\x00\\x07", true});
     take("orders", SLICE_LITERAL("\0\0\0\0\1\6"));
     SEARCHES({"\"count\": 3", true}, {"\"count\": 4", false}, {"17", true});
 }

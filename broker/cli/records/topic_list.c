@@ -1,0 +1,65 @@
+#include "broker/cli/records/topic_list.h"
+
+#include "broker/cli/admin/names.h"
+#include "broker/cli/reader/decoders.h"
+#include "broker/cli/records/receiver.h"
+#include "common/array.h"
+#include "gen/kmsg.h"
+
+static void add_listed_topic(struct topic_list *list, struct console *console, const char *name, int32_t partition_count)
+{
+    ARRAY_GROW_IN(&console->arena, list->at, list->count, list->capacity, 4);
+    list->at[list->count++] = (struct listed_topic){name, partition_count};
+}
+
+/* As in Kafka's consumers, a pattern leaves the internal topics out. */
+bool topic_list_matches(const struct topic_list *list, const char *topic)
+{
+    return list->is_compiled && !decoder_is_internal_topic(topic) && regexec(&list->expression, topic, 0, NULL, 0) == 0;
+}
+
+static bool list_matching_topics(struct topic_list *list, struct topic_access *access, struct console *console)
+{
+    struct metadata_response *all;
+    list->is_compiled = receiver_compile_pattern(console, list->pattern, &list->expression);
+    if (!list->is_compiled) return false;
+    (void)admin_metadata(access->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &all);
+    if (!all) return !cli_failed(console->command, "%s", client_reason(access->client));
+    for (int32_t i = 0; i < all->topics_count; i++) {
+        const char *name = arena_text(&console->arena, all->topics[i].name);
+        if (topic_list_matches(list, name) && all->topics[i].partitions_count > access->partition)
+            add_listed_topic(list, console, name, all->topics[i].partitions_count);
+    }
+    return list->count ||
+           !cli_failed(console->command, "no topic matches %s; a pattern must match a whole name, as 'orders.*' does", list->pattern);
+}
+
+/* Of the characters in a topic's name, only the dot means something in a pattern. */
+static const char *pattern_of_name(struct console *console, const char *name)
+{
+    struct names parts = {.arena = &console->arena};
+    for (const char *at = name; *at; at++) NAMES_ADD(&parts, *at == '.' ? "[%c]" : "%c", *at);
+    return names_join(&parts, "");
+}
+
+bool topic_list_open(struct topic_list *list, struct topic_access *access, struct console *console)
+{
+    struct names words = {.arena = &console->arena}, patterns = {.arena = &console->arena};
+    for (size_t i = 0; i < console->command->word_count; i++) names_add(&words, console->command->words[i]);
+    names_sort(&words);
+    list->is_regex = cli_has(console->command, "--regex");
+    for (size_t i = 0; i < words.count; i++) names_add(&patterns, list->is_regex ? words.at[i] : pattern_of_name(console, words.at[i]));
+    if (list->is_regex || words.count > 1) list->pattern = names_join(&patterns, "|");
+    if (!topic_access_connect(access, console)) return false;
+    if (list->is_regex) return list_matching_topics(list, access, console);
+    for (size_t i = 0; i < words.count; i++) {
+        if (!topic_access_choose(access, console, words.at[i])) return false;
+        add_listed_topic(list, console, words.at[i], access->partition_count);
+    }
+    return true;
+}
+
+void topic_list_close(struct topic_list *list)
+{
+    if (list->is_compiled) regfree(&list->expression);
+}

@@ -1,0 +1,32 @@
+/* The topics that `skiff consume` reads: those that its words name, or with --regex those that they match. */
+#ifndef SKIFF_BROKER_CLI_RECORDS_TOPIC_LIST_H
+#define SKIFF_BROKER_CLI_RECORDS_TOPIC_LIST_H
+
+#include "broker/cli/records/topic_access.h"
+
+#include <regex.h>
+
+struct listed_topic {
+    const char *name;
+    int32_t partition_count;
+};
+
+/* All zero before it is opened. Its memory is in the console's arena. */
+struct topic_list {
+    struct listed_topic *at;
+    size_t count, capacity;
+    bool is_regex;
+    const char *pattern; /* that matches them; NULL if one word names one topic */
+    bool is_compiled;
+    regex_t expression;
+};
+
+/* Connects, too. A missing topic, or a pattern that matches none, is an error. */
+NODISCARD bool topic_list_open(struct topic_list *list, struct topic_access *access, struct console *console);
+/* Whether a topic that has appeared since is wanted. */
+bool topic_list_matches(const struct topic_list *list, const char *topic);
+/* For a sentence: the topic, or the pattern. */
+static inline const char *topic_list_text(const struct topic_list *list) { return list->pattern ? list->pattern : list->at->name; }
+void topic_list_close(struct topic_list *list);
+
+#endif
