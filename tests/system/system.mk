@@ -20,7 +20,7 @@ DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mix
 DEPLOY_RUN += $(call system,verify/chaos verify/memory verify/mistakes replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
-CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/send_again cli/apply cli/reports cli/answers cli/same_facts)
+CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
 CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/logins link/selection)
 DEPLOY_RUN += $(call system,link/verified link/tiered)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
@@ -45,7 +45,7 @@ CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/
 # These reach each library of the static program.
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
                 console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
-ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh'
+ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh' $(call system,cli/send_again)
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))
 $(foreach name,handlers/request_limits net/hostile,$(call tool, tests/system/$(name).c, $(WIRE) $(ARCHIVES)))

@@ -6,6 +6,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/units.h"
+#include "broker/cli/schemas/unchecked_notes.h"
 #include "common/str.h"
 
 struct settings_options {
@@ -137,6 +138,7 @@ bool settings_change(struct tool *tool, enum config_resource owner, const char *
     int64_t lost = 0;
     if (!check_setting_names(tool, owner, name, edit) || !config_loss_check(tool, owner, name, edit, &lost)) return false;
     if (!config_edit_apply(tool, owner, name, edit)) return false;
+    if (owner == CONFIG_RESOURCE_TOPIC) note_unchecked_topic(tool, name, edit);
     listing_begin(&listing, tool, "setting,value,result," LOSS_JSON_KEY);
     for (size_t i = 0; i < edit->keys.count; i++) {
         const char *key = edit->keys.at[i], *value = config_edit_value(tool, edit, i);

@@ -9,6 +9,7 @@
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/nouns/settings.h"
 #include "broker/cli/nouns/view.h"
+#include "broker/cli/schemas/unchecked_notes.h"
 #include "broker/client/group_questions.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -42,6 +43,7 @@ static bool run_topic_create(struct tool *tool)
         const char *name = tool->command.words[i];
         bool is_new = false, is_there = topic_send_create(tool, name, shape, &is_new);
         is_whole &= is_there;
+        if (is_new) note_unchecked_topic(tool, name, &shape->edit);
         if (is_there) tool_print(tool, is_new ? "Created topic %s.\n" : "Topic %s exists already.\n", name);
         if (is_there) tool_put_result(tool, "topic", name, is_new ? "created" : "exists");
     }

@@ -4,14 +4,31 @@
 #include "broker/client/admin.h"
 #include "common/str.h"
 
+#define NOTE_BYTES_MAX     2048
 #define BEFORE_MAX_SETTING "message.timestamp.before.max.ms"
 #define AFTER_MAX_SETTING  "message.timestamp.after.max.ms"
 
 static struct console *console_of(const struct send_checks *checks) { return checks->lines->sender.console; }
 
-static const char *current_place(const struct send_checks *checks)
+static void note_next_record(const struct send_checks *checks, const char *text, const char *ending)
 {
-    return CONSOLE_TEXT(console_of(checks), "%s %lld", checks->lines->sender.unit, (long long)checks->lines->line_number);
+    const struct sender *sender = &checks->lines->sender;
+    cli_note(sender->console->command, "%s %lld: %s%s", sender->unit, (long long)sender->sent + sender->skipped + 1, text, ending);
+}
+
+void send_checks_note(const struct send_checks *checks, const char *format, ...)
+{
+    char text[NOTE_BYTES_MAX];
+    STR_FORMAT_ARGUMENTS(text, format);
+    note_next_record(checks, text, "");
+}
+
+bool send_checks_refuse(const struct send_checks *checks, const char *format, ...)
+{
+    char text[NOTE_BYTES_MAX];
+    STR_FORMAT_ARGUMENTS(text, format);
+    note_next_record(checks, text, "; it and those after it are not sent");
+    return false;
 }
 
 /* ---- the topic's settings ---- */
@@ -49,14 +66,11 @@ static void load_topic_settings(struct send_checks *checks)
 static bool refuse_timestamp(const struct send_checks *checks, int64_t timestamp, bool is_old)
 {
     struct arena *arena = &console_of(checks)->arena;
-    cli_note(
-        console_of(checks)->command,
-        "%s has the timestamp %s, but topic %s takes none that is more than %s %s (%s); it and those after it are not sent. Raise that "
-        "setting, or give --timestamp now",
-        current_place(checks), units_time_text(arena, timestamp), checks->access->topic,
-        units_duration_text(arena, is_old ? checks->before_max_ms : checks->after_max_ms), is_old ? "old" : "ahead",
-        is_old ? BEFORE_MAX_SETTING : AFTER_MAX_SETTING);
-    return false;
+    return send_checks_refuse(checks,
+                              "its timestamp is %s, but topic %s takes none that is more than %s %s. Raise %s, or give --timestamp now",
+                              units_time_text(arena, timestamp), checks->access->topic,
+                              units_duration_text(arena, is_old ? checks->before_max_ms : checks->after_max_ms), is_old ? "old" : "ahead",
+                              is_old ? BEFORE_MAX_SETTING : AFTER_MAX_SETTING);
 }
 
 /* The broker would refuse the whole batch, and take the records behind it. */
@@ -74,50 +88,100 @@ static bool check_timestamp(struct send_checks *checks, int64_t timestamp)
     if (age_ms > checks->before_max_ms || -age_ms > checks->after_max_ms) return refuse_timestamp(checks, timestamp, age_ms > 0);
     if (checks->is_done_with_times || age_ms <= checks->retention_ms) return true;
     checks->is_done_with_times = true;
-    cli_note(console->command,
-             "%s has the timestamp %s, and topic %s keeps records for %s, so it may be deleted soon; --timestamp now avoids that",
-             current_place(checks), units_time_text(&console->arena, timestamp), checks->access->topic,
-             units_duration_text(&console->arena, checks->retention_ms));
+    send_checks_note(
+        checks, "its timestamp is %s, and topic %s keeps records for %s, so it may be deleted soon; --timestamp now avoids that",
+        units_time_text(&console->arena, timestamp), checks->access->topic, units_duration_text(&console->arena, checks->retention_ms));
     return true;
 }
 
 /* ---- keys ---- */
 
-static void check_key_partition(struct send_checks *checks, struct slice key)
+static void check_key_partition(struct send_checks *checks, struct slice key, int32_t former)
 {
     struct console *console = console_of(checks);
     const struct topic_access *access = checks->access;
     if (!checks->sample) checks->sample = key_sample_take(access->client, slice_str(access->topic), access->partition_count, key);
     int32_t chosen = partitioner_choose(checks->lines->sender.partitioner, key, access->partition_count);
     struct key_home home = key_sample_find(checks->sample, key, chosen);
-    if (home.partition < 0) return;
+    if (former >= 0 && former != chosen && former < access->partition_count)
+        send_checks_note(checks, "it comes from partition %d, but goes to partition %d; --keep-partitions keeps it there", former, chosen);
+    else if (home.partition >= 0 && home.partitioner < PARTITIONER_COUNT)
+        send_checks_note(checks, "%s; add --partitioner %s to send it there", key_home_text(&console->arena, home, chosen),
+                         partitioner_name(home.partitioner));
+    else if (home.partition >= 0)
+        send_checks_note(checks, "%s; add --partition %d to send it there", key_home_text(&console->arena, home, chosen), home.partition);
+    else
+        return;
     checks->is_done_with_keys = true;
-    const char *option = home.partitioner < PARTITIONER_COUNT
-                             ? CONSOLE_TEXT(console, "--partitioner %s", partitioner_name(home.partitioner))
-                             : CONSOLE_TEXT(console, "--partition %d", home.partition);
-    cli_note(console->command, "%s: %s; with %s it would join the key's records", current_place(checks),
-             key_home_text(&console->arena, home, chosen), option);
+}
+
+/* ---- formats ---- */
+
+struct record_reader *send_checks_reader(struct send_checks *checks)
+{
+    if (!checks->reader) checks->reader = record_reader_create(record_codec_supplier(checks->access->codec), NULL);
+    return checks->reader;
+}
+
+const struct record_part *send_checks_read(struct send_checks *checks, const struct plain_record *record, enum part_side side)
+{
+    record_reader_take(send_checks_reader(checks), record);
+    return record_reader_part(checks->reader, side, false);
+}
+
+void send_checks_note_format(struct send_checks *checks, enum part_side side, const struct record_part *part)
+{
+    if (checks->is_done_with_format[side]) return;
+    checks->is_done_with_format[side] = true;
+    const char *option = side == PART_KEY ? "--encode-key" : "--encode";
+    bool is_plain = part->schema_id < 0 && !part->schema_type;
+    send_checks_note(checks, "its %s %s in the format of topic %s: %s%s", part_side_name(side),
+                     part->mark == MARK_BAD ? "is not" : "may not be", checks->access->topic, part->reason,
+                     is_plain ? CONSOLE_TEXT(console_of(checks), "; %s encodes JSON by the topic's schema", option) : "");
+}
+
+/* Returns whether the bytes name a schema. */
+static bool check_part_format(struct send_checks *checks, const struct produced_record *record, enum part_side side)
+{
+    const struct plain_record *plain = &record->plain;
+    struct slice bytes = side == PART_KEY ? plain->key : plain->value;
+    bool has_id = !bytes.p || (bytes.n > 0 && bytes.p[0] <= 1);
+    for (size_t i = 0; i < plain->header_count; i++)
+        has_id |= slice_equal_str(plain->headers[i].key, side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER);
+    if (!bytes.p || record->is_judged[side] || checks->is_done_with_format[side]) return has_id;
+    const struct record_part *part = send_checks_read(checks, plain, side);
+    if (part->mark == MARK_BAD || (part->mark && has_id && checks->has_copies)) send_checks_note_format(checks, side, part);
+    return has_id;
 }
 
 /* ---- the interface ---- */
 
-static bool lacks_schema_id(struct slice bytes)
+static rd_kafka_headers_t *make_sent_headers(const struct rdkafka *rd, const struct plain_record *record)
 {
-    struct value_frame frame;
-    struct value_error error NOT_ZEROED;
-    return bytes.p && !value_read_frame(bytes, SLICE_NULL, &frame, &error);
+    rd_kafka_headers_t *headers = record->header_count ? rd->headers_new(record->header_count) : NULL;
+    for (size_t i = 0; i < record->header_count; i++) {
+        const struct record_header *header = &record->headers[i];
+        (void)rd->header_add(headers, (const char *)header->key.p, (ssize_t)header->key.n, header->value.p, (ssize_t)header->value.n);
+    }
+    return headers;
 }
 
-bool send_checks_pass(struct send_checks *checks, const struct outgoing_record *record)
+bool send_checks_send(struct send_checks *checks, const struct produced_record *record)
 {
-    if (record->timestamp > 0 && !check_timestamp(checks, record->timestamp)) return false;
-    bool is_hashed = record->key.p && !record->has_partition && !checks->lines->sender.ignores_keys;
-    if (is_hashed && !checks->is_done_with_keys) check_key_partition(checks, record->key);
-    checks->has_lacked_key |= !record->key.p;
-    checks->has_lacked_key_id = checks->has_lacked_key_id || lacks_schema_id(record->key);
-    checks->has_lacked_value_id = checks->has_lacked_value_id || lacks_schema_id(record->value);
+    const struct plain_record *plain = &record->plain;
+    struct sender *sender = &checks->lines->sender;
+    if (plain->timestamp > 0 && !check_timestamp(checks, plain->timestamp)) return false;
+    if (plain->key.p && plain->partition < 0 && !sender->ignores_keys && !checks->is_done_with_keys)
+        check_key_partition(checks, plain->key, record->former_partition);
+    checks->has_lacked_key |= !plain->key.p;
+    checks->has_lacked_key_id |= !check_part_format(checks, record, PART_KEY);
+    checks->has_lacked_value_id |= !check_part_format(checks, record, PART_VALUE);
+    sender_send(sender, (struct outgoing_record){plain->key, plain->value, make_sent_headers(&sender->console->rd, plain), plain->timestamp,
+                                                 plain->partition >= 0, plain->partition});
     return true;
 }
+
+void send_checks_deinit(struct send_checks *checks) { record_reader_destroy(checks->reader); }
 
 static bool topic_checks(const struct send_checks *checks, const char *own, const char *confluents)
 {

@@ -4,6 +4,7 @@
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/schemas/schema_file.h"
+#include "broker/cli/schemas/unchecked_notes.h"
 #include "broker/registry/core/document.h"
 #include "broker/registry/formats/schema.h"
 #include "common/str.h"
@@ -278,6 +279,8 @@ static bool register_schema_file(struct tool *tool)
                : -1;
     doc_unref(body);
     if (id < 0) return false;
+    if (version > 0)
+        note_unchecked_version(tool, schema_tool_of(tool)->registry, tool->command.words[0], TEXT_OF(tool->arena, "%d", version));
     tool_print(tool, "Subject %s has the schema with id %d%s.\n", tool->command.words[0], id,
                version < 0 ? "" : TEXT_OF(tool->arena, " as version %d", version));
     if (!tool->is_json) return true;

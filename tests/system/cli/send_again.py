@@ -1,6 +1,9 @@
 """See send_again.sh."""
 
+import base64
 import json
+import struct
+import time
 
 import secured_node
 from rig import finish, matches, same, write
@@ -9,6 +12,13 @@ from secured_node import User
 node = secured_node.start()
 admin = User(node)
 KEYS = b"".join(b"key-%d:v\n" % number for number in range(40))
+
+NOW_MS = int(time.time() * 1000)
+ORDER = {
+    "type": "record",
+    "name": "Order",
+    "fields": [{"name": n, "type": t} for n, t in (("id", "long"), ("note", "string"), ("price", "double"))],
+}
 
 
 def create(topic, *settings, partitions=1):
@@ -53,7 +63,7 @@ def test_partitioners():
 def test_timestamps():
     create("timed", "message.timestamp.before.max.ms=30d", "retention.ms=7d")
     said = admin.run("produce", "timed", "a", "--timestamp", "2001-02-03").said
-    matches("a timestamp that the topic refuses is not sent", r"^1 Wrote 0 .*2001-02-03.*30d old \(message.timestamp.before", said)
+    matches("a timestamp that the topic refuses is not sent", r"^1 Wrote 0 .*2001-02-03.*30d old. Raise message.timestamp.before", said)
     matches("one behind the retention gets a warning", "^0 .*deleted soon", admin.run("produce", "timed", "a", "--timestamp", "9d").said)
     create("kept", "retention.ms=-1")
     admin.lines("produce", "kept", "a", "--timestamp", "2001-09-09T01:46:40Z")
@@ -71,7 +81,193 @@ def test_advice():
     matches("encoded ones do not", "^1 (?!.*--encode).*not in the topic's subject", said)
 
 
-for test in (test_partitioners, test_timestamps, test_advice):
+def test_unchecked_parts():
+    words = r'version 1 of loose-value has parts that .* cannot check, and lets pass: the pattern "\(a"'
+    matches(
+        "register names what cannot be checked",
+        words,
+        admin.run("schema", "register", "loose-value", "-", "--type", "json", data=b'{"pattern":"(a"}').said,
+    )
+    matches("so does a new topic with the check", words, admin.run("topic", "create", "loose", "schema.check=content").said)
+    matches("and a change of the setting", words, admin.run("topic", "config", "loose", "schema.check=content").said)
+
+
+def resend(topic, lines, *options):
+    data = lines if isinstance(lines, bytes) else "".join(json.dumps(line) + "\n" for line in lines).encode()
+    return admin.run("produce", topic, "--records", *options, data=data)
+
+
+def saved(topic, *options):
+    return admin.run("consume", topic, "-e", "--json", *options).stdout
+
+
+def stored(topic, *members):
+    """Without decoding, in the order of the partitions."""
+    records = sorted(read(topic, "--raw"), key=lambda each: (each["partition"], each["offset"]))
+    return [[each[member] for member in members or ("partition", "timestamp", "headers", "key", "value")] for each in records]
+
+
+def last(topic):
+    return admin.objects("consume", topic, "--last", 1)[0]
+
+
+def binary(data):
+    return {"base64": base64.b64encode(data).decode()}
+
+
+def like_jq(text):
+    """Sorts the members, spreads them over lines, and rounds each number to a double."""
+    return b"".join(json.dumps(json.loads(line, parse_int=float), indent=2, sort_keys=True).encode() + b"\n" for line in text.splitlines())
+
+
+def test_exact_copy():
+    for topic, partitions in (("source", 3), ("copy", 3), ("narrow", 1)):
+        create(topic, partitions=partitions)
+    headers = [{"key": "a", "value": None}, {"key": "a", "value": ""}, {"key_base64": "/w==", "value": binary(b"\xfe\0")}]
+    lines = [
+        {"partition": 0, "timestamp": NOW_MS, "headers": [], "key": None, "value": 'two\nlines, \0 "é😀"'},
+        {"partition": 1, "timestamp": NOW_MS - 1, "headers": [], "key": "", "value": None},
+        {"partition": 2, "timestamp": NOW_MS - 2, "headers": headers, "key": binary(b"\xff"), "value": ""},
+    ]
+    same("records are written from lines", "0 Wrote 3 records to source.\n", resend("source", lines, "--keep-partitions").said[:29])
+    headers[2]["key"] = "\ufffd"
+    same("with all their parts", [list(line.values()) for line in lines], stored("source"))
+    done = resend("copy", b"\xef\xbb\xbf" + saved("source").replace(b"\n", b"\r\n\r\n"), "--keep-partitions")
+    same("a copy is the same, also from a file of Windows", (stored("source"), []), (stored("copy"), warnings(done)))
+    said = resend("narrow", lines, "--keep-partitions").said
+    matches(
+        "a partition that the topic lacks", "^1 Wrote 1 .*line 2: it is of partition 1, but topic narrow has the partitions 0 to 0", said
+    )
+    resend("narrow", json.dumps(lines, indent=1).encode(), "-H", "again=1", "--timestamp", "2h")
+    same("an array, with another header", [{"key": "again", "value": "1"}], stored("narrow", "headers")[1][0])
+    same("and another timestamp", [False, True, True, True], [time < NOW_MS - 3600_000 for (time,) in stored("narrow", "timestamp")])
+    moved = [{"topic": "copy", "partition": partition, "key": "new", "value": "v"} for partition in (0, 1)]
+    matches("a record that would change its partition", "^0 .*comes from partition .*--keep-partitions", resend("copy", moved).said)
+
+
+def test_bad_lines():
+    for name, text, words in (
+        ("a plain value", b'{"id":1}', 'line 1: it has no member "value"'),
+        ("a line that is cut short", b'{"value":"a"}\n{"value":"b",\n{"value":"c"}', "Wrote 1 .*line 2: it is not valid JSON"),
+        ("an end within a record", b'{"value":"a"}\n\n{\n"value":"b"', "Wrote 1 .*line 3: it is not valid JSON"),
+        ("Latin-1", b'{"value":"\xe9"}', "not UTF-8"),
+        ("bad base64", b'{"value":{"base64":"!"}}', "its value must be in base64"),
+        ("headers as an object", b'{"value":"a","headers":{"a":"b"}}', "its headers must be an array"),
+        ("a truncated record", b'{"value":"a","truncated":true}', "the console has truncated it"),
+    ):
+        matches(f"{name} is refused", f"^1 .*{words}", resend("narrow", text).said)
+    lines = [
+        {"value": None, "transaction": "committed", "marker": True},
+        {"value": "a", "transaction": "aborted"},
+        {"value": "b", "vaule": 1},
+    ]
+    words = '^0 Wrote 1 .*line 3: its member "vaule".*1 transaction marker was left out.*1 record of aborted'
+    matches("markers and aborted records are left out, and a misspelt member is named", words, resend("narrow", lines).said)
+
+
+def test_corrections():
+    create("orders")
+    id_ = register("orders-value", ORDER)
+    admin.lines("produce", "orders", "--encode", '{"id":9007199254740993,"note":"é","price":1.0}')
+    line, original = saved("orders"), stored("orders", "value")[0]
+    done = resend("orders", like_jq(line))
+    same("a line that jq has only reformatted keeps its bytes", original, stored("orders", "value")[-1])
+    matches("and its rounded number is pointed out", "^0 .*round 9007199254740993", done.said)
+    done = resend("orders", like_jq(line.replace("é".encode(), b"new")))
+    same(
+        "a correction is encoded, and other numbers keep their digits",
+        {"id": 2**53 + 1, "note": "new", "price": 1},
+        last("orders")["value"],
+    )
+    matches("which is said", f"encoded anew, by schema {id_} of orders-value", done.said)
+    resend("orders", line.replace(b"9007199254740993", b"9007199254740995"))
+    same("a corrected last digit counts", 9007199254740995, last("orders")["value"]["id"])
+    record = json.loads(line)
+    elsewhere = base64.b64encode(b"\0\0\0\0\x63" + base64.b64decode(record["value_base64"])[5:]).decode()
+    resend("orders", like_jq(json.dumps(record | {"value_base64": elsewhere}).encode()), "--encode")
+    same("digits also survive jq on the way from another registry", original, stored("orders", "value")[-1])
+    said = resend("orders", [record | {"value": {"id": "x", "note": "", "price": 0}}]).said
+    matches("a wrong correction is refused", f"^1 Wrote 0 .*does not fit schema {id_}: field id", said)
+    resend("orders", [record | {"value": None}])
+    same("null makes a tombstone", [None], stored("orders", "value")[-1])
+
+    good = {"id": 1, "note": "", "price": 0.0}
+    done = admin.run("produce", "orders", json.dumps(good), json.dumps(good))
+    same("plain JSON gets one warning", 1, len(warnings(done)))
+    matches("with the advice to encode", "^0 .*record 1: its value is not in the format of topic orders.*--encode", done.said)
+    bad = last("orders")
+    for name, lines, options in (("JSON in its place", [bad | {"value": good}], []), ("--encode", [bad], ["--encode"])):
+        resend("orders", [record, *lines], *options)
+        same(f"a bad record is repaired by {name}", (good, id_), (last("orders")["value"], last("orders")["value_schema_id"]))
+
+
+def test_moved_numbers():
+    create("ids")
+    register("ids-value", {"type": "array", "items": "long"})
+    admin.lines("produce", "ids", "--encode", "[1,1234567890123456789]", "[1,1234567890123456789,1234567890123456790]")
+    single, several = (like_jq(line.replace(b"[1,", b"[")) for line in saved("ids").splitlines())
+    resend("ids", single)
+    same("a number that has moved keeps its digits", [1234567890123456789], last("ids")["value"])
+    matches("unless it could be one of several", "^1 .*may be any of several", resend("ids", several).said)
+
+
+def test_older_lines():
+    record = read("orders")[0]
+    raw, value = {"base64": record["value_base64"]}, record["value"]
+    resend("orders", [{"topic": "orders", "key": None, "value": value, "value_schema_id": record["value_schema_id"]}])
+    same("a line of the older consume is encoded by its id", [raw], stored("orders", "value")[-1])
+    decoded = {"schema_id": record["value_schema_id"], "schema_type": "AVRO", "json": json.dumps(value)}
+    same("the older download has its bytes", [], warnings(resend("orders", [{"value": raw, "decoded_value": decoded}])))
+    changed = value | {"note": "changed"}
+    for line in ({"value": changed, "decoded_value": decoded}, {"value": raw, "decoded_value": decoded | {"json": json.dumps(changed)}}):
+        resend("orders", [record, line])
+        same("and can be corrected in either place", changed, last("orders")["value"])
+
+
+def test_protobuf():
+    create("events")
+    id_ = register("events-value", 'syntax = "proto3"; message A { string s = 1; } message B { int32 n = 1; string s = 2; }', "proto")
+    header = {"key": "__value_schema_id", "value": binary(struct.pack(">bi", 0, id_) + b"\2\2")}
+    resend("events", [{"value": "\x12\1x\x78\7", "headers": [header]}])
+    resend("events", saved("events", "--defaults"))
+    same("unknown fields stay, also in a line with defaults", [["\x12\1x\x78\7"]] * 2, stored("events", "value"))
+    resend("events", [read("events")[0] | {"value": {"s": "y"}}])
+    same("a correction keeps the message, and the id in its header", "\x12\1y", stored("events", "value")[-1][0])
+    decoded = {"schema_id": id_, "json": '{"s":"x"}'}
+    said = resend("events", [{"value": "\x12\1z", "decoded_value": decoded, "headers": [header]}]).said
+    matches("a download whose two forms differ is refused", "^1 .*remove the one that you have not corrected", said)
+    said = resend("events", [{"value": {"s": "y"}, "value_schema_id": id_}]).said
+    matches("an older line must tell its message", "^1 .*fits several messages", said)
+
+
+def test_other_meanings():
+    for topic in ("shop", "people", "backup"):
+        create(topic)
+    for subject, field in ((":.shop:shop-value", "count"), (":.staff:people-value", "age")):
+        register(subject, {"type": "record", "name": "R", "fields": [{"name": field, "type": "int", "default": 0}]})
+    admin.lines("produce", "shop", "--encode", '{"count":3}')
+    line = saved("shop")
+    matches("an id that names another schema there", '^1 Wrote 0 .*would be read as {"age":3}', resend("people", line).said)
+    matches("or none of the topic's", "^1 Wrote 0 .*means something else in topic orders", resend("orders", line).said)
+    matches("a topic without a format gets a warning", "^0 Wrote 1 .*may not be in the format of topic backup", resend("backup", line).said)
+    foreign = json.loads(line) | {"value_base64": base64.b64encode(b"\0\0\0\0\x63\6").decode(), "value_schema_id": 99}
+    matches("an id of another registry", "^1 Wrote 0 .*cannot be compared.*--encode.*--keep-bytes", resend("shop", [foreign]).said)
+    resend("shop", [foreign], "--encode")
+    same("--encode gives it this registry's", *stored("shop", "value"))
+    matches("--keep-bytes sends it with a warning", "^0 Wrote 1 .*is not in the format", resend("shop", [foreign], "--keep-bytes").said)
+
+
+def test_decoders():
+    create("numbers")
+    resend("numbers", [{"key": binary(b"\xff\1"), "value": binary(struct.pack(">q", 2**60 + 1))}])
+    line = saved("numbers", "--key-decoder", "hex", "--decoder", "long")
+    resend("numbers", like_jq(line) + line.replace(b"ff 01", b"ff 02").replace(b"%d" % (2**60 + 1), b"-2"))
+    records = stored("numbers", "key", "value")
+    same("a decoder's text is kept, or written back", [records[0], [binary(b"\xff\2"), binary(struct.pack(">q", -2))]], records[1:])
+
+
+TESTS = (test_partitioners, test_timestamps, test_advice, test_exact_copy, test_bad_lines, test_corrections, test_older_lines)
+for test in (*TESTS, test_protobuf, test_other_meanings, test_decoders, test_moved_numbers, test_unchecked_parts):
     test()
 node.stop()
 finish()
