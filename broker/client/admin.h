@@ -92,6 +92,12 @@ int16_t admin_list_config_resources(struct client *client, int32_t node, enum co
 
 /* Those of one resource are in a row. */
 int16_t admin_describe_acls(struct client *client, int32_t node, const struct acl *filter, struct acl **acls, size_t *count);
+/* What this user may do with the cluster, with topics or with a group, which need not exist: a bit for each enum acl_operation, as Kafka
+ * has them. `allowed` gets one set for each name, and there is one name unless they are topics. Brokers tell them only to a user who may
+ * describe the resource; otherwise the set is empty. ADMIN_OPERATIONS_UNKNOWN: they have not told it for another reason. */
+#define ADMIN_OPERATIONS_UNKNOWN INT32_MIN
+void admin_authorized_operations(struct client *client, enum acl_resource resource, const struct slice *names, int32_t count,
+                                 int32_t *allowed);
 int16_t admin_create_acls(struct client *client, int32_t node, const struct acl *acls, size_t count);
 int16_t admin_delete_acls(struct client *client, int32_t node, const struct acl *filters, size_t count, int32_t *removed_count);
 int16_t admin_describe_quotas(struct client *client, int32_t node, struct describe_client_quotas_request_components *components,
@@ -128,6 +134,10 @@ struct admin_fetch {
 };
 /* THROTTLING_QUOTA_EXCEEDED: a quota has left the partition out. */
 int16_t admin_fetch(struct client *client, int32_t node, struct admin_fetch fetch, struct fetch_response_partitions **out);
+/* For partitions of one topic, which are all read in the way of the first. Only one of them is sure to get a whole batch. The response has
+ * them in any order, and their errors are only there. */
+int16_t admin_fetch_several(struct client *client, int32_t node, const struct admin_fetch *fetches, int32_t count,
+                            struct fetch_response_responses **out);
 /* With acks=all. `out` gets one result for each batch. With `is_restore` a batch may keep its append time, or fill offsets. */
 int16_t admin_produce(struct client *client, int32_t node, struct admin_partition partition, const struct slice *batches, int32_t count,
                       bool is_restore, struct produce_response_partition_responses **out);

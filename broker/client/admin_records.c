@@ -19,34 +19,45 @@ int16_t admin_list_offsets(struct client *client, int32_t node, struct list_offs
     return client_error(client);
 }
 
-int16_t admin_fetch(struct client *client, int32_t node, struct admin_fetch fetch, struct fetch_response_partitions **out)
+int16_t admin_fetch_several(struct client *client, int32_t node, const struct admin_fetch *fetches, int32_t count,
+                            struct fetch_response_responses **out)
 {
-    struct request_versions kind = uuid_is_zero(fetch.partition.topic_id) ? REQUEST_FETCH_BY_NAME : REQUEST_FETCH_BY_ID;
-    struct fetch_request_partitions partition;
-    struct fetch_request_topics topic = {
-        .topic = fetch.partition.topic, .topic_id = fetch.partition.topic_id, .partitions = &partition, .partitions_count = 1};
+    struct admin_partition first = fetches->partition;
+    struct request_versions kind = uuid_is_zero(first.topic_id) ? REQUEST_FETCH_BY_NAME : REQUEST_FETCH_BY_ID;
+    struct fetch_request_topics topic = {.topic = first.topic, .topic_id = first.topic_id};
     struct fetch_request request;
-    CODEC_INIT(fetch_request_partitions, &partition);
-    partition.partition = fetch.partition.index;
-    partition.current_leader_epoch = fetch.leader_epoch;
-    partition.last_fetched_epoch = fetch.last_fetched_epoch;
-    partition.fetch_offset = fetch.offset;
-    partition.partition_max_bytes = fetch.bytes;
     CODEC_INIT(fetch_request, &request);
-    request.replica_id = fetch.is_replica ? REPLICA_DEBUGGING : REPLICA_CONSUMER;
-    request.isolation_level = (int8_t)fetch.is_read_committed;
-    request.max_bytes = fetch.bytes;
-    request.max_wait_ms = fetch.wait_ms;
-    request.min_bytes = fetch.wait_ms > 0;
+    request.max_bytes = 0;
+    for (int32_t i = 0; i < count; i++) {
+        struct fetch_request_partitions *partition = CODEC_ADD(client_arena(client), &topic, partitions, fetch_request_partitions);
+        partition->partition = fetches[i].partition.index;
+        partition->current_leader_epoch = fetches[i].leader_epoch;
+        partition->last_fetched_epoch = fetches[i].last_fetched_epoch;
+        partition->fetch_offset = fetches[i].offset;
+        partition->partition_max_bytes = fetches[i].bytes;
+        request.max_bytes += fetches[i].bytes;
+    }
+    request.replica_id = fetches->is_replica ? REPLICA_DEBUGGING : REPLICA_CONSUMER;
+    request.isolation_level = (int8_t)fetches->is_read_committed;
+    request.max_wait_ms = fetches->wait_ms;
+    request.min_bytes = fetches->wait_ms > 0;
     request.topics = &topic;
     request.topics_count = 1;
     const struct fetch_response *response = client_ask(client, node, kind, &request);
     *out = NULL;
     if (!response || response->error_code) return ERROR_OF(client, response);
     if (response->responses_count == 0) return client_judge(client, KAFKA_THROTTLING_QUOTA_EXCEEDED, SLICE_NULL);
-    REQUIRE_FIT(client, kind, response, response->responses_count == 1 && response->responses->partitions_count == 1);
-    *out = response->responses->partitions;
-    return client_judge(client, (*out)->error_code, SLICE_NULL);
+    REQUIRE_FIT(client, kind, response, response->responses_count == 1 && response->responses->partitions_count == count);
+    *out = response->responses;
+    return KAFKA_NONE;
+}
+
+int16_t admin_fetch(struct client *client, int32_t node, struct admin_fetch fetch, struct fetch_response_partitions **out)
+{
+    struct fetch_response_responses *topic;
+    int16_t error = admin_fetch_several(client, node, &fetch, 1, &topic);
+    *out = topic ? topic->partitions : NULL;
+    return topic ? client_judge(client, (*out)->error_code, SLICE_NULL) : error;
 }
 
 int16_t admin_produce(struct client *client, int32_t node, struct admin_partition partition, const struct slice *batches, int32_t count,

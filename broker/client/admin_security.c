@@ -25,6 +25,38 @@ int16_t admin_describe_acls(struct client *client, int32_t node, const struct ac
     return ERROR_AND_MESSAGE_OF(client, response);
 }
 
+static void ask_topic_operations(struct client *client, const struct slice *names, int32_t count, int32_t *allowed)
+{
+    struct metadata_request request = {.include_topic_authorized_operations = true};
+    for (int32_t i = 0; i < count; i++) CODEC_ADD(client_arena(client), &request, topics, metadata_request_topics)->name = names[i];
+    const struct metadata_response *response = client_ask(client, CLIENT_ANY_NODE, REQUEST_METADATA, &request);
+    for (int32_t i = 0; response && i < count; i++)
+        CODEC_EACH (topic, response, topics)
+            if (slice_equal(topic->name, names[i]))
+                allowed[i] = topic->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED ? 0 : topic->topic_authorized_operations;
+}
+
+static void ask_group_operations(struct client *client, struct slice name, int32_t *allowed)
+{
+    struct describe_groups_request request = {.groups = &name, .groups_count = 1, .include_authorized_operations = true};
+    const struct describe_groups_response *response =
+        client_ask_group(client, CLIENT_COORDINATOR, name, REQUEST_GROUP_OPERATIONS, &request);
+    if (client_error(client) == KAFKA_GROUP_AUTHORIZATION_FAILED) *allowed = 0;
+    if (!client_error(client)) *allowed = response->groups->authorized_operations;
+}
+
+void admin_authorized_operations(struct client *client, enum acl_resource resource, const struct slice *names, int32_t count,
+                                 int32_t *allowed)
+{
+    for (int32_t i = 0; i < count; i++) allowed[i] = ADMIN_OPERATIONS_UNKNOWN;
+    if (count > 0 && resource == ACL_TOPIC) ask_topic_operations(client, names, count, allowed);
+    if (count > 0 && resource == ACL_GROUP) ask_group_operations(client, *names, allowed);
+    if (count == 0 || resource != ACL_CLUSTER) return;
+    struct describe_cluster_request request = {.endpoint_type = CLIENT_BROKERS, .include_cluster_authorized_operations = true};
+    const struct describe_cluster_response *response = client_ask(client, CLIENT_ANY_NODE, REQUEST_DESCRIBE_CLUSTER, &request);
+    if (response && !response->error_code) *allowed = response->cluster_authorized_operations;
+}
+
 int16_t admin_create_acls(struct client *client, int32_t node, const struct acl *acls, size_t count)
 {
     struct create_acls_request request = {.creations = CODEC_NEW(client_arena(client), create_acls_request_creations, count)};

@@ -68,6 +68,7 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
 #define REQUEST_FETCH_OFFSETS          VERSIONS(OFFSET_FETCH, 8, 9)
 #define REQUEST_FETCH_OFFSETS_OLD      VERSIONS(OFFSET_FETCH, 5, 7) /* without a list of groups */
 #define REQUEST_FIND_COORDINATOR       VERSIONS(FIND_COORDINATOR, 2, 3)
+#define REQUEST_GROUP_OPERATIONS       VERSIONS(DESCRIBE_GROUPS, 5, 5) /* later ones tell them only for a classic group */
 #define REQUEST_INIT_PRODUCER          VERSIONS(INIT_PRODUCER_ID, 4, 4)
 #define REQUEST_LIST_CONFIG_RESOURCES  VERSIONS(LIST_CONFIG_RESOURCES, 1, 1)
 #define REQUEST_LIST_GROUPS            VERSIONS(LIST_GROUPS, 2, 5)

@@ -14,6 +14,7 @@
 #define PARTITIONS_MAX 256 /* their cursor must fit into the head of a request */
 #define SCAN_MS_MIN       100
 #define SEARCHED_BACK_MAX 10000000
+#define NOT_ALL_READ      "the scan has ended before it had read all that was asked for: go on with 'previous' as to"
 
 /* ---- places: these set `found` in each row -------------------------------------------------------------------------- */
 
@@ -86,8 +87,9 @@ static bool is_text_in_part(const struct record_filter *filter, const struct rec
     return has_searched_text(filter, json.p ? json : is_key ? record->key : record->value);
 }
 
-static bool record_passes_filter(void *user, const struct record *record)
+static bool record_passes_filter(void *user, const struct scan_pick *candidate)
 {
+    const struct record *record = &candidate->record;
     const struct record_filter *filter = user;
     struct record rest = *record;
     if (filter->key.p && !slice_equal(record->key, filter->key)) return false;
@@ -136,25 +138,27 @@ static void fit_range_to_log(struct scan_range *range)
     range->to = min_i64(max_i64(range->to, range->from), row->end);
 }
 
-/* Leaves the end of what was asked for in `target` of each row. */
-static bool plan_record_scan(struct page_job *job, struct group_rows *rows, struct record_scan *scan)
+/* Leaves the end of what was asked for in `target` of each row. *is_of_last: `from` is -N. */
+static bool plan_record_scan(struct page_job *job, struct group_rows *rows, struct record_scan *scan, bool *is_of_last)
 {
-    int64_t back = 0, markers = 0;
-    if (!page_number(job, "markers", 0, 1, &markers)) return false;
+    int64_t back = 0, markers = 0, backward = 0;
+    if (!page_number(job, "markers", 0, 1, &markers) || !page_number(job, "backward", 0, 1, &backward)) return false;
     scan->wants_markers = markers && !scan->matches;
     int64_t back_max = scan->matches ? SEARCHED_BACK_MAX : LIMIT_MAX;
-    scan->wants_newest = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -back_max;
-    int64_t limit = scan->wants_newest ? min_i64(-back, LIMIT_MAX) : LIMIT_DEFAULT;
+    *is_of_last = str_parse_i64(page_parameter(job, "from"), &back) && back < 0 && back >= -back_max;
+    int64_t limit = *is_of_last ? min_i64(-back, LIMIT_MAX) : LIMIT_DEFAULT;
     if (!page_number(job, "limit", 1, LIMIT_MAX, &limit) || !find_page_place(job, rows, "to", "latest")) return false;
     for (size_t i = 0; i < rows->count; i++) rows->at[i].target = min_i64(rows->at[i].found, rows->at[i].end);
-    if (!scan->wants_newest && !find_page_place(job, rows, "from", "earliest")) return false;
-    scan->limit = (size_t)(scan->wants_newest ? min_i64(limit, -back) : limit);
+    if (!*is_of_last && !find_page_place(job, rows, "from", "earliest")) return false;
+    scan->picks.limit = (size_t)(*is_of_last ? min_i64(limit, -back) : limit);
+    scan->picks.wants_newest = *is_of_last || backward;
     scan->range_count = rows->count;
     scan->ranges = arena_calloc(job->arena, rows->count, sizeof *scan->ranges);
     bool is_any_led = false;
     for (size_t i = 0; i < rows->count; i++) {
         const struct group_row *row = &rows->at[i];
-        scan->ranges[i] = (struct scan_range){.row = row, .from = scan->wants_newest ? row->target + back : row->found, .to = row->target};
+        int64_t last_from = scan->matches ? row->target + back : 0; /* N records may lie further back than N offsets */
+        scan->ranges[i] = (struct scan_range){.row = row, .from = *is_of_last ? last_from : row->found, .to = row->target};
         fit_range_to_log(&scan->ranges[i]);
         is_any_led |= row->end != ROW_UNKNOWN;
     }
@@ -166,13 +170,14 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 static void put_scan_cursors(struct page_job *job, const struct record_scan *scan)
 {
     struct writer previous = {0}, next = {0};
-    int64_t older = 0, remaining = 0, covered = 0;
+    int64_t older = 0, remaining = 0, covered = 0, covered_records = 0;
     for (size_t i = 0; i < scan->range_count; i++) {
         const struct scan_range *range = &scan->ranges[i];
         writer_bytes(&previous, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->from));
         writer_bytes(&next, arena_printf(job->arena, "%s%d:%lld", i ? "," : "", range->row->partition, (long long)range->to));
         if (range->row->end == ROW_UNKNOWN) continue;
         covered = saturating_add_i64(covered, max_i64(range->to - range->from, 0));
+        covered_records += range->records;
         older = saturating_add_i64(older, max_i64(range->from - range->row->start, 0));
         remaining = saturating_add_i64(remaining, max_i64(range->row->target - range->to, 0));
     }
@@ -182,20 +187,22 @@ static void put_scan_cursors(struct page_job *job, const struct record_scan *sca
     json_put_number(&job->json, "remaining", remaining);
     json_put_number(&job->json, "older", older);
     json_put_number(&job->json, "covered", covered);
+    json_put_number(&job->json, "covered_records", covered_records);
     writer_deinit(&previous);
     writer_deinit(&next);
 }
 
-static void put_scan_answer(struct page_job *job, const struct record_scan *scan, struct record_codec *codec)
+static void put_scan_answer(struct page_job *job, const struct record_scan *scan, struct record_codec *codec, bool is_of_last)
 {
     struct json *json = &job->json;
     json_begin_object(json, NULL);
     json_begin_array(json, "records");
-    for (size_t i = 0; i < scan->pick_count; i++) page_put_record(json, &scan->picks[i], page_has_room() ? codec : NULL);
+    for (size_t i = 0; i < scan->picks.count; i++) page_put_record(json, &scan->picks.at[i], page_has_room() ? codec : NULL);
     json_end(json);
     put_scan_cursors(job, scan);
     json_put_number(json, "scanned", scan->scanned_records);
     json_begin_array(json, "warnings");
+    if (is_of_last && scan->is_exhausted) json_put_text(json, NULL, SLICE_LITERAL(NOT_ALL_READ));
     for (size_t i = 0; i < scan->range_count; i++)
         if (*scan->ranges[i].trouble)
             json_put_text(json, NULL,
@@ -214,14 +221,15 @@ void page_read_records(struct page_job *job)
         return;
     group_measure_logs(job->client, &rows);
     struct record_scan scan = {.client = job->client,
-                               .batch_bytes_max = job->order.memory_bytes / 4,
+                               .memory_bytes = job->order.memory_bytes,
                                .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL,
                                .user = &filter};
-    if (!plan_record_scan(job, &rows, &scan)) return;
+    bool is_of_last = false;
+    if (!plan_record_scan(job, &rows, &scan, &is_of_last)) return;
     record_scan_run(&scan, time_ms);
     if (scan.is_denied)
         page_lacks_right(job, "Read the topic", rows.at[0].topic);
     else
-        put_scan_answer(job, &scan, filter.codec);
-    record_scan_deinit(&scan);
+        put_scan_answer(job, &scan, filter.codec, is_of_last);
+    record_picks_deinit(&scan.picks);
 }

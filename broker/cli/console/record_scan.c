@@ -1,206 +1,271 @@
 #include "broker/cli/console/record_scan.h"
 
+#include "common/array.h"
 #include "common/checked.h"
-#include "common/mem.h"
 
 #include <stdio.h>
 
-#define PICKED_BYTES_MAX  ((size_t)1 << 20) /* but always one record */
 #define SCANNED_BYTES_MAX ((size_t)256 << 20)
-#define HEADER_JSON_BYTES 32
-#define FIRST_FETCH_BYTES (32 << 10) /* often enough for a page */
-#define FETCH_BYTES       (1 << 20)
-#define STEP_RECORDS_MAX  2000 /* of one step back through a compacted log */
+#define FETCH_BYTES_MAX   ((size_t)4 << 20)
+#define SHARE_BYTES_MIN   ((size_t)32 << 10) /* of one partition in a fetch; often enough for a page */
+#define SHARE_BYTES_MAX   ((size_t)1 << 20)
+#define FETCH_RANGES_MAX  (FETCH_BYTES_MAX / SHARE_BYTES_MIN)
+#define STEP_GROWTH_MAX   4
 
-/* ---- picks --------------------------------------------------------------------------------------------------------- */
+struct fetched_batch {
+    struct record_batch batch;
+    struct batch_transaction transaction;
+    int64_t rank; /* the greatest timestamp of the batches before it in its fetch */
+};
+struct fetched_batches {
+    struct fetched_batch *at;
+    size_t count, capacity;
+};
 
-static size_t pick_weight(const struct record *record)
+/* ---- when to stop ---- */
+
+static bool is_range_open(const struct record_scan *scan, struct scan_range *range)
 {
-    return record->key.n + record->value.n + record->headers.n + (size_t)record->header_count * HEADER_JSON_BYTES;
+    bool is_backward = scan->picks.wants_newest;
+    struct scan_pick next = {.range = range, .rank = range->rank, .record.offset = range->at - is_backward};
+    bool has_offsets = is_backward ? range->at > range->from : range->at < range->to;
+    return has_offsets && !*range->trouble && !record_picks_refuse(&scan->picks, &next);
 }
 
-static uint8_t *move_into_pick(uint8_t *at, struct slice *bytes)
+/* The time counts only after the first batch, so that each request gets further than the one before. */
+static bool may_scan_on(struct record_scan *scan, struct scan_range *range)
 {
-    if (slice_is_null(*bytes)) return at;
-    bytes->p = memcpy(at, bytes->p, bytes->n);
-    return at + bytes->n;
+    if (!is_range_open(scan, range)) return false;
+    scan->is_exhausted |= scan->scanned_bytes >= SCANNED_BYTES_MAX;
+    scan->is_exhausted |= scan->scanned_bytes > 0 && env_clock_ns(client_env(scan->client)) >= scan->until_ns;
+    return !scan->is_exhausted;
 }
 
-static void drop_worst_pick(struct record_scan *scan)
+/* ---- one batch ---- */
+
+static int64_t count_records_between(struct record_iterator it, int64_t from, int64_t to)
 {
-    scan->pick_count--;
-    struct scan_pick worst = scan->picks[scan->wants_newest ? 0 : scan->pick_count];
-    if (scan->wants_newest) {
-        memmove(scan->picks, scan->picks + 1, scan->pick_count * sizeof *scan->picks);
-        worst.range->from = worst.record.offset + 1;
-    } else {
-        worst.range->to = worst.record.offset;
-    }
-    scan->has_dropped = true;
-    scan->dropped_rank = worst.rank;
-    scan->picked_bytes -= pick_weight(&worst.record);
-    mem_free(worst.bytes);
+    int64_t count = 0;
+    for (struct record record; record_iterator_next(&it, &record);) count += record.offset >= from && record.offset < to;
+    return count;
 }
 
-static void pick_record(struct record_scan *scan, struct scan_range *range, const struct record *record,
-                        struct batch_transaction transaction)
+/* Offers the records from `from` to before `to`. Returns false if the batch is damaged. */
+static bool offer_batch_records(struct record_scan *scan, struct record_iterator *it, struct scan_pick pick, int64_t from, int64_t to)
 {
-    struct scan_pick pick = {range, range->rank, *record, transaction, mem_alloc(record->key.n + record->value.n + record->headers.n)};
-    move_into_pick(move_into_pick(move_into_pick(pick.bytes, &pick.record.key), &pick.record.value), &pick.record.headers);
-    size_t at = scan->pick_count++;
-    for (; at > 0 && scan->picks[at - 1].rank > pick.rank; at--) scan->picks[at] = scan->picks[at - 1];
-    scan->picks[at] = pick;
-    scan->picked_bytes += pick_weight(record);
-    /* A small record must not take the place of a larger one with a better rank that did not fit. */
-    if (scan->has_dropped && (scan->wants_newest ? pick.rank < scan->dropped_rank : pick.rank >= scan->dropped_rank)) {
-        int64_t rank = scan->dropped_rank;
-        drop_worst_pick(scan);
-        scan->dropped_rank = rank;
-    }
-    while (scan->pick_count > scan->limit || (scan->pick_count > 1 && scan->picked_bytes > PICKED_BYTES_MAX)) drop_worst_pick(scan);
-}
-
-/* ---- reading ------------------------------------------------------------------------------------------------------- */
-
-static bool may_scan_on(const struct record_scan *scan, const struct scan_range *range, int64_t at)
-{
-    if (scan->counted_max > 0 && scan->scanned_records > scan->counted_max) return false;
-    return at < range->to && !*range->trouble && scan->scanned_bytes < SCANNED_BYTES_MAX &&
-           env_clock_ns(client_env(scan->client)) < scan->until_ns;
-}
-
-/* Reads the records from `at` on. A batch that cannot be read is reported and stepped over, so that the next request gets past it. */
-static void scan_page_batch(struct record_scan *scan, struct scan_range *range, const struct record_batch *batch, int64_t at,
-                            struct batch_transaction transaction)
-{
-    struct record_iterator it;
-    struct record record;
-    enum err err = record_iterator_init(&it, batch, scan->batch_bytes_max);
-    if (!record_batch_is_crc_valid(batch)) err = ERR_CORRUPT;
-    scan->scanned_bytes += it.decompressed ? it.decompressed->size : record_batch_size(batch);
-    bool is_enough = false;
-    while (!err && !is_enough && record_iterator_next(&it, &record)) {
-        is_enough = record.offset >= range->to;
-        if (is_enough || record.offset < at) continue;
+    struct scan_range *range = pick.range;
+    bool is_backward = scan->picks.wants_newest;
+    int64_t count = pick.transaction.is_marker ? 0 : count_records_between(*it, from, to);
+    int64_t direction = count == 0 ? 0 : is_backward ? -1 : 1;
+    int64_t rank_max = range->rank_max;
+    pick.records_before = direction < 0 ? range->records + count : range->records - direction;
+    range->records += count;
+    while (record_iterator_next(it, &pick.record)) {
+        if (pick.record.offset >= min_i64(to, range->to)) return true;
+        if (pick.record.offset < from) continue;
+        pick.records_before += direction;
+        pick.rank = min_i64(max_i64(pick.rank, pick.record.timestamp), rank_max);
+        range->rank = is_backward ? min_i64(range->rank, pick.rank) : pick.rank;
         scan->scanned_records++;
-        if (scan->counted_max > 0 || (scan->matches && !scan->matches(scan->user, &record))) continue;
-        range->rank = max_i64(range->rank, record.timestamp);
-        pick_record(scan, range, &record, transaction);
+        if (pick.record.offset < range->from || (scan->matches && !scan->matches(scan->user, &pick))) continue;
+        if (is_backward) range->rank_max = min_i64(range->rank_max, pick.rank);
+        record_picks_offer(&scan->picks, pick);
     }
-    if (!err && !is_enough && !record_iterator_is_whole(&it)) err = ERR_CORRUPT;
+    return record_iterator_is_whole(it);
+}
+
+/* A batch that cannot be read is reported and stepped over, so that the next request gets past it. */
+static void scan_batch(struct record_scan *scan, struct scan_range *range, const struct fetched_batch *fetched, int64_t from, int64_t to)
+{
+    const struct record_batch *batch = &fetched->batch;
+    struct record_iterator it;
+    size_t bytes_max = scan->memory_bytes / 4;
+    struct scan_pick pick = {.range = range,
+                             .rank = scan->picks.wants_newest ? fetched->rank : range->rank,
+                             .transaction = fetched->transaction,
+                             .compression = record_batch_compression(batch),
+                             .is_log_append_time = record_batch_is_log_append_time(batch)};
+    if (record_batch_is_control(batch) && !(fetched->transaction.is_marker && scan->wants_markers)) return;
+    if (scan->picks.wants_newest) range->rank = range->rank_max;
+    enum err err = record_iterator_init(&it, batch, bytes_max);
+    if (!record_batch_is_crc_valid(batch)) err = ERR_CORRUPT;
+    scan->scanned_bytes += it.decompressed ? it.decompressed->size : 0;
+    if (!err && !offer_batch_records(scan, &it, pick, from, to)) err = ERR_CORRUPT;
     record_iterator_deinit(&it);
     if (!err) return;
     char too_large[64];
-    (void)snprintf(too_large, sizeof too_large, "expand to more than %zu MiB", scan->batch_bytes_max >> 20);
-    const char *why = err == ERR_LIMIT ? too_large : err == ERR_NOT_FOUND ? "need libsnappy on this node" : "are damaged";
+    (void)snprintf(too_large, sizeof too_large, "expand to more than %zu MiB", bytes_max >> 20);
+    const char *why = err == ERR_NOT_FOUND ? "need libsnappy on this node" : "are damaged";
     (void)snprintf(range->trouble, sizeof range->trouble, "offsets %lld to %lld are left out: they %s", (long long)batch->base_offset,
-                   (long long)record_batch_last_offset(batch), why);
+                   (long long)record_batch_last_offset(batch), err == ERR_LIMIT ? too_large : why);
 }
 
-/* Returns the offset behind what was read. */
-static int64_t scan_one_fetch(struct record_scan *scan, struct scan_range *range, int64_t at, int32_t bytes)
+/* ---- one partition's part of a fetch ---- */
+
+static struct fetched_batches list_fetched_batches(struct arena *arena, struct fetch_response_partitions *fetched)
 {
-    struct fetch_response_partitions fetched = group_fetch_with_outcomes(scan->client, range->row, at, bytes);
-    struct slice rest = fetched.records;
-    struct record_batch batch;
-    int16_t error = fetched.error_code;
-    scan->is_denied |= error == KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    if (error || record_batch_parse(rest, &batch))
-        (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
-                       (long long)at, error ? kafka_error_message(error) : "try again");
-    while (may_scan_on(scan, range, at) && !record_batch_parse(rest, &batch)) {
-        struct batch_transaction transaction = group_transaction_of_batch(&fetched, &batch);
-        if (!record_batch_is_control(&batch) || (transaction.is_marker && scan->wants_markers))
-            scan_page_batch(scan, range, &batch, at, transaction);
-        at = max_i64(at, record_batch_next_offset(&batch));
-        rest = slice_make(rest.p + batch.bytes.n, rest.n - batch.bytes.n);
+    struct fetched_batches batches = {0};
+    struct fetched_batch next = {.rank = INT64_MIN};
+    for (struct slice rest = fetched->records; !fetched->error_code && !record_batch_parse(rest, &next.batch);) {
+        next.transaction = group_transaction_of_batch(fetched, &next.batch);
+        ARRAY_GROW_IN(arena, batches.at, batches.count, batches.capacity, 16);
+        batches.at[batches.count++] = next;
+        next.rank = max_i64(next.rank, next.batch.max_timestamp);
+        rest = slice_make(rest.p + next.batch.bytes.n, rest.n - next.batch.bytes.n);
     }
-    return at;
+    return batches;
 }
 
-static void scan_whole_range(struct record_scan *scan, struct scan_range *range)
+static int64_t next_fetch_offset(const struct record_scan *scan, const struct scan_range *range)
+{
+    return scan->picks.wants_newest ? max_i64(range->at - range->step, range->from) : range->at;
+}
+
+static void scan_forward(struct record_scan *scan, struct scan_range *range, struct fetched_batches batches)
+{
+    for (size_t i = 0; i < batches.count && may_scan_on(scan, range); i++) {
+        scan_batch(scan, range, &batches.at[i], range->at, range->to);
+        scan->scanned_bytes += record_batch_size(&batches.at[i].batch);
+        range->at = max_i64(range->at, record_batch_next_offset(&batches.at[i].batch));
+    }
+}
+
+/* Kafka has no fetch that ends at an offset, so `step` is a guess. A fetch that does not reach the records that are read is not used, and
+ * the step is halved. After any other, the step is fitted to `share` bytes; so it also grows to cross the gaps of a compacted log. */
+static void scan_backward(struct record_scan *scan, struct scan_range *range, struct fetched_batches batches, int64_t offset, size_t share)
+{
+    int64_t end = range->at;
+    int64_t missing = end - record_batch_next_offset(&batches.at[batches.count - 1].batch);
+    int64_t lowest = scan->matches ? range->from : offset; /* a search takes all of a batch that it has decompressed */
+    size_t bytes = 0;
+    if (missing > 0) {
+        range->step = max_i64(min_i64((end - offset) / 2, missing), 1);
+        return;
+    }
+    for (size_t i = batches.count; i-- > 0;) {
+        const struct record_batch *batch = &batches.at[i].batch;
+        if (batch->base_offset >= range->at) continue;
+        if (!may_scan_on(scan, range)) return;
+        scan_batch(scan, range, &batches.at[i], lowest, range->at);
+        scan->scanned_bytes += record_batch_size(batch);
+        bytes += record_batch_size(batch);
+        range->at = max_i64(batch->base_offset, lowest);
+    }
+    range->at = min_i64(range->at, offset);
+    double growth = (double)share * 3 / 4 / (double)(bytes + 1);
+    double step = (double)(end - min_i64(batches.at->batch.base_offset, offset)) * (growth < STEP_GROWTH_MAX ? growth : STEP_GROWTH_MAX);
+    range->step = step < (double)range->at ? (int64_t)step + 1 : range->at;
+}
+
+/* `shared` is the range's part of a fetch of several, or NULL. It has no batch if the next one is larger than its share, or lies behind
+ * the last stable offset. Then the range gets a fetch of its own. */
+static void scan_fetched_range(struct record_scan *scan, struct scan_range *range, int64_t offset, size_t share,
+                               struct fetch_response_partitions *shared)
 {
     struct arena *arena = client_arena(scan->client);
-    int64_t at = range->from;
-    range->rank = INT64_MIN;
-    for (int32_t bytes = FIRST_FETCH_BYTES; may_scan_on(scan, range, at); bytes = FETCH_BYTES) {
-        struct arena_mark mark = arena_mark(arena);
-        at = scan_one_fetch(scan, range, at, bytes);
-        arena_rewind(arena, mark);
+    struct arena_mark mark = arena_mark(arena);
+    struct fetched_batches batches = shared ? list_fetched_batches(arena, shared) : (struct fetched_batches){0};
+    struct fetch_response_partitions own = {0};
+    if (batches.count == 0) {
+        own = group_fetch_with_outcomes(scan->client, range->row, offset, (int32_t)share);
+        batches = list_fetched_batches(arena, &own);
     }
-    if (scan->wants_newest && at < range->to && !*range->trouble)
-        (void)snprintf(range->trouble, sizeof range->trouble, "its newest records were not reached: ask for fewer, or for one partition");
-    range->to = min_i64(range->to, at);
+    scan->is_denied |= own.error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (batches.count == 0 || record_batch_next_offset(&batches.at[batches.count - 1].batch) <= offset)
+        (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
+                       (long long)offset, own.error_code ? kafka_error_message(own.error_code) : "try again");
+    else if (scan->picks.wants_newest)
+        scan_backward(scan, range, batches, offset, share);
+    else
+        scan_forward(scan, range, batches);
+    arena_rewind(arena, mark);
 }
 
-/* ---- compacted logs ------------------------------------------------------------------------------------------------ */
+/* ---- rounds ---- */
 
-/* Returns an offset with `missing` records between it and the range, as far as half of the remaining time and bytes allow. Steps double to
- * cross a gap, and halve once one of them has met too many records. */
-static int64_t step_back_over_gaps(struct record_scan *scan, const struct scan_range *range, int64_t missing)
+static struct fetch_response_partitions *find_fetched_partition(const struct fetch_response_responses *topic, int32_t partition)
 {
-    struct record_scan count = {.client = scan->client,
-                                .batch_bytes_max = scan->batch_bytes_max,
-                                .wants_markers = scan->wants_markers,
-                                .counted_max = STEP_RECORDS_MAX};
-    size_t held_back = (SCANNED_BYTES_MAX - min_size(scan->scanned_bytes, SCANNED_BYTES_MAX)) / 2;
-    count.scanned_bytes = scan->scanned_bytes + held_back;
-    count.until_ns = scan->until_ns / 2 + env_clock_ns(client_env(scan->client)) / 2;
-    int64_t from = range->from, step = missing;
-    for (bool has_overshot = false; missing > 0 && step > 0 && from > range->row->start;) {
-        struct scan_range part = {.row = range->row, .from = max_i64(from - step, range->row->start), .to = from};
-        count.scanned_records = 0;
-        scan_whole_range(&count, &part);
-        if (part.to < from) {
-            if (count.scanned_records <= count.counted_max) break;
-            has_overshot = true;
-            step /= 2;
-            continue;
+    for (int32_t i = 0; topic && i < topic->partitions_count; i++)
+        if (topic->partitions[i].partition_index == partition) return &topic->partitions[i];
+    return NULL;
+}
+
+/* The ranges have one leader. */
+static void scan_ranges_in_one_fetch(struct record_scan *scan, struct scan_range **ranges, size_t count, size_t share)
+{
+    struct arena_mark mark = arena_mark(client_arena(scan->client));
+    struct admin_fetch fetches[FETCH_RANGES_MAX];
+    struct fetch_response_responses *topic = NULL;
+    int32_t leader = ranges[0]->row->leader;
+    for (size_t i = 0; i < count; i++)
+        fetches[i] = (struct admin_fetch){.partition = {.topic = ranges[i]->row->topic, .index = ranges[i]->row->partition},
+                                          .leader_epoch = -1,
+                                          .last_fetched_epoch = -1,
+                                          .offset = next_fetch_offset(scan, ranges[i]),
+                                          .bytes = (int32_t)share,
+                                          .is_read_committed = true};
+    int16_t error = count > 1 ? admin_fetch_several(scan->client, leader, fetches, (int32_t)count, &topic) : KAFKA_NONE;
+    for (size_t i = 0; i < count; i++) {
+        if (error)
+            (void)snprintf(ranges[i]->trouble, sizeof ranges[i]->trouble, "node %d sends no records: %s", leader,
+                           kafka_error_message(error));
+        if (may_scan_on(scan, ranges[i]))
+            scan_fetched_range(scan, ranges[i], fetches[i].offset, share, find_fetched_partition(topic, ranges[i]->row->partition));
+    }
+    arena_rewind(client_arena(scan->client), mark);
+}
+
+/* Takes the ranges out of `waiting`. */
+static void scan_round(struct record_scan *scan, struct scan_range **waiting, size_t count, size_t share, size_t fetch_bytes)
+{
+    for (size_t first = 0; first < count; first++) {
+        struct scan_range *together[FETCH_RANGES_MAX];
+        size_t taken = 0;
+        if (!waiting[first] || !may_scan_on(scan, waiting[first])) continue;
+        int32_t leader = waiting[first]->row->leader;
+        for (size_t i = first; i < count && (taken == 0 || (taken + 1) * share <= fetch_bytes); i++) {
+            if (!waiting[i] || waiting[i]->row->leader != leader || !is_range_open(scan, waiting[i])) continue;
+            together[taken++] = waiting[i];
+            waiting[i] = NULL;
         }
-        from = part.from;
-        missing -= count.scanned_records;
-        if (!has_overshot) step = saturating_add_i64(step, step);
+        if (taken > 0) scan_ranges_in_one_fetch(scan, together, taken, share);
     }
-    scan->scanned_bytes = count.scanned_bytes - held_back;
-    return from;
 }
 
-static void unpick_range(struct record_scan *scan, const struct scan_range *range)
+/* The shares begin small, so that even a short scan has time for whole rounds. Which range comes first is left to chance, so that a series
+ * of scans that end within a round prefers none. */
+static void scan_rounds(struct record_scan *scan)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < scan->pick_count; i++) {
-        if (scan->picks[i].range != range) {
-            scan->picks[kept++] = scan->picks[i];
-            continue;
+    struct scan_range **waiting = (struct scan_range **)arena_calloc(client_arena(scan->client), scan->range_count, sizeof *waiting);
+    size_t fetch_bytes = min_size(scan->memory_bytes / 16, FETCH_BYTES_MAX);
+    size_t first = env_random64(client_env(scan->client)) % scan->range_count;
+    for (size_t share = SHARE_BYTES_MIN; !scan->is_exhausted; share = min_size(share * 2, SHARE_BYTES_MAX)) {
+        size_t count = 0;
+        for (size_t i = 0; i < scan->range_count; i++) {
+            struct scan_range *range = &scan->ranges[(first + i) % scan->range_count];
+            if (is_range_open(scan, range)) waiting[count++] = range;
         }
-        scan->picked_bytes -= pick_weight(&scan->picks[i].record);
-        mem_free(scan->picks[i].bytes);
+        if (count == 0) return;
+        share = max_size(min_size(share, fetch_bytes / count), SHARE_BYTES_MIN);
+        scan_round(scan, waiting, count, share, fetch_bytes);
     }
-    scan->pick_count = kept;
-}
-
-/* The last N offsets of a compacted log hold fewer than N records. Then the range begins earlier, and is read again. */
-static void scan_enough_of_range(struct record_scan *scan, struct scan_range *range)
-{
-    int64_t from = range->from, scanned_before = scan->scanned_records;
-    scan_whole_range(scan, range);
-    if (!scan->wants_newest || scan->matches || *range->trouble || range->from != from) return;
-    range->from = step_back_over_gaps(scan, range, (int64_t)scan->limit - (scan->scanned_records - scanned_before));
-    if (range->from == from) return;
-    unpick_range(scan, range);
-    scan->scanned_records = scanned_before;
-    scan_whole_range(scan, range);
 }
 
 void record_scan_run(struct record_scan *scan, int64_t time_ms)
 {
-    scan->picks = mem_calloc(scan->limit + 1, sizeof *scan->picks);
-    scan->until_ns = env_clock_ns(client_env(scan->client)) + time_ms * 1000000;
-    for (size_t i = 0; i < scan->range_count; i++) scan_enough_of_range(scan, &scan->ranges[i]);
-}
-
-void record_scan_deinit(struct record_scan *scan)
-{
-    for (size_t i = 0; i < scan->pick_count; i++) mem_free(scan->picks[i].bytes);
-    mem_free(scan->picks);
+    bool is_backward = scan->picks.wants_newest;
+    scan->until_ns = env_clock_ns(client_env(scan->client)) + (time_ms * 1000000);
+    for (struct scan_range *range = scan->ranges; range < scan->ranges + scan->range_count; range++) {
+        range->at = is_backward ? range->to : range->from;
+        range->rank = is_backward ? INT64_MAX : INT64_MIN;
+        range->rank_max = INT64_MAX;
+        range->step = (int64_t)scan->picks.limit + 1;
+    }
+    scan_rounds(scan);
+    for (struct scan_range *range = scan->ranges; range < scan->ranges + scan->range_count; range++) {
+        if (is_backward)
+            range->from = max_i64(range->from, range->at);
+        else
+            range->to = min_i64(range->to, range->at);
+    }
 }

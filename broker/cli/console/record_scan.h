@@ -1,50 +1,30 @@
 /* Picks the oldest or the newest records of several partitions, with the memory of one fetch and one answer.
  *
- * The partitions are read one after the other. Each record has a rank: the greatest timestamp so far in its partition. Ranks never fall
- * within a partition, whatever the clocks of producers do. So dropping the picks with the worst rank leaves a run without holes of each
- * partition, and one offset for each says where the next request goes on. */
+ * The partitions are read side by side, in rounds: each gets the same number of bytes, and those of one leader share a fetch. A scan for
+ * the newest records goes backward, batch by batch. So a scan can end after any batch, and has then covered all partitions alike. */
 #ifndef SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
 #define SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
 
-#include "broker/client/group_questions.h"
-#include "proto/records/record_batch.h"
+#include "broker/cli/console/record_picks.h"
 
-struct scan_range {
-    const struct group_row *row;
-    int64_t from, to; /* before the scan: the offsets to read; afterwards: those that the picks cover */
-    int64_t rank;
-    char trouble[160]; /* why it was not read; empty: it was */
-};
-struct scan_pick {
-    struct scan_range *range;
-    int64_t rank;
-    struct record record;
-    struct batch_transaction transaction;
-    uint8_t *bytes; /* owns what the record points to */
-};
 struct record_scan {
     struct client *client;
-    struct scan_range *ranges;
+    struct scan_range *ranges; /* of one topic, by partition */
     size_t range_count;
-    bool (*matches)(void *user, const struct record *record); /* NULL: all do */
+    bool (*matches)(void *user, const struct scan_pick *candidate); /* NULL: all do */
     void *user;
-    size_t limit;
-    size_t batch_bytes_max; /* decompressed */
-    bool wants_newest, wants_markers;
+    size_t memory_bytes; /* of the process */
+    bool wants_markers;
+    struct record_picks picks; /* the caller sets the limit and the direction, and frees them */
     /* Results: */
-    struct scan_pick *picks; /* by rank */
-    size_t pick_count;
-    int64_t scanned_records;
-    bool is_denied; /* the user may not read the topic */
+    int64_t scanned_records; /* also those that lie outside the ranges in the end */
+    bool is_denied;          /* the user may not read the topic */
+    bool is_exhausted;       /* its time or its bytes have ended before the ranges */
     /* Only for the scan: */
-    size_t picked_bytes, scanned_bytes;
+    size_t scanned_bytes;
     int64_t until_ns;
-    int64_t counted_max; /* above 0: records are only counted, until there are more */
-    bool has_dropped;
-    int64_t dropped_rank;
 };
 
 void record_scan_run(struct record_scan *scan, int64_t time_ms);
-void record_scan_deinit(struct record_scan *scan);
 
 #endif

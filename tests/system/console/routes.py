@@ -140,6 +140,44 @@ def case_pages_give_each_record_once_whatever_its_time_and_size():
             same([r["offset"] for page in pages for r in page["records"] if r["partition"] == partition], list(range(18)))
 
 
+def follow(topic, is_backward, **query):
+    """All pages of a scan, in the order in which they were read."""
+    pages = [read(topic, backward=int(is_backward), **query)]
+    while pages[-1]["previous" if is_backward else "more"]:
+        place = {"to": pages[-1]["previous"]} if is_backward else {"start": pages[-1]["next"]}
+        pages.append(read(topic, backward=int(is_backward), **place, **query))
+    return pages
+
+
+def case_a_search_counts_each_record_once_in_both_directions():
+    chance = random.Random(2)
+    create("mixed", 3)
+    for batch in range(18):  # some are larger than a partition's share of a fetch
+        size = chance.choice([1, 300, 9000])
+        append("mixed", batch % 3, [(chance.randrange(900), None, (b"x" if n % 7 else b"needle") + b"." * size) for n in range(40)])
+    transact(PEERS, "mixed", "mixer", "abort", "commit", "open")
+    for is_backward in False, True:
+        pages = follow("mixed", is_backward, search="needle", limit=25)
+        found = sorted((record["partition"], record["offset"]) for page in pages for record in page["records"])
+        same(found, [(partition, offset) for partition in range(3) for offset in range(240) if offset % 40 % 7 == 0])
+        same([sum(page[name] for page in pages) for name in ("covered_records", "covered")], [723, 725])
+
+
+def case_a_search_that_ends_early_has_covered_all_partitions_alike():
+    def offsets(cursor):
+        return [int(pair.split(":")[1]) for pair in cursor.split(",")]
+
+    create("even", 6)
+    (DIR / "even").write_bytes(b"z" * (1 << 20) + b"".join(b"%d" % random.getrandbits(40) for _ in range(1500)))
+    for partition in range(6):  # together more than one scan reads
+        kcat("-P", "-t", "even", "-p", partition, "-z", "zstd", "-X", "message.max.bytes=2000000", "-X", "batch.num.messages=1", *[DIR / "even"] * 60)
+    ahead, behind = read("even", key="needle"), read("even", key="needle", backward=1)
+    same((ahead["more"], behind["more"], ahead["warnings"], behind["warnings"]), (True, False, [], []))
+    for covered in offsets(ahead["next"]), [60 - offset for offset in offsets(behind["previous"])]:
+        assert max(covered) <= 3 * min(covered), covered
+    assert "go on with 'previous'" in read("even", -60, key="needle")["warnings"][0]
+
+
 def case_compressed_null_and_empty_records():
     create("packed")
     codecs = "gzip", "snappy", "lz4", "zstd"
