@@ -124,13 +124,17 @@ static void record_visit(struct visit *visit)
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
     if (status == HTTP_OK) web_sessions_update(&site->sessions, visit->session_id, &visit->user);
     if (route->need < PAGE_NEEDS_READ || !visit->has_thread || (is_login && visit->attempt->only_begins)) return;
-    audit_http(&site->audit, admin_now_ms() * 1000,
-               &(struct audit_http_request){.address = visit->address.text,
-                                            .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
-                                            .user = visit->user.name,
-                                            .resource = slice_str(visit->resource ? visit->resource : ""),
-                                            .status = status,
-                                            .is_allowed = is_login ? status == HTTP_OK : !is_refused});
+    struct audit_http_request line = {.address = visit->address.text,
+                                      .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
+                                      .user = visit->user.name,
+                                      .resource = slice_str(visit->resource ? visit->resource : ""),
+                                      .status = status,
+                                      .is_allowed = is_login ? status == HTTP_OK : !is_refused};
+    audit_http(&site->audit, admin_now_ms() * 1000, &line);
+    if (route->need != PAGE_NEEDS_WRITE || !visit->source) return;
+    line.operation = OPERATIONS[PAGE_NEEDS_READ]; /* a record that is sent again is read first */
+    line.resource = slice_make(visit->source, strcspn(visit->source, ":"));
+    audit_http(&site->audit, admin_now_ms() * 1000, &line);
 }
 
 static enum MHD_Result answer_visit(struct visit *visit)
@@ -162,6 +166,7 @@ static void add_order_parameter(struct visit *visit, struct slice name, struct s
     struct writer w = {0};
     if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) settle_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
     if (!visit->resource && slice_equal_str(name, "name")) visit->resource = mem_strndup((const char *)value.p, value.n);
+    if (!visit->source && slice_equal_str(name, "source")) visit->source = mem_strndup((const char *)value.p, value.n);
     writer_u32(&w, (uint32_t)name.n);
     writer_bytes(&w, name);
     writer_u32(&w, (uint32_t)value.n);
@@ -405,6 +410,7 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     oidc_grant_unref(visit->user.grant);
     secret_wipe(&visit->user, sizeof visit->user);
     mem_free(visit->resource);
+    mem_free(visit->source);
     mem_free(visit);
     *request = NULL;
 }

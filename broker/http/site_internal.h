@@ -54,7 +54,7 @@ struct visit {
     /* For the end of the visit, at which the client may be gone. */
     char session_id[SESSION_SECRET_CHARS + 1];
     struct visitor_address address;
-    char *resource;
+    char *resource, *source; /* the parameters "name" and "source", for the audit log */
     bool is_recorded;
 };
 

@@ -71,8 +71,12 @@ bool page_lacks_topic(struct page_job *job, struct slice topic)
 
 bool page_load_topic(struct page_job *job, struct group_rows *rows)
 {
-    struct group_scope scope = {.topic = page_parameter(job, "name")};
-    if (!page_connect(job, PAGE_RECORDS_MS)) return false;
+    return page_connect(job, PAGE_RECORDS_MS) && page_find_topic(job, page_parameter(job, "name"), rows);
+}
+
+bool page_find_topic(struct page_job *job, struct slice topic, struct group_rows *rows)
+{
+    struct group_scope scope = {.topic = topic};
     *rows = (struct group_rows){.arena = job->arena};
     int16_t error = group_add_scope(job->client, &scope, rows);
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || error == KAFKA_INVALID_TOPIC_EXCEPTION) return page_lacks_topic(job, scope.topic);

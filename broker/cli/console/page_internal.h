@@ -2,6 +2,8 @@
 #ifndef SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
 #define SKIFF_BROKER_CLI_CONSOLE_PAGE_INTERNAL_H
 
+#include "broker/cli/console/record_picks.h"
+#include "broker/cli/reader/record_filter.h"
 #include "broker/client/group_questions.h"
 #include "broker/client/views/cluster_view.h"
 #include "broker/http/page_order.h"
@@ -26,10 +28,15 @@ struct page_job {
     struct json json;
     unsigned status;
     char error[1024];
+    const char *wrong_parameter; /* that `error` is about, with the byte at which it goes wrong; may be NULL */
+    size_t wrong_at;
     struct client *client; /* after page_connect() */
     struct arena *arena;   /* the client's */
-    struct registry_client *registry; /* these two: NULL until they are needed */
+    struct registry_client *registry; /* these: NULL until they are needed */
     struct record_codec *codec;
+    struct record_reader *reader;
+    struct record_filter *filter;
+    const char *topic;     /* of the reader */
     bool lacks_brokers;    /* some count as alive, but do not answer */
     bool lacks_login;
     const char *broker_refusal; /* why one of those does not let the console in; may be NULL */
@@ -46,6 +53,8 @@ static inline bool page_has_user(const struct page_job *job) { return *job->orde
 bool page_fail(struct page_job *job, unsigned status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Null: the request has no such parameter. */
 struct slice page_parameter(const struct page_job *job, const char *name);
+/* The parameter "key_SUFFIX" or "value_SUFFIX". NULL: there is none. */
+const char *page_part_parameter(struct page_job *job, enum part_side side, const char *suffix);
 /* Leaves *number alone if the parameter is absent. Fails the job if it is not a number in the range. */
 bool page_number(struct page_job *job, const char *name, int64_t least, int64_t most, int64_t *number);
 /* Fails the job because the user lacks a right, such as "Read topic". Returns false. */
@@ -67,6 +76,8 @@ bool page_connect(struct page_job *job, int64_t timeout_ms);
 bool page_load_view(struct page_job *job, struct cluster_view *view);
 /* Connects, and makes a row with the leader for each partition of the topic that the path names. */
 bool page_load_topic(struct page_job *job, struct group_rows *rows);
+/* The same for any topic, after page_connect(). */
+bool page_find_topic(struct page_job *job, struct slice topic, struct group_rows *rows);
 bool page_lacks_topic(struct page_job *job, struct slice topic);
 /* Drops all rows of a topic but one. */
 void page_keep_partition(struct group_rows *rows, size_t partition);
@@ -77,5 +88,22 @@ int64_t page_now_ms(const struct page_job *job);
 
 struct registry_client *page_registry(struct page_job *job);
 struct record_codec *page_codec(struct page_job *job);
+
+/* ---- page_reader.c: after page_connect(); a function that returns false has failed the job ---- */
+
+/* Makes job->reader for the topic that the path names, with the decoders that the parameters choose. */
+bool page_make_reader(struct page_job *job, bool decodes);
+/* Makes job->filter, unless the parameters let every record pass. */
+bool page_make_filter(struct page_job *job);
+/* Makes the pick the current record of job->reader. */
+void page_read_pick(struct page_job *job, const struct scan_pick *pick);
+
+/* ---- page_lines.c ---- */
+
+/* Reads "PARTITION:OFFSET". */
+bool page_parse_place(struct slice text, int32_t *partition, int64_t *offset);
+/* Reads one record of measured rows into `picks`, which the caller frees in any case. Returns HTTP_OK, or a status with *why. */
+unsigned page_fetch_record(struct page_job *job, const struct group_rows *rows, int32_t partition, int64_t offset,
+                           struct record_picks *picks, const char **why);
 
 #endif

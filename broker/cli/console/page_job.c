@@ -29,6 +29,12 @@ struct slice page_parameter(const struct page_job *job, const char *name)
     return SLICE_NULL;
 }
 
+const char *page_part_parameter(struct page_job *job, enum part_side side, const char *suffix)
+{
+    struct slice text = page_parameter(job, ARENA_TEXT(&job->texts, "%s_%s", part_side_name(side), suffix));
+    return text.p ? arena_text(&job->texts, text) : NULL;
+}
+
 bool page_number(struct page_job *job, const char *name, int64_t least, int64_t most, int64_t *number)
 {
     struct slice text = page_parameter(job, name);

@@ -39,12 +39,11 @@ static void find_time_place(struct page_job *job, struct group_rows *rows, int64
 /* A partition that the cursor does not name is newer than the cursor, so all its records come behind that place. */
 static bool find_cursor_place(struct group_rows *rows, struct slice text)
 {
-    struct slice pair, number;
-    while (str_split(&text, ',', &pair)) {
-        int64_t partition = 0, offset = 0;
-        if (!str_split(&pair, ':', &number) || !str_parse_i64(number, &partition) || !str_parse_i64(pair, &offset)) return false;
-        if (partition < 0 || partition > INT32_MAX || offset < 0) return false;
-        struct group_row *row = group_rows_find(rows, rows->at[0].topic, (int32_t)partition);
+    for (struct slice pair; str_split(&text, ',', &pair);) {
+        int32_t partition = 0;
+        int64_t offset = 0;
+        if (!page_parse_place(pair, &partition, &offset)) return false;
+        struct group_row *row = group_rows_find(rows, rows->at[0].topic, partition);
         if (row) row->found = offset;
     }
     return true;
@@ -65,53 +64,6 @@ static bool find_page_place(struct page_job *job, struct group_rows *rows, const
                          name, SLICE_ARG(text), LIMIT_MAX);
     find_time_place(job, rows, ms);
     return true;
-}
-
-/* ---- what to look for ---------------------------------------------------------------------------------------------- */
-
-struct record_filter {
-    struct slice key, text; /* null: any */
-    bool in_key, in_value, in_header;
-    struct record_codec *codec; /* NULL: nothing is decoded */
-};
-
-static bool has_searched_text(const struct record_filter *filter, struct slice bytes)
-{
-    return bytes.n > 0 && memmem(bytes.p, bytes.n, filter->text.p, filter->text.n);
-}
-
-/* What is decoded is searched as it is shown. */
-static bool is_text_in_part(const struct record_filter *filter, const struct record *record, bool is_key)
-{
-    struct slice json = filter->codec ? page_decode_record(filter->codec, *record, is_key).json : SLICE_NULL;
-    return has_searched_text(filter, json.p ? json : is_key ? record->key : record->value);
-}
-
-static bool record_passes_filter(void *user, const struct scan_pick *candidate)
-{
-    const struct record *record = &candidate->record;
-    const struct record_filter *filter = user;
-    struct record rest = *record;
-    if (filter->key.p && !slice_equal(record->key, filter->key)) return false;
-    if (filter->text.n == 0) return true;
-    for (struct record_header header; filter->in_header && record_next_header(&rest, &header);)
-        if (has_searched_text(filter, header.key) || has_searched_text(filter, header.value)) return true;
-    return (filter->in_key && is_text_in_part(filter, record, true)) || (filter->in_value && is_text_in_part(filter, record, false));
-}
-
-static bool read_record_filter(struct page_job *job, struct record_filter *filter)
-{
-    struct slice in = page_parameter(job, "in");
-    int64_t decodes = 0;
-    if (!page_number(job, "decode", 0, 1, &decodes)) return false;
-    *filter = (struct record_filter){.key = page_parameter(job, "key"),
-                                     .text = page_parameter(job, "search"),
-                                     .in_key = !in.p || slice_equal_str(in, "key"),
-                                     .in_value = !in.p || slice_equal_str(in, "value"),
-                                     .in_header = !in.p || slice_equal_str(in, "header"),
-                                     .codec = decodes ? page_codec(job) : NULL};
-    if (filter->in_key || filter->in_value || filter->in_header) return true;
-    return page_fail(job, HTTP_BAD_REQUEST, "in must be key, value or header, not '%.*s'", SLICE_ARG(in));
 }
 
 /* ---- what to scan -------------------------------------------------------------------------------------------------- */
@@ -167,7 +119,7 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */
 
-static void put_scan_cursors(struct page_job *job, const struct record_scan *scan)
+static void put_scan_cursors(struct page_job *job, const struct record_scan *scan, bool is_of_last)
 {
     struct writer previous = {0}, next = {0};
     int64_t older = 0, remaining = 0, covered = 0, covered_records = 0;
@@ -178,7 +130,8 @@ static void put_scan_cursors(struct page_job *job, const struct record_scan *sca
         if (range->row->end == ROW_UNKNOWN) continue;
         covered = saturating_add_i64(covered, max_i64(range->to - range->from, 0));
         covered_records += range->records;
-        older = saturating_add_i64(older, max_i64(range->from - range->row->start, 0));
+        int64_t first = max_i64(range->row->start, scan->picks.wants_newest && !is_of_last ? range->row->found : 0);
+        older = saturating_add_i64(older, max_i64(range->from - first, 0));
         remaining = saturating_add_i64(remaining, max_i64(range->row->target - range->to, 0));
     }
     json_put_text(&job->json, "previous", older > 0 ? writer_slice(&previous) : SLICE_NULL);
@@ -192,15 +145,24 @@ static void put_scan_cursors(struct page_job *job, const struct record_scan *sca
     writer_deinit(&next);
 }
 
-static void put_scan_answer(struct page_job *job, const struct record_scan *scan, struct record_codec *codec, bool is_of_last)
+/* What limits the worth of a search. */
+static void put_filter_doubts(struct json *json, const struct record_filter *filter)
+{
+    struct filter_doubts doubts = record_filter_doubts(filter);
+    if (doubts.unchecked_count > 0) json_put_text(json, "unchecked", slice_str(doubts.unchecked_reason));
+    if (doubts.unseen_field) json_put_text(json, "unseen_field", slice_str(doubts.unseen_field));
+}
+
+static void put_scan_answer(struct page_job *job, const struct record_scan *scan, struct record_form form, bool is_of_last)
 {
     struct json *json = &job->json;
     json_begin_object(json, NULL);
     json_begin_array(json, "records");
-    for (size_t i = 0; i < scan->picks.count; i++) page_put_record(json, &scan->picks.at[i], page_has_room() ? codec : NULL);
+    for (size_t i = 0; i < scan->picks.count; i++) page_put_record(job, &scan->picks.at[i], form);
     json_end(json);
-    put_scan_cursors(job, scan);
+    put_scan_cursors(job, scan, is_of_last);
     json_put_number(json, "scanned", scan->scanned_records);
+    if (job->filter) put_filter_doubts(json, job->filter);
     json_begin_array(json, "warnings");
     if (is_of_last && scan->is_exhausted) json_put_text(json, NULL, SLICE_LITERAL(NOT_ALL_READ));
     for (size_t i = 0; i < scan->range_count; i++)
@@ -211,25 +173,41 @@ static void put_scan_answer(struct page_job *job, const struct record_scan *scan
     json_end(json);
 }
 
+static bool pick_passes_filter(void *user, const struct scan_pick *candidate)
+{
+    struct page_job *job = user;
+    page_read_pick(job, candidate);
+    return record_filter_matches(job->filter, job->reader);
+}
+
+/* A parameter that needs decoding implies it. */
+static bool read_record_form(struct page_job *job, struct record_form *form)
+{
+    int64_t decodes = page_parameter(job, "filter").p || slice_equal_str(page_parameter(job, "in"), "auto"), defaults = 0;
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++)
+        decodes |= page_part_parameter(job, side, "decoder") || page_part_parameter(job, side, "subject");
+    if (!page_number(job, "decode", 0, 1, &decodes) || !page_number(job, "defaults", 0, 1, &defaults)) return false;
+    *form = (struct record_form){.is_decoded = decodes, .has_defaults = defaults};
+    return page_make_reader(job, decodes);
+}
+
 void page_read_records(struct page_job *job)
 {
     struct group_rows rows;
-    struct record_filter filter;
+    struct record_form form;
     int64_t time_ms = PAGE_WORK_MS;
-    if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows) || !read_record_filter(job, &filter) ||
+    bool is_of_last = false;
+    if (!page_load_topic(job, &rows) || !choose_read_partitions(job, &rows) || !read_record_form(job, &form) || !page_make_filter(job) ||
         !page_number(job, "scan_ms", SCAN_MS_MIN, PAGE_WORK_MS, &time_ms))
         return;
     group_measure_logs(job->client, &rows);
-    struct record_scan scan = {.client = job->client,
-                               .memory_bytes = job->order.memory_bytes,
-                               .matches = filter.key.p || filter.text.n ? record_passes_filter : NULL,
-                               .user = &filter};
-    bool is_of_last = false;
+    struct record_scan scan = {
+        .client = job->client, .memory_bytes = job->order.memory_bytes, .matches = job->filter ? pick_passes_filter : NULL, .user = job};
     if (!plan_record_scan(job, &rows, &scan, &is_of_last)) return;
     record_scan_run(&scan, time_ms);
     if (scan.is_denied)
         page_lacks_right(job, "Read the topic", rows.at[0].topic);
     else
-        put_scan_answer(job, &scan, filter.codec, is_of_last);
+        put_scan_answer(job, &scan, form, is_of_last);
     record_picks_deinit(&scan.picks);
 }

@@ -1,33 +1,8 @@
-/* POST /topics/NAME/records: the body becomes the value of one record, with acks=all. The record is sent once and never again, because a
- * second try could write it twice. A failure says whether it may have been written. */
-#include "broker/cli/console/page_internal.h"
+/* POST /topics/NAME/records: writes one record (posted_record.h) with acks=all. The record is sent once and never again, because a second
+ * try could write it twice. A failure says whether it may have been written. */
+#include "broker/cli/console/posted_record.h"
 #include "broker/cli/schemas/record_codec.h"
-#include "common/str.h"
-#include "proto/records/record_batch.h"
-
-#define MURMUR_SEED     0x9747b28cu
-#define MURMUR_FACTOR   0x5bd1e995u
-
-static uint32_t little_endian_word(const uint8_t *bytes, size_t count)
-{
-    uint32_t word = 0;
-    for (size_t i = 0; i < count; i++) word |= (uint32_t)bytes[i] << (8 * i);
-    return word;
-}
-
-/* MurmurHash2 with the seed of Kafka's Java client, and without the sign bit. */
-static uint32_t java_key_hash(struct slice key)
-{
-    uint32_t hash = MURMUR_SEED ^ (uint32_t)key.n;
-    size_t at = 0;
-    for (; at + 4 <= key.n; at += 4) {
-        uint32_t word = little_endian_word(key.p + at, 4) * MURMUR_FACTOR;
-        hash = (hash * MURMUR_FACTOR) ^ ((word ^ word >> 24) * MURMUR_FACTOR);
-    }
-    if (at < key.n) hash = (hash ^ little_endian_word(key.p + at, key.n - at)) * MURMUR_FACTOR;
-    hash = (hash ^ hash >> 13) * MURMUR_FACTOR;
-    return (hash ^ hash >> 15) & INT32_MAX;
-}
+#include "broker/client/key_placement.h"
 
 static size_t any_led_partition(const struct page_job *job, const struct group_rows *rows)
 {
@@ -36,33 +11,14 @@ static size_t any_led_partition(const struct page_job *job, const struct group_r
     return at;
 }
 
-/* Turns JSON into the bytes of the latest schema of the subject that the parameter names, if it is given. */
-static bool encode_posted_part(struct page_job *job, const char *parameter, const char *part, struct slice *bytes)
-{
-    struct slice subject = page_parameter(job, parameter);
-    struct value_error error;
-    if (!subject.p || !bytes->p) return true;
-    struct record_encoder *encoder = record_codec_encoder(page_codec(job), subject, NULL);
-    if (!encoder) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: %s", record_codec_reason(job->codec));
-    struct slice encoded = record_encode(encoder, SLICE_NULL, *bytes, &error);
-    if (!encoded.p) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: its %s does not fit: %s", part, error.message);
-    *bytes = arena_copy(job->arena, encoded);
-    return true;
-}
-
-static bool prepare_posted_record(struct page_job *job, struct slice *key)
-{
-    int64_t is_tombstone = 0;
-    if (!page_number(job, "tombstone", 0, 1, &is_tombstone)) return false;
-    if (is_tombstone && job->body.n > 0) return page_fail(job, HTTP_BAD_REQUEST, "a tombstone has no value, so the body must be empty");
-    if (is_tombstone) job->body = SLICE_NULL;
-    return encode_posted_part(job, "key_subject", "key", key) && encode_posted_part(job, "value_subject", "value", &job->body);
-}
-
 static bool choose_send_partition(struct page_job *job, struct group_rows *rows, struct slice key)
 {
+    struct slice name = page_parameter(job, "partitioner");
+    enum partitioner partitioner = PARTITIONER_MURMUR2;
+    if (name.p && !partitioner_parse(name, &partitioner))
+        return page_fail(job, HTTP_BAD_REQUEST, "partitioner must be " PARTITIONER_CHOICES ", not '%.*s'", SLICE_ARG(name));
     group_skip_silent_leaders(job->client, rows);
-    int64_t partition = (int64_t)(slice_is_null(key) ? any_led_partition(job, rows) : java_key_hash(key) % rows->count);
+    int64_t partition = key.p ? partitioner_choose(partitioner, key, (int32_t)rows->count) : (int64_t)any_led_partition(job, rows);
     if (!page_number(job, "partition", 0, (int64_t)rows->count - 1, &partition)) return false;
     page_keep_partition(rows, (size_t)partition);
     /* This question can be repeated without harm until a new leader has taken over. */
@@ -72,24 +28,53 @@ static bool choose_send_partition(struct page_job *job, struct group_rows *rows,
                      rows->at[0].partition);
 }
 
-/* NULL: the job has failed. */
-static struct buf *build_posted_batch(struct page_job *job, struct slice key, int64_t timestamp)
+/* ---- warnings: each is a line of its own ---- */
+
+static void warn_of_format(struct page_job *job, struct plain_record record, struct writer *warnings)
 {
-    struct record_header headers[PAGE_PARAMETERS_MAX];
+    record.topic = arena_text(job->arena, page_parameter(job, "name"));
+    job->reader = record_reader_create(record_codec_supplier(page_codec(job)), NULL);
+    record_reader_take(job->reader, &record);
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++) {
+        const struct record_part *part = record_reader_part(job->reader, side, false);
+        if (part->mark != MARK_BAD) continue;
+        writer_bytes(warnings, arena_printf(job->arena, "\nIts %s is not in the topic's format: %s.", part_side_name(side), part->reason));
+    }
+}
+
+static void warn_of_partition(struct page_job *job, const struct group_row *row, size_t count, struct slice key, struct writer *warnings)
+{
+    if (!key.p || count == 1 || page_parameter(job, "partition").p) return;
+    struct key_home home = key_sample_find(key_sample_take(job->client, row->topic, (int32_t)count, key), key, row->partition);
+    if (home.partition < 0) return;
+    writer_bytes(warnings, arena_printf(job->arena, "\nIt may be read out of order: %s.", key_home_text(job->arena, home, row->partition)));
+}
+
+/* All warnings come at once, because a user who insists sends the record again without the check. */
+static bool check_posted_record(struct page_job *job, const struct group_row *row, size_t count, const struct plain_record *record)
+{
+    struct writer warnings = {0};
+    int64_t checks = 0;
+    if (!page_number(job, "check", 0, 1, &checks)) return false;
+    if (!checks) return true;
+    warn_of_format(job, *record, &warnings);
+    warn_of_partition(job, row, count, record->key, &warnings);
+    if (writer_size(&warnings) > 0) page_fail(job, HTTP_CONFLICT, "the record was not written.%.*s", SLICE_ARG(writer_slice(&warnings)));
+    writer_deinit(&warnings);
+    return job->status == HTTP_OK;
+}
+
+/* ---- sending ---- */
+
+static struct buf *build_posted_batch(const struct posted_record *posted)
+{
+    const struct plain_record *record = &posted->record;
     struct record_batch_spec spec;
     struct record_batch_builder builder;
-    int32_t count = 0;
-    for (size_t i = 0; i < job->order.parameter_count; i++) {
-        if (!slice_equal_str(job->parameters[i].name, "header")) continue;
-        struct record_header *header = &headers[count++];
-        header->value = job->parameters[i].value;
-        if (str_split(&header->value, ':', &header->key) && !slice_is_null(header->value)) continue;
-        page_fail(job, HTTP_BAD_REQUEST, "header must be NAME:VALUE, not '%.*s'", SLICE_ARG(job->parameters[i].value));
-        return NULL;
-    }
     record_batch_spec_init(&spec);
+    spec.compression = posted->compression;
     record_batch_builder_init(&builder, &spec);
-    record_batch_builder_add(&builder, timestamp, key, job->body, headers, count);
+    record_batch_builder_add(&builder, record->timestamp, record->key, record->value, record->headers, (int32_t)record->header_count);
     return record_batch_builder_finish(&builder);
 }
 
@@ -117,27 +102,34 @@ static void fail_posted_record(struct page_job *job, const struct produce_respon
     page_fail(job, status, "%s: %.*s", status == HTTP_TIMED_OUT ? PAGE_MAY_BE_WRITTEN : "the record was not written", SLICE_ARG(why));
 }
 
-void page_send_record(struct page_job *job)
+static void send_posted_record(struct page_job *job, const struct group_row *row, const struct posted_record *posted)
 {
-    struct group_rows rows;
-    struct slice key = page_parameter(job, "key");
-    if (!page_load_topic(job, &rows) || !prepare_posted_record(job, &key) || !choose_send_partition(job, &rows, key)) return;
-    int64_t timestamp = env_wall_ms(client_env(job->client));
-    struct buf *batch = build_posted_batch(job, key, timestamp);
-    if (!batch) return;
-    struct admin_partition partition = {.topic = rows.at->topic, .index = rows.at->partition};
+    struct buf *batch = build_posted_batch(posted);
+    struct admin_partition partition = {.topic = row->topic, .index = row->partition};
     struct slice bytes = buf_slice(batch);
     struct produce_response_partition_responses *answer;
-    (void)admin_produce(job->client, rows.at->leader, partition, &bytes, 1, false, &answer);
+    (void)admin_produce(job->client, row->leader, partition, &bytes, 1, false, &answer);
     buf_unref(batch);
     if (!answer || answer->error_code) {
         fail_posted_record(job, answer);
         return;
     }
     json_begin_object(&job->json, NULL);
-    json_put_text(&job->json, "topic", rows.at[0].topic);
+    json_put_text(&job->json, "topic", row->topic);
     json_put_number(&job->json, "partition", answer->index);
     json_put_number(&job->json, "offset", answer->base_offset);
-    json_put_number(&job->json, "timestamp", answer->log_append_time_ms >= 0 ? answer->log_append_time_ms : timestamp);
+    json_put_number(&job->json, "timestamp", answer->log_append_time_ms >= 0 ? answer->log_append_time_ms : posted->record.timestamp);
     json_end(&job->json);
+}
+
+void page_send_record(struct page_job *job)
+{
+    struct group_rows rows;
+    struct posted_record posted;
+    if (!page_load_topic(job, &rows)) return;
+    size_t count = rows.count;
+    if (posted_record_read(job, &posted) && choose_send_partition(job, &rows, posted.record.key) &&
+        check_posted_record(job, rows.at, count, &posted.record))
+        send_posted_record(job, rows.at, &posted);
+    record_picks_deinit(&posted.source);
 }

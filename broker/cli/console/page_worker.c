@@ -135,8 +135,12 @@ static bool answer_page_order(struct page_job *job)
     if (job->status != HTTP_OK) {
         json_begin_object(&job->json, NULL);
         json_put_text(&job->json, "error", slice_str(job->error));
+        if (job->wrong_parameter) json_put_text(&job->json, "parameter", slice_str(job->wrong_parameter));
+        if (job->wrong_parameter) json_put_number(&job->json, "at", (int64_t)job->wrong_at);
         json_end(&job->json);
     }
+    record_filter_destroy(job->filter);
+    record_reader_destroy(job->reader);
     record_codec_destroy(job->codec);
     registry_client_destroy(job->registry);
     if (job->client) client_destroy(job->client);

@@ -1,10 +1,12 @@
 #include "broker/cli/console/record_json.h"
 
+#include "broker/cli/reader/json_line.h"
 #include "common/charset.h"
 #include "common/checked.h"
 
 #define RECORD_BYTES_MAX                                                                                                                   \
     ((size_t)1200 << 10) /* above the default of max.message.bytes; fits an answer even if every byte needs an escape */
+#define TIMES_MAX         1000 /* of one key or value; each repeats its path */
 #define HEADERS_MAX       1000
 #define DECODED_BYTES_MAX ((size_t)1 << 20)
 
@@ -44,30 +46,41 @@ static void put_key_and_value(struct json *json, struct slice key, struct slice 
     put_record_bytes(json, "value", value, room);
 }
 
-struct decoded_value page_decode_record(struct record_codec *codec, struct record record, bool is_key)
+static void put_part_schema(struct json *json, const struct record_part *part)
 {
-    struct slice schema = SLICE_NULL;
-    for (struct record_header header; record_next_header(&record, &header);)
-        if (slice_equal_str(header.key, is_key ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER)) schema = header.value;
-    return record_codec_decode(codec, is_key ? record.key : record.value, schema);
+    json_put_known(json, "schema_id", part->schema_id);
+    json_put_text(json, "schema_type", slice_str(part->schema_type));
+    if (part->subject) json_put_text(json, "subject", slice_str(part->subject));
+    if (part->version >= 0) json_put_number(json, "version", part->version);
+    if (part->message) json_put_text(json, "message", slice_str(part->message));
 }
 
-/* The JSON is a string, because a browser's parser would round integers of 64 bits. */
-static void put_decoded_value(struct json *json, const char *key, struct decoded_value decoded)
+/* The JSON is a string, because a browser's parser would round integers of 64 bits. What the other decoders show follows from the bytes. */
+static void put_decoded_part(struct json *json, const char *key, const struct record_part *part)
 {
-    if (!decoded.json.p && !decoded.failure) return;
+    static const char *const MARKS[] = {[MARK_UNSURE] = "unsure", [MARK_UNDECODED] = "undecoded", [MARK_BAD] = "bad"};
+    if (part->decoder == DECODER_RAW && part->mark == MARK_NONE) return;
     json_begin_object(json, key);
-    json_put_known(json, "schema_id", decoded.schema_id);
-    json_put_text(json, "schema_type", slice_str(decoded.schema_type));
-    if (decoded.failure || decoded.json.n > DECODED_BYTES_MAX)
-        json_put_text(json, "error", slice_str(decoded.failure ? decoded.failure : "its JSON has more than 1 MiB"));
-    else
-        json_put_text(json, "json", decoded.json);
+    put_part_schema(json, part);
+    json_put_text(json, "decoder", decoder_name(part->decoder));
+    if (part->mark != MARK_NONE) json_put_text(json, "mark", slice_str(MARKS[part->mark]));
+    if (part->mark != MARK_NONE) json_put_text(json, part->mark == MARK_UNSURE ? "warning" : "error", slice_str(part->reason));
+    if (part->is_json && part->text.n > DECODED_BYTES_MAX) {
+        json_put_text(json, "error", SLICE_LITERAL("its JSON has more than 1 MiB"));
+    } else if (part->is_json && !page_has_room()) {
+        json_put_text(json, "error", SLICE_LITERAL("the response has no room for its JSON: ask for fewer records"));
+    } else if (part->is_json) {
+        json_put_text(json, "json", part->text);
+        struct record_part dated = *part;
+        dated.time_count = min_size(dated.time_count, TIMES_MAX);
+        if (dated.time_count > 0) record_part_put_times(&dated, json, "times");
+    }
     json_end(json);
 }
 
-void page_put_record(struct json *json, const struct scan_pick *pick, struct record_codec *codec)
+void page_put_record(struct page_job *job, const struct scan_pick *pick, struct record_form form)
 {
+    struct json *json = &job->json;
     struct record record = pick->record;
     struct record_room room = {RECORD_BYTES_MAX, record.header_count > HEADERS_MAX};
     struct record_header header;
@@ -77,8 +90,11 @@ void page_put_record(struct json *json, const struct scan_pick *pick, struct rec
     json_put_known(json, "timestamp", record.timestamp);
     if (pick->transaction.is_marker) record.key = record.value = SLICE_NULL;
     put_key_and_value(json, record.key, record.value, &room);
-    if (codec) put_decoded_value(json, "decoded_key", page_decode_record(codec, record, true));
-    if (codec) put_decoded_value(json, "decoded_value", page_decode_record(codec, record, false));
+    if (form.is_decoded && !pick->transaction.is_marker) {
+        page_read_pick(job, pick);
+        put_decoded_part(json, "decoded_key", record_reader_part(job->reader, PART_KEY, form.has_defaults));
+        put_decoded_part(json, "decoded_value", record_reader_part(job->reader, PART_VALUE, form.has_defaults));
+    }
     json_begin_array(json, "headers");
     for (size_t i = 0; i < HEADERS_MAX && record_next_header(&record, &header); i++) {
         json_begin_object(json, NULL);

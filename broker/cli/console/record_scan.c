@@ -204,7 +204,8 @@ static void scan_ranges_in_one_fetch(struct record_scan *scan, struct scan_range
                                           .offset = next_fetch_offset(scan, ranges[i]),
                                           .bytes = (int32_t)share,
                                           .is_read_committed = true};
-    int16_t error = count > 1 ? admin_fetch_several(scan->client, leader, fetches, (int32_t)count, &topic) : KAFKA_NONE;
+    int16_t error = KAFKA_NONE;
+    if (count > 1) error = admin_fetch_several(scan->client, leader, fetches, (int32_t)count, &topic);
     for (size_t i = 0; i < count; i++) {
         if (error)
             (void)snprintf(ranges[i]->trouble, sizeof ranges[i]->trouble, "node %d sends no records: %s", leader,

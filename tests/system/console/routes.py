@@ -101,6 +101,7 @@ def case_records_by_offset():
     same(numbers(2, to=4, partition=1), [7, 10])
     same(numbers(-4), [26, 27, 28, 29])
     same(numbers(2**63 - 1), [])
+    same((numbers(8, backward=1, limit=4), read("numbers", 8, backward=1)["previous"]), ([26, 27, 28, 29], None))
     same(read("numbers", "latest")["next"], "0:10,1:10,2:10")
 
 

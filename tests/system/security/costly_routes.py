@@ -21,7 +21,7 @@ OWN_ROUTES += [("POST", "/session", "user, password"), ("POST", "/session/oidc",
 DESTRUCTIVE = "DELETE|delete|empty|purge|terminate|abort|POST.*reset|remove"
 # The most ACLs that a node holds do not fit into its worker, which then ends at its memory limit.
 TOO_LARGE = "/commands/acl/list"
-USUAL_VALUES = {"topic": NAME, "partition": "0", "to": "earliest", "schema": '"int"'}
+USUAL_VALUES = {"topic": NAME, "partition": "0", "to": "earliest", "schema": '"int"', "records": "0:0"}
 SCHEMA = json.dumps({"type": "record", "name": "r", "fields": [{"name": f"f{n}", "type": "int"} for n in range(20_000)]})
 
 
@@ -40,8 +40,9 @@ def exchange(address, method, target, body, headers):
 
 
 def console_routes():
-    rows = re.findall(r'(?m)^ROUTE\("(\w+)", "([^"]+)", \w+, \w+,\s*"([^"]*)"\)', read(BROKER / "http/routes.def"))
-    assert len(rows) == read(BROKER / "http/routes.def").count("\nROUTE("), "a route is not understood"
+    text = re.sub(r'"\n *"', "", read(BROKER / "http/routes.def"))  # a list of parameters may take several lines
+    rows = re.findall(r'(?m)^ROUTE\("(\w+)", "([^"]+)", \w+, \w+,\s*"([^"]*)"\)', text)
+    assert len(rows) == text.count("\nROUTE("), "a route is not understood"
     return OWN_ROUTES + rows
 
 

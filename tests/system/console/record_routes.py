@@ -1,0 +1,165 @@
+"""See record_routes.sh."""
+
+import base64
+import json
+import struct
+import zlib
+
+from record_rig import ORDER, PAYMENTS, TIME_MS, api, append, ask, cluster, content, create, equal, order, run_cases, skiff, stored
+from rig import eventually
+from secured import Visitor
+
+ODD_HEADERS = [(b"\xff:", b"\0\1"), (b"none", None), (b"twice", b"1"), (b"twice", b"")]
+
+
+def send(topic, body=b"", status=200, **query):
+    return ask(f"/topics/{topic}/records", body, status, **query)
+
+
+def last(topic, **query):
+    return stored(topic, **{"from": -1}, **query)[0]
+
+
+def offsets(topic, **query):
+    return [record["offset"] for record in stored(topic, **query)]
+
+
+def case_a_filter_asks_about_decoded_fields():
+    create("orders", 1, ORDER)
+    skiff("produce", "orders", "--encode", *(order(number) for number in range(99, 105)))
+    append("orders", [(None, order(7).encode())])
+    equal(offsets("orders", filter='value.status == "NEW" and value.total > 100'), [3])
+    equal(offsets("orders", search="cannot be decoded", **{"in": "auto"}), [6])
+    equal(offsets("orders", search="cannot be decoded"), [])
+    equal((offsets("orders", search='"id": 104', decode=1), offsets("orders", search='"id": 104')), ([5], []))
+    equal(ask("/topics/orders/records", filter="value.stauts == 1")["unseen_field"], "value.stauts")
+    wrong = ask("/topics/orders/records", status=400, filter="value.status == NEW")
+    equal((wrong["parameter"], wrong["at"], "needs quotes" in wrong["error"]), ("filter", 16, True))
+
+
+def case_records_have_their_schema_their_times_and_their_mark():
+    good, bad = (record["decoded_value"] for record in stored("orders", decode=1, **{"from": 5}))
+    equal((good["subject"], good["version"], good["schema_type"], "mark" in good), ("orders-value", 1, "AVRO", False))
+    equal(good["times"], [{"path": ["placed"], "ms": TIME_MS + 104, "kind": "instant"}])
+    equal((bad["mark"], "json" in bad, "orders-value" in bad["error"]), ("bad", False, True))
+    assert "decoded_value" not in last("orders")
+
+
+def case_a_decoder_is_chosen():
+    create("counts")
+    append("counts", [(struct.pack(">i", -2), struct.pack(">q", 2**63 - 1)), (b"k", b"short")])
+    first, second = stored("counts", key_decoder="int", value_decoder="long")
+    equal((first["decoded_key"]["json"], first["decoded_value"]["json"], second["decoded_value"]["mark"]), ("-2", str(2**63 - 1), "bad"))
+    assert "must be one of" in ask("/topics/counts/records", status=400, value_decoder="xml")["error"]
+    skiff("group", "reset", "readers", "--topic", "counts", "--to", 1, "--yes")
+    assert "readers" in last("__consumer_offsets", key_decoder="auto")["decoded_key"]["json"]
+    assert "decoded_key" not in last("__consumer_offsets", decode=1)
+
+
+def case_a_record_is_sent_again_byte_for_byte():
+    create("odd")
+    create("copies", 3)
+    append("odd", [(b"\0\xff", bytes(range(256)), ODD_HEADERS), (b"", None), (None, b"")])
+    for record in stored("odd"):
+        sent = send("copies", source=f"odd:0:{record['offset']}", partition=2)
+        equal((content(last("copies")), sent["partition"], sent["timestamp"] > TIME_MS), (content(record), 2, True))
+    send("copies", source="odd:0:0", keep="key,value,headers,timestamp", partition=1)
+    equal(last("copies", partition=1)["timestamp"], TIME_MS)
+
+
+def case_only_the_parts_that_are_given_change():
+    original = stored("odd")[0]
+    send("odd", b"new", source="odd:0:0", keep="key,headers")
+    equal(content(last("odd")), (original["key"], "new", original["headers"]))
+    ask("/topics/odd/records", b"", source="odd:0:0", keep="value", source_header=[1, 0], header="a:b")
+    equal(content(last("odd")), (None, original["value"], [*original["headers"][1::-1], {"key": "a", "value": "b"}]))
+
+
+def case_a_value_that_is_encoded_anew_loses_the_header_with_its_old_schema():
+    framed = base64.b64decode(stored("orders")[0]["value"]["base64"])
+    append("orders", [(None, framed[5:], [(b"__value_schema_id", framed[:5]), (b"trace", b"7")])])
+    send("orders", order(1).encode(), source="orders:0:7", keep="key,headers", value_subject="orders-value", value_version=1, check=1)
+    sent = last("orders", decode=1)
+    equal((json.loads(sent["decoded_value"]["json"])["id"], sent["headers"]), (1, [{"key": "trace", "value": "7"}]))
+
+
+def case_a_wrong_request_to_send_again_writes_nothing():
+    before = last("odd")
+    for status, words, body, query in [
+        (404, "no such record", b"", {"source": "odd:0:99"}),
+        (404, "no such record", b"", {"source": "odd:9:0"}),
+        (404, "no topic", b"", {"source": "none:0:0"}),
+        (400, "TOPIC:PARTITION:OFFSET", b"", {"source": "odd:0"}),
+        (400, "the body has no effect", b"x", {"source": "odd:0:0"}),
+        (400, "key has no effect", b"", {"source": "odd:0:0", "key": "k"}),
+        (400, "keep must have", b"", {"source": "odd:0:0", "keep": "time"}),
+        (400, "need source", b"", {"keep": "key"}),
+        (400, "4 headers", b"", {"source": "odd:0:0", "keep": "", "source_header": 4}),
+        (400, "need value_subject", b"", {"value_version": 1}),
+        (400, "partitioner must be", b"", {"partitioner": "md5"}),
+    ]:
+        error = send("odd", body, status, **query)["error"]
+        assert words in error, error
+    equal(last("odd"), before)
+
+
+def case_a_record_that_is_too_large_for_the_page_is_sent_whole_and_never_exported_cut():
+    create("large")
+    append("large", [(None, b"a" * (2 << 20))], attributes=1)
+    append("large", [(None, b"b" * (5 << 20) + b"end")], attributes=1)
+    send("large", source="large:0:1")
+    equal(offsets("large", search="bend", **{"from": 2}), [2])
+    assert stored("large")[0]["truncated"]
+    answer = ask("/topics/large/lines", records="0:1,0:7,0:0,0:2")
+    huge, missing, whole = answer["records"]
+    equal(("line" in huge, "3 MiB" in huge["error"], "no such record" in missing["error"]), (False, True, True))
+    equal((len(json.loads(whole["line"])["value"]), answer["complete"]), (2 << 20, False))
+
+
+def case_lines_are_those_of_consume():
+    for topic in "odd", "orders":
+        records = ",".join(f"0:{offset}" for offset in offsets(topic))
+        printed = skiff("consume", topic, "--json", "--exit-at-end").splitlines(keepends=True)
+        equal([each["line"] for each in ask(f"/topics/{topic}/lines", records=records)["records"]], [x for x in printed if x[0] == "{"])
+    ask("/topics/odd/lines", status=400, records="0:0,x")
+
+
+def case_a_check_warns_of_the_format_and_of_the_partition_at_once():
+    create("keyed", 4, ORDER)
+    home = zlib.crc32(b"erik") % 4
+    send("keyed", order(1).encode(), key="erik", partitioner="crc32", value_subject="keyed-value", check=1)
+    error = send("keyed", order(2).encode(), 409, key="erik", check=1)["error"]
+    assert "value is not in the topic's format" in error and f"in partition {home}" in error, error
+    equal([record["partition"] for record in stored("keyed")], [home])
+    equal(send("keyed", key="erik", tombstone=1, partitioner="crc32", check=1)["partition"], home)
+    assert send("keyed", b"x", key="erik")["partition"] != home
+
+
+def case_the_example_of_a_topic_can_be_sent():
+    create("payments", 1, PAYMENTS, "protobuf")
+    equal(ask("/topics/odd/format"), {"key": {"subject": None}, "value": {"subject": None}})
+    equal(ask("/topics/payments/format")["value"]["messages"], ["shop.Payment", "shop.Refund"])
+    for topic, query in ("orders", {}), ("payments", {"value_message": "shop.Refund"}):
+        value = ask(f"/topics/{topic}/format", **query)["value"]
+        send(topic, value["example"].encode(), value_subject=value["subject"], check=1, **query)
+    equal(last("payments", decode=1)["decoded_value"]["message"], "shop.Refund")
+
+
+def case_a_user_copies_only_from_what_it_may_read_and_the_audit_log_has_both_topics():
+    viewer = Visitor(cluster.nodes[0])
+    equal(viewer.log_in("viewer"), 200)
+    skiff("acl", "add", "viewer", "--operation", "Write", "--topic", "copies", "--topic", "odd")
+    assert "may not Read the topic 'odd'" in send("copies", status=403, user=viewer, source="odd:0:0")["error"]
+    assert "may not Read the topic 'odd'" in ask("/topics/odd/lines", status=403, user=viewer, records="0:0")["error"]
+    skiff("acl", "add", "viewer", "--operation", "Read", "--topic", "odd", "--group", "readers")
+    send("copies", user=viewer, source="odd:0:0", check=1)
+    done = {"event": "http", "principal": "User:viewer", "status": 200}
+    assert eventually(lambda: {(x["operation"], x["resource"]) for x in cluster.audit(**done)} >= {("Write", "copies"), ("Read", "odd")})
+    denied = {each["name"]: each["operations"] for each in ask("/rights", user=viewer, topic=["odd", "orders"], group="readers")["denied"]}
+    equal(denied["odd"], ["Create", "Delete", "Alter", "DescribeConfigs", "AlterConfigs"])
+    equal(denied["readers"], ["Delete", "DescribeConfigs", "AlterConfigs"])
+    equal((denied["orders"], denied[None]), (["Read", "Write", "Delete", "Alter", "Describe"], ["Alter", "Describe"]))
+    equal(ask("/rights", user=api, topic="none", group="none"), {"denied": []})
+
+
+run_cases(globals())
