@@ -14,10 +14,11 @@
     X(web_icon, "/web/icon.svg", "broker/http/web/icon.svg", "image/svg+xml") \
     X(web_runbook_text, "/web/runbook.md", "docs/operate/runbook.md", "text/plain") \
     WEB_SCRIPT(X, access) WEB_SCRIPT(X, address) WEB_SCRIPT(X, api) WEB_SCRIPT(X, app) WEB_SCRIPT(X, charts) \
-    WEB_SCRIPT(X, diff) WEB_SCRIPT(X, format) WEB_SCRIPT(X, forms) WEB_SCRIPT(X, groups) WEB_SCRIPT(X, links) \
-    WEB_SCRIPT(X, live) WEB_SCRIPT(X, overview) WEB_SCRIPT(X, parts) WEB_SCRIPT(X, record_view) WEB_SCRIPT(X, records) \
-    WEB_SCRIPT(X, runbook) WEB_SCRIPT(X, schemas) WEB_SCRIPT(X, send) WEB_SCRIPT(X, settings) WEB_SCRIPT(X, table) \
-    WEB_SCRIPT(X, topics) WEB_SCRIPT(X, transactions)
+    WEB_SCRIPT(X, diff) WEB_SCRIPT(X, format) WEB_SCRIPT(X, forms) WEB_SCRIPT(X, groups) WEB_SCRIPT(X, json_text) \
+    WEB_SCRIPT(X, json_tree) WEB_SCRIPT(X, links) WEB_SCRIPT(X, live) WEB_SCRIPT(X, overview) WEB_SCRIPT(X, parts) \
+    WEB_SCRIPT(X, record_export) WEB_SCRIPT(X, record_parts) WEB_SCRIPT(X, record_search) WEB_SCRIPT(X, record_view) \
+    WEB_SCRIPT(X, records) WEB_SCRIPT(X, rights) WEB_SCRIPT(X, runbook) WEB_SCRIPT(X, schemas) WEB_SCRIPT(X, send) \
+    WEB_SCRIPT(X, send_part) WEB_SCRIPT(X, settings) WEB_SCRIPT(X, table) WEB_SCRIPT(X, topics) WEB_SCRIPT(X, transactions)
 /* clang-format on */
 
 #define EMBED(symbol, path, file, type) OS_EMBED(symbol, file);

@@ -4,7 +4,8 @@ import { post } from './api.js';
 import { age, size } from './format.js';
 import { checkbox, confirmField, field, input, openDialog, select } from './forms.js';
 import { live } from './live.js';
-import { anchor, badge, button, el, fill } from './parts.js';
+import { anchor, badge, el, fill } from './parts.js';
+import { actionButton, onCluster } from './rights.js';
 import { filterField, gaps, table } from './table.js';
 
 /** @typedef {import('./parts.js').Child} Child */
@@ -17,6 +18,7 @@ import { filterField, gaps, table } from './table.js';
 
 const EVERY_MS = 10000;
 const DEFAULT_NAME = '(default)';
+const [FOR_ACCESS, FOR_QUOTAS] = [onCluster('Alter'), onCluster('AlterConfigs')];
 /** @type {Record<string, string[]>} */
 const OPERATIONS = {
   topic: ['All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'DescribeConfigs', 'AlterConfigs'],
@@ -53,12 +55,10 @@ function userActions({ user: name }) {
   const change = ({ password }) => post('commands/user/set-password', { name, password }).then(() => 'The password is changed.');
   const remove = () => post('commands/user/delete', { name }).then(() => `The user ${name} is deleted.`);
   const text = 'It can no longer log in. Its ACLs, quotas and open connections stay.';
-  return [
-    button('Password', () => openDialog({ title: `New password for ${name}`, submit: 'Save', fields: passwordField(), run: change })),
-    button('Delete', () =>
-      openDialog({ title: `Delete ${name}`, submit: 'Delete it', destroys: true, text, fields: confirmField(name), run: remove }),
-    ),
-  ];
+  const openChange = () => openDialog({ title: `New password for ${name}`, submit: 'Save', fields: passwordField(), run: change });
+  const openRemove = () =>
+    openDialog({ title: `Delete ${name}`, submit: 'Delete it', destroys: true, text, fields: confirmField(name), run: remove });
+  return [actionButton('Password', openChange, FOR_ACCESS), actionButton('Delete', openRemove, FOR_ACCESS)];
 }
 
 /** @type {Column[]} */
@@ -133,7 +133,7 @@ function aclActions(acl) {
   const resource = filter.prefix ? `each ${type} that begins with ${acl.name}` : `the ${type} ${acl.name}`;
   const text = `${titleOf(acl.permission)} ${acl.principal} to ${titleOf(acl.operation)} ${resource}.`;
   const run = () => post('commands/acl/remove', values).then(() => 'The ACL is removed.');
-  return button('Remove', () => openDialog({ title: 'Remove this ACL', submit: 'Remove it', destroys: true, text, run }));
+  return actionButton('Remove', () => openDialog({ title: 'Remove this ACL', submit: 'Remove it', destroys: true, text, run }), FOR_ACCESS);
 }
 
 /** @type {Column[]} */
@@ -185,7 +185,7 @@ function openQuotaDialog() {
 function quotaActions(row) {
   const run = () => post('commands/quota/delete', { ...quotaOptions(row), argument: row.quota }).then(() => 'The quota is removed.');
   const text = `${row.quota} of ${[row.user, row.client_id, row.ip].filter(Boolean).join(' with ')}`;
-  return button('Remove', () => openDialog({ title: 'Remove this quota', submit: 'Remove it', text, run }));
+  return actionButton('Remove', () => openDialog({ title: 'Remove this quota', submit: 'Remove it', text, run }), FOR_QUOTAS);
 }
 
 /** @type {Column[]} */
@@ -217,11 +217,11 @@ export const connectionList = (node) =>
 /** @type {() => import('./parts.js').Page} */
 export function accessPage() {
   const noUser = 'There is no SCRAM user. Users of PLAIN, Kerberos, OAuth and mTLS are not stored in the cluster.';
+  const setQuota = () => actionButton('Set a quota', openQuotaDialog, FOR_QUOTAS, 'primary');
   const content = tabs({
-    Users: () => filteredList('user/list', USER_COLUMNS, noUser, button('Create a user', openUserDialog, 'primary')),
-    ACLs: () => filteredList('acl/list', ACL_COLUMNS, 'There is no ACL.', button('Add ACLs', openAclDialog, 'primary')),
-    Quotas: () =>
-      filteredList('quota/list', QUOTA_COLUMNS, 'There is no quota.', button('Set a quota', openQuotaDialog, 'primary'), quotaRows),
+    Users: () => filteredList('user/list', USER_COLUMNS, noUser, actionButton('Create a user', openUserDialog, FOR_ACCESS, 'primary')),
+    ACLs: () => filteredList('acl/list', ACL_COLUMNS, 'There is no ACL.', actionButton('Add ACLs', openAclDialog, FOR_ACCESS, 'primary')),
+    Quotas: () => filteredList('quota/list', QUOTA_COLUMNS, 'There is no quota.', setQuota(), quotaRows),
     Connections: () => connectionList(),
   });
   return { title: 'Access', content };

@@ -13,6 +13,8 @@ export function queryOf(values) {
 
 /** @type {(path: string, values: Values) => string} */
 export const withQuery = (path, values) => [path, queryOf(values)].filter(Boolean).join('?');
+/** @type {(topic: string, route: string) => string} */
+export const topicPath = (topic, route) => `topics/${encodeURIComponent(topic)}/${route}`;
 /** @type {(section: string, name?: string | number | null, values?: Values) => string} */
 export const hrefOf = (section, name = null, values = {}) =>
   withQuery(name === null ? `#${section}` : `#${section}/${encodeURIComponent(name)}`, values);

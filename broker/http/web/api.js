@@ -15,10 +15,11 @@ const TOKEN_KEY = `skiff token ${location.pathname}`;
 export const session = { login: 'off', login_refusal: null, methods: [], metrics: true, user: null, refused: {} };
 
 export class Refusal extends Error {
-  /** @param {string} message @param {number} status 0 without a response */
-  constructor(message, status) {
+  /** @param {string} message @param {number} status 0 without a response @param {any} answer its JSON */
+  constructor(message, status, answer = {}) {
     super(message);
     this.status = status;
+    this.answer = answer;
   }
 }
 
@@ -47,7 +48,7 @@ export async function ask(path, options = {}) {
   }
   if (response.ok) return answer;
   const name = new URLSearchParams(path.split('?')[1]).get('name'); // keeps its small letter at the start of a message
-  throw new Refusal(name && answer.error.startsWith(name) ? answer.error : sentence(answer.error), response.status);
+  throw new Refusal(name && answer.error.startsWith(name) ? answer.error : sentence(answer.error), response.status, answer);
 }
 
 /** Sends a change. Only the name goes into the URL. @type {(path: string, values: import('./address.js').Values) => Promise<any>} */

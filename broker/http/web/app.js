@@ -7,6 +7,7 @@ import { groupPage, groupsPage } from './groups.js';
 import { linksPage } from './links.js';
 import { nodePage, overviewPage } from './overview.js';
 import { anchor, button, el, fill, find, notice } from './parts.js';
+import { forgetRights } from './rights.js';
 import { runbookPage } from './runbook.js';
 import { schemasPage, subjectPage } from './schemas.js';
 import { topicPage, topicsPage } from './topics.js';
@@ -100,6 +101,7 @@ function choosePage() {
 }
 
 function open() {
+  forgetRights();
   const { title, parent, actions, content } = choosePage();
   const { section } = currentAddress();
   const wasOnTab = document.activeElement?.closest('.tabs');

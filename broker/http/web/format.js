@@ -19,13 +19,18 @@ export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 /** @type {(text: string | null) => string | null} */
 export const perSecond = (text) => text && `${text}/s`;
 
-/** In the browser's zone, as 2026-01-31 12:00:00+01:00, which the commands read as the same time. @type {(ms: Known) => string | null} */
-export function moment(ms) {
+/**
+ * In the browser's zone, as 2026-01-31 12:00:00+01:00, which the commands read as the same time. An exact one also has its milliseconds.
+ * @type {(ms: Known, isExact?: boolean) => string | null}
+ */
+export function moment(ms, isExact = false) {
   if (typeof ms !== 'number' || ms < 0) return null;
   const date = new Date(ms);
+  if (Number.isNaN(date.getTime())) return `${ms} ms`; // a producer may write any number
   const ahead = -date.getTimezoneOffset();
   const zone = new Date(Math.abs(ahead) * 60_000).toISOString().slice(11, 16);
-  return date.toLocaleString('sv') + (ahead ? (ahead > 0 ? '+' : '-') + zone : 'Z');
+  const fraction = isExact && ms % 1000 ? date.toISOString().slice(-5, -1) : '';
+  return date.toLocaleString('sv') + fraction + (ahead ? (ahead > 0 ? '+' : '-') + zone : 'Z');
 }
 
 /** @type {(bytes: Known) => string | null} */

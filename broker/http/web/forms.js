@@ -1,5 +1,5 @@
 // Controls, and the dialog in which each change is made.
-import { messageOf, Refusal, session } from './api.js';
+import { messageOf, Refusal } from './api.js';
 import { refusalNotice, reload } from './live.js';
 import { button, el, fill, find, notice, set } from './parts.js';
 
@@ -7,11 +7,14 @@ import { button, el, fill, find, notice, set } from './parts.js';
 /** @typedef {Record<string, string>} FormValues */
 /**
  * `run` returns the words for what it has done. With null the dialog stays open, as after a preview.
- * @typedef {{title: string, submit: string, fields?: Child, text?: Child, destroys?: boolean, need?: import('./api.js').Need,
- *            run: (values: FormValues) => Promise<string | null>}} Dialog
+ * `insistence` is the box that must be ticked to go on after status 409.
+ * @typedef {{title: string, submit: string, fields?: Child, text?: Child, destroys?: boolean, insistence?: Insistence,
+ *            run: (values: FormValues) => Promise<Child>}} Dialog
  */
+/** @typedef {{title: string, name: string}} Insistence */
 
 const TOAST_MS = 8000;
+const DELETES_RECORDS = { title: 'Delete these records', name: 'deletes' };
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let toastTimer;
 
@@ -22,8 +25,8 @@ export const input = (name, properties) =>
 export const textArea = (name, properties) => set(document.createElement('textarea'), { name, rows: 3, spellcheck: false, ...properties });
 /** @type {(title: string, control: HTMLElement, hint?: Child) => HTMLElement} */
 export const field = (title, control, hint) => el('label.field', el('span', title), control, hint && el('small', hint));
-/** @type {(title: string, name: string) => HTMLElement} */
-export const checkbox = (title, name) => el('label.check', input(name, { type: 'checkbox', value: '1' }), title);
+/** @type {(title: string, name: string, checked?: boolean) => HTMLElement} */
+export const checkbox = (title, name, checked = false) => el('label.check', input(name, { type: 'checkbox', value: '1', checked }), title);
 /** @type {(text?: string) => string[]} */
 export const linesOf = (text = '') =>
   text
@@ -63,18 +66,21 @@ export function confirmField(name) {
   return field('Type its name to confirm', control);
 }
 
-/** @type {(text: string) => void} */
-export function toast(text) {
+/** @type {(text: Child, tone?: string) => void} */
+export function toast(text, tone = 'good') {
   clearTimeout(toastTimer);
-  fill(find('#toast'), notice('good', text));
+  fill(find('#toast'), notice(tone, text));
   toastTimer = setTimeout(() => fill(find('#toast')), TOAST_MS);
 }
+
+/** @type {(error: unknown) => boolean} */
+const isConflict = (error) => error instanceof Refusal && error.status === 409;
 
 /** A form that cannot be sent twice, and shows why it failed. @type {(run: (values: FormValues) => Promise<void>) => HTMLFormElement} */
 export function guardedForm(run) {
   const form = document.createElement('form');
   form.oninput = ({ target }) => {
-    if (target !== form.elements.namedItem('deletes')) form.querySelector('[role=alert]')?.remove();
+    if (target !== form.querySelector('.insistence input')) form.querySelector('[role=alert]')?.remove();
   };
   form.onsubmit = async (event) => {
     event.preventDefault();
@@ -84,8 +90,9 @@ export function guardedForm(run) {
     try {
       await run(valuesOf(form));
     } catch (error) {
-      const alert = set(notice('critical', messageOf(error)), { role: 'alert' });
-      form.lastChild?.before(alert);
+      const alert = set(notice(isConflict(error) ? 'warning' : 'critical', messageOf(error)), { role: 'alert' });
+      (form.querySelector('.insistence') ?? form.lastChild)?.before(alert);
+      form.lastElementChild?.scrollIntoView({ block: 'nearest' });
       alert.scrollIntoView({ block: 'nearest' });
     }
     form.ariaBusy = null;
@@ -93,34 +100,45 @@ export function guardedForm(run) {
   return form;
 }
 
-/** After status 409: a box that must be ticked to go on. It goes when a value changes. @type {(form: HTMLFormElement) => void} */
-function askToDeleteRecords(form) {
-  const box = checkbox('Delete these records', 'deletes');
+/** The box goes when a value changes. @type {(form: HTMLFormElement, insistence: Insistence) => void} */
+function askToInsist(form, { title, name }) {
+  const box = checkbox(title, name);
+  box.classList.add('insistence');
   set(box.children[0], { required: true });
   form.lastChild?.before(box);
   form.addEventListener('input', ({ target }) => target !== box.children[0] && box.remove());
 }
 
-/** @type {(options: Dialog) => void} */
-export function openDialog({ title, submit, fields, text, destroys, need = 'change', run }) {
+/**
+ * `submit` is the button beside the one that closes it.
+ * @type {(title: string, form: HTMLElement, content: Child, submit?: Child) => void}
+ */
+function showDialog(title, form, content, submit) {
   const dialog = set(document.createElement('dialog'), { ariaLabel: title, onclose: () => dialog.remove() });
+  const cancel = button(submit ? 'Cancel' : 'Close', () => dialog.close());
+  document.querySelector('dialog')?.close(); // a button that waits for the node may have been pressed twice
   fill(find('#toast'));
-  const refusal = session.refused[need];
-  const form = guardedForm(async (values) => {
-    const outcome = await run(values).catch((error) => {
-      if (error instanceof Refusal && error.status === 409) askToDeleteRecords(form);
-      throw error;
-    });
-    if (outcome === null) return;
-    dialog.close();
-    toast(outcome);
-    reload();
-  });
-  const cancel = button(refusal ? 'Close' : 'Cancel', () => dialog.close());
-  const place = destroys && el('p.soft', `This acts on the cluster of ${location.host}.`);
-  const buttons = el('div.buttons', cancel, !refusal && el(destroys ? 'button.danger' : 'button.primary', submit));
-  fill(form, el('h2', title), refusal ? refusalNotice(refusal) : [text && el('p', text), place, fields], buttons);
+  fill(form, el('h2', title), content, el('div.buttons', cancel, submit));
   dialog.append(form);
   document.body.append(dialog);
   dialog.showModal();
+}
+
+/** @type {(title: string, reason: string) => void} */
+export const openRefusal = (title, reason) => showDialog(title, el('form'), refusalNotice(reason));
+
+/** @type {(options: Dialog) => void} */
+export function openDialog({ title, submit, fields, text, destroys, insistence = DELETES_RECORDS, run }) {
+  const form = guardedForm(async (values) => {
+    const outcome = await run(values).catch((error) => {
+      if (isConflict(error)) askToInsist(form, insistence);
+      throw error;
+    });
+    if (outcome === null) return;
+    form.closest('dialog')?.close();
+    toast(outcome);
+    reload();
+  });
+  const place = destroys && el('p.soft', `This acts on the cluster of ${location.host}.`);
+  showDialog(title, form, [text && el('p', text), place, fields], el(destroys ? 'button.danger' : 'button.primary', submit));
 }

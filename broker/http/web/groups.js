@@ -5,7 +5,8 @@ import { lagChart } from './charts.js';
 import { age, count, counted, duration, moment } from './format.js';
 import { confirmField, field, fieldsByChoice, input, openDialog, select } from './forms.js';
 import { live } from './live.js';
-import { anchor, badge, button, commas, el, fill, find, notice, patch, set, tile } from './parts.js';
+import { anchor, badge, commas, el, fill, find, notice, patch, set, tile } from './parts.js';
+import { actionButton } from './rights.js';
 import { settingsView } from './settings.js';
 import { filterField, gaps, table } from './table.js';
 
@@ -224,6 +225,9 @@ export function groupPage(name) {
     Rebalances: () => rebalances,
     Settings: () => settingsView('group', name),
   });
-  const actions = [button('Reset offsets', () => openResetDialog(name, topics)), button('Delete', () => openDeleteDialog(name, topics))];
+  const actions = [
+    actionButton('Reset offsets', () => openResetDialog(name, topics), { rights: [{ operation: 'Read', group: name }] }),
+    actionButton('Delete', () => openDeleteDialog(name, topics), { rights: [{ operation: 'Delete', group: name }] }),
+  ];
   return { title: name, parent: anchor('#groups', 'Groups'), actions, content: [summary, parts] };
 }

@@ -4,7 +4,8 @@ import { post } from './api.js';
 import { age, count, counted } from './format.js';
 import { openDialog } from './forms.js';
 import { live } from './live.js';
-import { badge, button, el, notice, tile, withCode } from './parts.js';
+import { badge, el, notice, tile, withCode } from './parts.js';
+import { actionButton, onCluster } from './rights.js';
 import { table } from './table.js';
 
 const EVERY_MS = 10000;
@@ -32,7 +33,7 @@ const COLUMNS = [
 /** @type {(name: string, verb: string, text: string, outcome: string) => HTMLElement} */
 function linkButton(name, verb, text, outcome) {
   const run = () => post(`commands/link/${verb.toLowerCase()}`, { name }).then(() => `The link ${name} ${outcome}.`);
-  return button(verb, () => openDialog({ title: `${verb} the link ${name}`, submit: verb, text, run }));
+  return actionButton(verb, () => openDialog({ title: `${verb} the link ${name}`, submit: verb, text, run }), onCluster('Alter'));
 }
 
 /** @type {(each: any, index: number) => HTMLElement} */

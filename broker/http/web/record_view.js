@@ -1,13 +1,29 @@
-// One record: a line that opens to show all of it.
+// One record: a line of the list, which opens to show all of it.
 import { hrefOf } from './address.js';
+import { messageOf } from './api.js';
 import { indentJson, moment, sentence, size } from './format.js';
-import { anchor, badge, el, set } from './parts.js';
+import { toast } from './forms.js';
+import { pathText, valueAt } from './json_text.js';
+import { dateAt, jsonLine, jsonTree, longText } from './json_tree.js';
+import { anchor, badge, button, el, fill, notice, set } from './parts.js';
+import { copyRecord, copyText } from './record_export.js';
+import { bytesOf, markOf, shownOf, SIDES } from './record_parts.js';
+import { actionButton } from './rights.js';
+import { openEditDialog, openResendDialog } from './send.js';
 
 /** @typedef {import('./parts.js').Child} Child */
-/** @typedef {string | {base64: string} | null} Bytes */
-/** @typedef {{schema_id: number | null, schema_type: string | null, json?: string, error?: string} | undefined} Decoded */
+/** @typedef {import('./json_text.js').Path} Path */
+/** @typedef {import('./record_parts.js').Bytes} Bytes */
+/** @typedef {import('./record_parts.js').Shown} Shown */
+/** @typedef {import('./record_parts.js').Side} Side */
+/**
+ * How the records of a list are shown. `decoders` has the parameters of the requests.
+ * @typedef {{topic: string, decoders: Record<string, string>, columns: Path[], addColumn: (path: Path) => void}} View
+ */
 
-const PREVIEW_CHARACTERS = 300;
+const PREVIEW_CHARACTERS = 240;
+const CELL_CHARACTERS = 80;
+const COLUMN_CHARACTERS = 29; // the most; as many as an exact time has
 /** @type {Record<string, [string, string]>} */
 const TRANSACTION_STATES = {
   committed: ['good', 'committed'],
@@ -15,58 +31,159 @@ const TRANSACTION_STATES = {
   pending: ['warning', 'in or after an open transaction'],
 };
 
-/** @type {(base64: string) => string} */
-const hex = (base64) => Array.from(atob(base64), (c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
+/** @type {(view: View, side: Side) => string} */
+const decoderOf = ({ decoders }, side) => decoders[`${side}_decoder`] ?? 'schema';
+/** @type {(view: View, record: any, side: Side) => Shown} */
+const partOf = (view, record, side) => shownOf(record[side], record[`decoded_${side}`], decoderOf(view, side));
 
-/** @type {(data: Bytes, decoded: Decoded) => Child} */
-function preview(data, decoded) {
-  if (!data) return el('em.soft', data === null ? 'null' : 'empty');
-  const text = decoded?.json ?? (typeof data === 'string' ? data : hex(data.base64.slice(0, PREVIEW_CHARACTERS)));
-  return text.slice(0, PREVIEW_CHARACTERS);
+/** @type {(view: View, record: any, side: Side, names?: boolean) => Child} */
+function markBadge(view, record, side, names) {
+  const mark = markOf(record[`decoded_${side}`], decoderOf(view, side));
+  return mark && [badge(mark[0], names && side === 'key' ? `key ${mark[1]}` : mark[1]), ' '];
 }
 
-/** @type {(data: Bytes, decoded?: Decoded) => Child} */
-function fullView(data, decoded) {
-  if (decoded?.json)
-    return [el('small.soft', `${decoded.schema_type}, schema ${decoded.schema_id ?? 'by GUID'}`), el('pre', indentJson(decoded.json))];
-  if (!data) return preview(data, decoded);
-  const failure = decoded?.error && el('small', badge('warning', 'not decoded'), ' ', sentence(decoded.error));
-  if (typeof data === 'string') return [failure, el('pre', indentJson(data))];
-  return [failure, el('div', el('small.soft', `binary, ${size(atob(data.base64).length)}`)), el('pre', hex(data.base64))];
+// ---- the line ----
+
+/** @type {(shown: Shown, characters: number) => Child} */
+function preview({ kind, text }, characters) {
+  if (kind === 'null' || kind === 'empty') return el('em.soft', kind);
+  if (kind === 'json') return jsonLine(text(), characters);
+  const start = text(characters + 1);
+  return el(kind === 'hex' ? 'span.numeral' : 'span', start.slice(0, characters), start.length > characters && '…');
 }
 
-/** @type {(topic: string, record: any) => Child} */
-function recordDetails(topic, record) {
-  /** @type {(title: string, view: Child) => Child} */
-  const entry = (title, view) => [el('dt', title), el('dd', view)];
-  /** @type {(header: {key: Bytes, value: Bytes}) => Child} */
-  const header = ({ key, value }) =>
-    entry(
-      'header',
-      typeof key === 'string' && typeof value === 'string' ? el('pre', `${key}: ${value}`) : [fullView(key), fullView(value)],
-    );
-  const here = hrefOf('topics', topic, { start: 'offset', offset: record.offset, partition: record.partition });
+/** @type {(view: View, record: any, column: Path) => Child} */
+function columnCell(view, record, [root, ...path]) {
+  if (root === 'header') {
+    const header = record.headers.findLast((/** @type {{key: Bytes}} */ each) => each.key === path.join('.'));
+    return header && preview(shownOf(header.value), CELL_CHARACTERS);
+  }
+  const part = partOf(view, record, /** @type {Side} */ (root));
+  if (part.kind !== 'json') return path.length === 0 && preview(part, CELL_CHARACTERS);
+  const value = valueAt(part.text(), path);
+  return dateAt(record[`decoded_${root}`]?.times ?? [], path) ?? (value && jsonLine(value, CELL_CHARACTERS));
+}
+
+/** @type {(view: View, record: any) => Child} */
+function lineCells(view, record) {
+  const state = record.transaction && [badge(...TRANSACTION_STATES[record.transaction]), ' '];
+  const place = [
+    el('span.time.soft', moment(record.timestamp) ?? 'no time'),
+    el('span.place.soft', el('span.narrow', 'partition '), record.partition),
+    el('span.place.soft', el('span.narrow', 'offset '), record.offset),
+  ];
+  if (record.marker) return [place, el('span.marker', state, el('em.soft', 'Marker: the end of a transaction. Consumers skip it.'))];
+  /** @type {(column: Path) => HTMLElement} */
+  const cell = (column) => el('code.cell', el('span.narrow.soft', `${pathText(column)}: `), columnCell(view, record, column) || '–');
+  const marks = SIDES.map((side) => markBadge(view, record, side, true));
   return [
-    el(
-      'dl',
-      entry('key', fullView(record.key, record.decoded_key)),
-      entry('value', fullView(record.value, record.decoded_value)),
-      record.headers.map(header),
-      record.transaction && entry('producer', record.producer_id),
-    ),
-    el('p', el('small', record.truncated && 'It is too large to be shown whole. ', anchor(here, 'Link to this record'))),
+    place,
+    el('code.key', preview(partOf(view, record, 'key'), CELL_CHARACTERS)),
+    view.columns.map(cell),
+    el('code.value', state, marks, preview(partOf(view, record, 'value'), PREVIEW_CHARACTERS)),
   ];
 }
 
-/** @type {(topic: string, record: any) => HTMLElement} */
-export function recordView(topic, record) {
-  const place = `partition ${record.partition} · offset ${record.offset}`;
-  const state = record.transaction && [' · ', badge(...TRANSACTION_STATES[record.transaction])];
-  const head = el('small.soft', el('span', moment(record.timestamp) ?? 'no time'), ' ', el('span', place, state));
-  if (record.marker)
-    return el('div.record', el('div.line', head, el('em.soft.value', 'Marker: the end of a transaction. Consumers skip it.')));
-  const key = el('code.key', preview(record.key, record.decoded_key));
-  const view = el('details.record', el('summary.line', head, key, el('code.value', preview(record.value, record.decoded_value))));
+// ---- the opened record ----
+
+/** @type {(data: Bytes, decoded: import('./record_parts.js').Decoded, shown: Shown, isCut: boolean) => string} */
+function formatWords(data, { json, decoder, schema_type: type, schema_id: id, subject, version, message }, { kind }, isCut) {
+  const schema = [type, id ? `schema ${id}` : null, subject && (version ? `${subject} version ${version}` : subject), message];
+  const format = json && type ? schema : [json && decoder !== 'json' ? decoder : ({ json: 'JSON', text: 'text' }[String(kind)] ?? 'hex')];
+  return [...format, !isCut && size(bytesOf(data ?? '').length)].filter(Boolean).join(', ');
+}
+
+/** @type {(view: View, record: any, side: Side) => Child} */
+function partView(view, record, side) {
+  const [shown, decoded] = [partOf(view, record, side), record[`decoded_${side}`] ?? {}];
+  const [reason, isCut] = [decoded.error ?? decoded.warning, record.truncated && !decoded.json];
+  const mark = reason && el('p.mark', markBadge(view, record, side), sentence(reason));
+  if (shown.kind === 'null' || shown.kind === 'empty') return [mark, preview(shown, 0)];
+  const text = shown.text();
+  const copy = () => copyText(shown.kind === 'json' && (decoded.json || !text.includes('\n')) ? indentJson(text) : text);
+  /** A shortcut for the mouse: the keyboard has the field "Columns". @type {(path: Path) => Child} */
+  const extra = (path) =>
+    path.length > 0 &&
+    set(
+      button('+ column', () => view.addColumn([side, ...path]), 'text.column'),
+      { tabIndex: -1 },
+    );
+  return [
+    el('small.about.soft', formatWords(record[side], decoded, shown, isCut), !isCut && button(`Copy the ${side}`, copy, 'text.link')),
+    mark,
+    shown.kind === 'json' ? jsonTree(text, decoded.times ?? [], extra) : el('pre', longText(text)),
+  ];
+}
+
+/** @type {(headers: {key: Bytes, value: Bytes}[]) => Child} */
+function headersView(headers) {
+  /** @type {(data: Bytes) => Child} */
+  const whole = (data) => {
+    if (!data) return preview(shownOf(data), 0);
+    return typeof data === 'string' ? longText(data) : el('span.numeral', longText(shownOf(data).text()));
+  };
+  return headers.map(({ key, value }) => el('pre', el('span.soft', whole(key), ': '), whole(value)));
+}
+
+/** @type {(view: View, record: any) => Child} */
+function recordActions(view, record) {
+  const { topic, decoders } = view;
+  const here = hrefOf('topics', topic, { start: 'offset', offset: record.offset, partition: record.partition, ...decoders });
+  // Which topic the record goes to is still open, so only the dialog can say whether the user may write there.
+  const edit = actionButton('Edit and send', () => openEditDialog(topic, record), { need: 'write' });
+  return el(
+    'div.buttons',
+    actionButton('Send again', () => openResendDialog(topic, record), { need: 'write' }),
+    !record.truncated && edit,
+    button('Copy as JSON', () => copyRecord(view, record).catch((error) => toast(messageOf(error), 'critical'))),
+    anchor(here, 'Link to this record'),
+  );
+}
+
+/** @type {(view: View, record: any) => Child} */
+function recordDetails(view, record) {
+  /** @type {(title: string, content: Child) => Child} */
+  const entry = (title, content) => [el('dt', title), el('dd', content)];
+  return [
+    record.truncated && notice('warning', 'This record is too large to be shown whole, or to be edited. “Send again” sends all of it.'),
+    el(
+      'dl',
+      SIDES.map((side) => entry(side, partView(view, record, side))),
+      record.headers.length > 0 && entry('headers', headersView(record.headers)),
+      entry('time', el('code', moment(record.timestamp, true) ?? 'none', ' ', el('span.soft', record.timestamp))),
+      record.transaction && entry('producer', el('code', record.producer_id)),
+    ),
+    recordActions(view, record),
+  ];
+}
+
+/** Each line is a grid of its own, so all get the same widths. The value has what is left. @type {(list: HTMLElement) => void} */
+export function fitColumns({ parentElement: sheet }) {
+  const [head, ...lines] = [...(sheet?.querySelectorAll('.line') ?? [])].map((line) => [...line.children].slice(0, -1));
+  /** @type {(cell?: Element) => number} */
+  const lengthOf = (cell) => (cell?.textContent?.length ?? 0) - (cell?.querySelector('.narrow')?.textContent?.length ?? 0);
+  const widths = head.map((title, i) => Math.max(lengthOf(title) * 0.9, ...lines.map((cells) => lengthOf(cells[i]))));
+  // The time, the partition and the offset keep their width; the others give way if the sheet is too narrow.
+  const tracks = widths.map(
+    (width, i) => `minmax(${i < 3 ? width : Math.min(width, 10)}ch, ${Math.min(width, COLUMN_CHARACTERS) + 0.2}ch)`,
+  );
+  sheet?.style.setProperty('--columns', tracks.join(' '));
+}
+
+/** @type {(view: View) => Child} */
+export const listHead = ({ columns }) =>
+  ['Time', 'Partition', 'Offset', 'Key', ...columns.map(pathText), 'Value'].map((title) => set(el('small', title), { title }));
+
+/**
+ * `redraw` fills the line again, after the columns have changed.
+ * @type {(view: View, record: any) => {element: HTMLElement, redraw: () => void}}
+ */
+export function recordView(view, record) {
+  const line = el(record.marker ? 'div.line' : 'summary.line');
+  const element = el(record.marker ? 'div.record' : 'details.record', line);
+  const redraw = () => fill(line, lineCells(view, record));
+  redraw();
   // A long record is laid out only when it is opened.
-  return set(view, { ontoggle: () => view.children.length === 1 && view.append(el('div', recordDetails(topic, record))) });
+  element.ontoggle = () => element.children.length === 1 && element.append(el('div', recordDetails(view, record)));
+  return { element, redraw };
 }

@@ -1,59 +1,38 @@
 // Browses, searches and follows the records of a topic. A search is a series of short requests, so it has progress and can stop.
-import { changeAddress, currentAddress, withQuery } from './address.js';
-import { ask, messageOf, session } from './api.js';
+import { changeAddress, currentAddress, topicPath, withQuery } from './address.js';
+import { ask, messageOf, Refusal, session } from './api.js';
 import { count, counted, sentence } from './format.js';
-import { field, fieldsByChoice, input, select, valuesOf } from './forms.js';
+import { parsePaths, pathText } from './json_text.js';
 import { refusalNotice } from './live.js';
 import { button, el, fill, notice, set } from './parts.js';
-import { recordView } from './record_view.js';
+import { download } from './record_export.js';
+import { decodersOf, filterOf, searchForm, showSearchError } from './record_search.js';
+import { fitColumns, listHead, recordView } from './record_view.js';
 
 /** @typedef {import('./address.js').Values} Values */
 /**
- * One query, from its first request until another replaces it.
- * @typedef {{topic: string, filter: Values, isSearch: boolean, isBackward: boolean, isLive: boolean, cursor: string | null, span: number,
- *            scanned: number, left: number, skipped: number, records: any[], warnings: Set<string>, turn: number,
- *            list: HTMLElement, status: HTMLElement, controls: HTMLElement, footer: HTMLElement}} Reading
+ * One query, from its first request until another replaces it. `searched` counts records; `covered` and `left` count offsets.
+ * `unseenField` is null once some record has had the fields that the filter names.
+ * @typedef {{view: import('./record_view.js').View, filter: Values, isSearch: boolean, isBackward: boolean, isLive: boolean,
+ *            cursor: string | null, found: number, searched: number, covered: number, left: number, skipped: number,
+ *            rows: {record: any, element: HTMLElement, redraw: () => void}[], warnings: Set<string>, unseenField?: string | null,
+ *            turn: number, form: HTMLElement, list: HTMLElement, status: HTMLElement, controls: HTMLElement, footer: HTMLElement}} Reading
  */
 
 const PAGE_RECORDS = 25;
 const SHOWN_MAX = 500;
 const SCAN_MS = 1000;
 const LIVE_EVERY_MS = 1000;
-const SPAN_LEAST = 1000; // offsets of each partition in one step of a search backwards
-const SPAN_MOST = 10_000_000;
-const STARTS = [
-  ['', 'Newest'],
-  ['oldest', 'Oldest'],
-  ['offset', 'From an offset'],
-  ['time', 'From a time'],
-  ['live', 'Live'],
-];
-const PLACES = [
-  ['', 'Anywhere'],
-  ['key', 'In the key'],
-  ['value', 'In the value'],
-  ['header', 'In a header'],
-  ['exact', 'The exact key'],
-];
-
-/** @type {(topic: string) => string} */
-export const recordsPath = (topic) => `topics/${encodeURIComponent(topic)}/records`;
+const LIVE_BEHIND_MAX = 1000; // offsets
+const WARNINGS_MAX = 10;
 
 /** @type {(reading: Reading, values: Values) => Promise<any>} */
-const read = ({ topic, filter }, values) => ask(withQuery(recordsPath(topic), { ...filter, decode: 1, markers: 1, ...values }));
+const read = ({ view, filter }, values) =>
+  ask(withQuery(topicPath(view.topic, 'records'), { ...filter, ...view.decoders, defaults: 1, markers: 1, ...values }));
 
-/**
- * The span grows while the node is quick, and a step that it cannot finish is repeated with less.
- * @type {(reading: Reading, limit: number) => Promise<any>}
- */
+/** @type {(reading: Reading, limit: number) => Promise<any>} */
 async function stepBackward(reading, limit) {
-  const beganMs = performance.now();
-  const answer = await read(reading, { from: reading.isSearch ? -reading.span : -limit, to: reading.cursor, limit });
-  if (answer.more && reading.span > SPAN_LEAST) {
-    reading.span = Math.max(Math.floor(reading.span / 4), SPAN_LEAST);
-    return stepBackward(reading, limit);
-  }
-  if (reading.isSearch && performance.now() - beganMs < SCAN_MS / 2) reading.span = Math.min(reading.span * 2, SPAN_MOST);
+  const answer = await read(reading, { backward: 1, to: reading.cursor, limit, scan_ms: reading.isSearch && SCAN_MS });
   return { ...answer, cursor: answer.previous, remaining: answer.older, records: answer.records.reverse() };
 }
 
@@ -66,62 +45,97 @@ async function stepForward(reading, limit) {
 /** A topic that is faster than the page is followed in leaps. @type {(reading: Reading) => Promise<any>} */
 async function stepLive(reading) {
   const answer = await read(reading, { from: reading.cursor ?? -PAGE_RECORDS, limit: 4 * PAGE_RECORDS, scan_ms: SCAN_MS });
-  const leaps = answer.remaining > SPAN_LEAST;
+  const leaps = answer.remaining > LIVE_BEHIND_MAX;
   reading.skipped += leaps ? answer.remaining : 0;
   return { ...answer, cursor: leaps ? 'latest' : answer.next };
 }
 
 /** @type {(reading: Reading, answer: any) => void} */
 function takeAnswer(reading, answer) {
-  const { list, records, isLive } = reading;
-  set(reading, { cursor: answer.cursor, left: answer.remaining, scanned: reading.scanned + answer.covered });
-  for (const warning of answer.warnings) reading.warnings.add(warning);
+  const { list, rows, isLive, warnings } = reading;
+  set(reading, { cursor: answer.cursor, left: answer.remaining, found: reading.found + answer.records.length });
+  reading.covered += answer.covered;
+  reading.searched += answer.covered_records;
+  if (answer.scanned > 0 && reading.unseenField !== null) reading.unseenField = answer.unseen_field ?? null;
+  const unchecked = answer.unchecked ? [`some records could not be checked, so they may be missing here: ${answer.unchecked}`] : [];
+  for (const warning of [...answer.warnings, ...unchecked]) if (warnings.size < WARNINGS_MAX) warnings.add(sentence(warning));
   for (const record of answer.records) {
-    records.push(record);
-    list[isLive ? 'prepend' : 'append'](recordView(reading.topic, record));
+    const row = { record, ...recordView(reading.view, record) };
+    rows.push(row);
+    list[isLive ? 'prepend' : 'append'](row.element);
   }
-  for (; records.length > SHOWN_MAX; records.shift()) (isLive ? list.lastChild : list.firstChild)?.remove();
+  while (rows.length > SHOWN_MAX) rows.shift()?.element.remove();
+  if (answer.records.length > 0) fitColumns(list);
+}
+
+/** What is left is known only in offsets, and markers and compaction take some of those. @type {(reading: Reading) => string} */
+function searchWords({ found, searched, left, rows }) {
+  const shown = found > rows.length ? ` The last ${rows.length} are shown.` : '';
+  return `${counted(found, 'record')} found among ${count(searched)}${left > 0 ? `; up to ${count(left)} not searched yet` : ''}.${shown}`;
 }
 
 /** @type {(reading: Reading, isRunning: boolean) => string} */
-function statusWords({ records, scanned, left, skipped, isSearch, isLive, isBackward }, isRunning) {
-  const markers = records.filter((record) => record.marker).length;
-  const found = counted(records.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
+function statusWords(reading, isRunning) {
+  const { rows, skipped, isSearch, isLive, isBackward } = reading;
+  const markers = rows.filter(({ record }) => record.marker).length;
+  const found = counted(rows.length - markers, 'record') + (markers ? ` and ${counted(markers, 'marker')}` : '');
   if (isLive)
-    return `${isRunning ? 'Following' : 'Stopped'}: ${found}, the newest first${skipped ? `; about ${count(skipped)} left out` : ''}.`;
-  if (isSearch) return `${found} found among ${counted(scanned, 'offset')}${left > 0 ? `; ${count(left)} not searched yet` : ''}.`;
+    return `${isRunning ? 'Following' : 'Stopped'}: ${found}, the newest first${skipped ? `; up to ${count(skipped)} left out` : ''}.`;
+  if (isSearch && reading.left === Infinity) return isRunning ? 'Searching…' : 'Nothing is searched yet.';
+  if (isSearch) return searchWords(reading);
   if (isRunning) return 'Reading…';
-  return records.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : 'No records here.';
+  return rows.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : 'No records here.';
 }
 
-/** @type {(reading: Reading) => void} */
-function download({ topic, records }) {
-  const href = URL.createObjectURL(new Blob(records.map((record) => `${JSON.stringify(record)}\n`)));
-  set(el('a'), { href, download: `${topic}.jsonl` }).click();
-  URL.revokeObjectURL(href);
+/** @type {(reading: Reading) => HTMLElement} */
+function downloadButton(reading) {
+  const outcome = el('div');
+  const save = button('Download', async () => {
+    const records = reading.rows.map(({ record }) => record);
+    if (save.ariaBusy) return;
+    save.ariaBusy = 'true';
+    try {
+      const notes = await download(reading.view, reading.isBackward ? records.reverse() : records);
+      fill(outcome, notes.length > 0 && notice('warning', notes.slice(0, WARNINGS_MAX).join('\n')));
+    } catch (error) {
+      fill(outcome, notice('critical', messageOf(error)));
+    }
+    save.ariaBusy = null;
+    reading.status.append(outcome);
+  });
+  return save;
 }
 
 /** @type {(reading: Reading, isRunning: boolean, error?: unknown) => void} */
 function showState(reading, isRunning, error) {
-  const { scanned, left, isSearch, isLive, isBackward, controls, footer } = reading;
+  const { covered, left, isSearch, isLive, isBackward, controls, footer, unseenField } = reading;
   const hadFocus = [controls, footer].some((part) => part.contains(document.activeElement));
   const stop = () => showState(set(reading, { turn: reading.turn + 1 }), false);
   const next = isLive ? 'Follow on' : isSearch ? 'Search on' : isBackward ? 'Older records' : 'Newer records';
-  const goOn = !isRunning && (left > 0 || isLive) && button(next, () => run(reading));
-  const progress = isRunning && isSearch && !isLive && set(el('progress'), scanned > 0 && { max: scanned + left, value: scanned });
-  const troubles = [...reading.warnings].map((text) => notice('warning', sentence(text)));
+  const goOn = () => !isRunning && (left > 0 || isLive) && button(next, () => run(reading));
+  const progress = isRunning && isSearch && !isLive && set(el('progress'), covered > 0 && { max: covered + left, value: covered });
+  const hasNumbers = isSearch && !isLive && covered > 0;
   fill(
     reading.status,
-    el('p.soft', error ? 'Reading has stopped.' : statusWords(reading, isRunning), progress),
+    el('p.soft', error && !hasNumbers ? 'Reading has stopped.' : statusWords(reading, isRunning), progress),
     Boolean(error) && notice('critical', messageOf(error)),
-    troubles,
+    !isRunning && unseenField && notice('plain', 'None of these records has ', el('code', unseenField), '. Is it spelled right?'),
+    [...reading.warnings].map((text) => notice('warning', text)),
   );
   if (isRunning && controls.dataset.state === 'running') return; // the button to stop must not be replaced while it is pressed
   controls.dataset.state = isRunning ? 'running' : 'idle';
-  const save = reading.records.length > 0 && button('Download', () => download(reading));
-  fill(controls, isRunning ? (isSearch || isLive) && button('Stop', stop) : [(isSearch || isLive) && goOn, save]);
-  fill(footer, !isSearch && !isLive && goOn);
+  const save = reading.rows.length > 0 && downloadButton(reading);
+  fill(controls, isRunning ? (isSearch || isLive) && button('Stop', stop) : [(isSearch || isLive) && goOn(), save]);
+  fill(footer, !isLive && reading.rows.length >= (isSearch ? PAGE_RECORDS : 0) && goOn());
   if (hadFocus) (footer.querySelector('button') ?? controls.querySelector('button') ?? reading.status).focus({ preventScroll: true });
+}
+
+/** @type {(reading: Reading, error: unknown) => void} */
+function showFailure(reading, error) {
+  if (!(error instanceof Refusal && error.answer.parameter === 'search')) return showState(reading, false, error);
+  showSearchError(reading.form, error.message, error.answer.at);
+  fill(reading.status);
+  fill(reading.controls);
 }
 
 /** Reads until it has another page of records, the end, or is stopped. @type {(reading: Reading) => Promise<void>} */
@@ -146,57 +160,66 @@ async function run(reading) {
       if (!isWanted()) return;
     }
   } catch (error) {
-    if (isWanted()) showState(reading, false, error);
+    if (isWanted()) showFailure(reading, error);
   }
 }
 
-/** @type {(topic: string, place: HTMLElement) => void} */
-function beginReading(topic, place) {
-  const { start = '', offset = '0', time = '', partition, search, in: where } = currentAddress().values;
-  const filter = where === 'exact' ? { partition, key: search } : { partition, search, in: search && where };
-  const cursor = { oldest: 'earliest', offset, time }[start] ?? null;
-  const [list, controls, footer] = [el('div'), el('div.buttons'), el('div.row')];
-  const status = set(el('div'), { role: 'status', tabIndex: -1 });
-  const kind = { isSearch: Boolean(search), isLive: start === 'live', isBackward: cursor === null };
-  const progress = { cursor, span: SPAN_LEAST, scanned: 0, left: 0, skipped: 0, records: [], warnings: new Set(), turn: 0 };
-  const head = el(
-    'div.line.head.soft',
-    ['Time and place', 'Key', 'Value'].map((title) => el('small', title)),
-  );
-  fill(place, el('div.heading', status, controls), el('div.card.sheet.records', head, list), footer);
-  run({ topic, filter, ...kind, ...progress, list, status, controls, footer });
+/** A link may have anything. The form says what is wrong with it when it is sent. @type {() => import('./json_text.js').Path[]} */
+function columnsOfAddress() {
+  try {
+    return parsePaths(currentAddress().values.columns?.trim() ?? '');
+  } catch {
+    return [];
+  }
 }
 
-/** The address has the time in UTC, so that a link means the same everywhere. @type {(onSubmit: () => void) => HTMLElement} */
-function searchForm(onSubmit) {
+/** Returns what draws the list again with the columns of the address. @type {(reading: Reading, head: HTMLElement) => () => void} */
+const columnDrawer = (reading, head) => () => {
+  reading.view.columns = columnsOfAddress();
+  fill(head, listHead(reading.view));
+  for (const { redraw } of reading.rows) redraw();
+  fitColumns(reading.list);
+};
+
+/** @type {(topic: string, form: HTMLFormElement, place: HTMLElement) => () => void} */
+function beginReading(topic, form, place) {
   const { values } = currentAddress();
-  const form = set(document.createElement('form'), { className: 'row' });
-  const start = select('start', STARTS, values.start);
-  const localTime = new Date(Date.parse(values.time) || Date.now() - 3600_000).toLocaleString('sv').replace(' ', 'T');
-  const starts = fieldsByChoice(start, {
-    offset: field('Offset', input('offset', { type: 'number', min: '0', value: values.offset ?? '0', required: true })),
-    time: field('Your local time', input('time', { type: 'datetime-local', step: '1', value: localTime, required: true })),
-  });
-  const partition = input('partition', { type: 'number', min: '0', placeholder: 'all', value: values.partition ?? '' });
-  const search = input('search', { type: 'search', value: values.search ?? '', placeholder: 'text, case matters' });
-  const where = select('in', PLACES, values.in);
-  fill(form, field('Start', start), starts, field('Partition', partition), field('Search', search), field('Where', where));
-  form.append(el('button.primary', 'Show'));
-  form.onsubmit = (event) => {
-    event.preventDefault();
-    const { time, ...others } = valuesOf(form);
-    changeAddress({ offset: null, ...others, time: time && new Date(time).toISOString() });
-    onSubmit();
-  };
-  return form;
+  const { start = '', offset = '0', time = '', search } = values;
+  const cursor = { oldest: 'earliest', offset, time }[start] ?? null;
+  const [head, list, controls, footer] = [el('div.line.head.soft'), el('div.list'), el('div.buttons'), el('div.row')];
+  const status = set(el('div'), { role: 'status', tabIndex: -1 });
+  /** @type {(path: import('./json_text.js').Path) => void} */
+  function addColumn(path) {
+    const columns = [...new Set([...view.columns, path].map(pathText))].join(', ');
+    changeAddress({ columns });
+    set(form.elements.namedItem('columns') ?? {}, { value: columns });
+    drawColumns();
+  }
+  /** @type {import('./record_view.js').View} */
+  const view = { topic, decoders: decodersOf(values), columns: [], addColumn };
+  const kind = { isSearch: Boolean(search), isLive: start === 'live', isBackward: cursor === null && start !== 'live' };
+  const progress = { cursor, found: 0, searched: 0, covered: 0, left: search ? Infinity : 0, skipped: 0, warnings: new Set(), turn: 0 };
+  const reading = { view, filter: filterOf(values), ...kind, ...progress, rows: [], form, list, status, controls, footer };
+  const drawColumns = columnDrawer(reading, head);
+  fill(place, el('div.heading.outcome', status, controls), el('div.card.sheet.records', head, list), footer);
+  drawColumns();
+  run(reading);
+  return drawColumns;
 }
 
 /** The event "changed" on the element makes it read again. @type {(topic: string) => HTMLElement} */
 export function recordBrowser(topic) {
   if (session.refused.read) return refusalNotice(session.refused.read);
   const place = el('div');
-  const begin = () => beginReading(topic, place);
-  const browser = el('div.browser', searchForm(begin), place);
+  let [shown, drawColumns] = [currentAddress().values, () => {}];
+  const begin = () => (drawColumns = beginReading(topic, form, place));
+  // Other columns alone do not throw away what a long search has found.
+  const form = searchForm(() => {
+    const [before, now] = [shown, (shown = currentAddress().values)];
+    const changed = Object.keys({ ...before, ...now }).filter((name) => before[name] !== now[name]);
+    (changed.join() === 'columns' ? drawColumns : begin)();
+  });
+  const browser = el('div.browser', form, place);
   browser.addEventListener('changed', () => currentAddress().values.start !== 'live' && begin());
   begin();
   return browser;

@@ -5,7 +5,8 @@ import { diffView } from './diff.js';
 import { indentJson } from './format.js';
 import { confirmField, field, input, openDialog, select, textArea } from './forms.js';
 import { live } from './live.js';
-import { anchor, button, commas, el, set, tile } from './parts.js';
+import { anchor, commas, el, set, tile } from './parts.js';
+import { actionButton, onTopic } from './rights.js';
 import { filterField, gaps, table } from './table.js';
 
 /** @typedef {import('./parts.js').Page} Page */
@@ -88,7 +89,7 @@ function openDeleteDialog(name) {
 export function schemasPage() {
   const options = { empty: 'No schemas yet.', textOf: (/** @type {{name: string}} */ row) => row.name };
   const list = live('schemas', EVERY_MS, (answer) => [gaps(answer), table(COLUMNS, answer.subjects, options)]);
-  const actions = button('Register a schema', () => openRegisterDialog(), 'primary');
+  const actions = actionButton('Register a schema', () => openRegisterDialog(), {}, 'primary');
   return { title: 'Schemas', actions, content: [el('div.row', filterField('Filter by subject')), list] };
 }
 
@@ -127,10 +128,12 @@ function subjectView(name, answer) {
 export function subjectPage(name) {
   const path = withQuery('schemas/versions', { name });
   const current = () => ask(path).catch(() => ({ versions: [] })); // the dialogs then begin empty, and the change says what is wrong
+  const topic = name.replace(/^:\.[^:]*:/, '').replace(/(?<=.)-(key|value)$/, ''); // whose ACLs the subject has
+  const compatibility = async () => openCompatibilityDialog(name, (await current()).compatibility);
   const actions = [
-    button('New version', async () => openRegisterDialog(name, (await current()).versions[0]), 'primary'),
-    button('Compatibility', async () => openCompatibilityDialog(name, (await current()).compatibility)),
-    button('Delete', () => openDeleteDialog(name)),
+    actionButton('New version', async () => openRegisterDialog(name, (await current()).versions[0]), onTopic('Write', topic), 'primary'),
+    actionButton('Compatibility', compatibility, onTopic('AlterConfigs', topic)),
+    actionButton('Delete', () => openDeleteDialog(name), onTopic('Delete', topic)),
   ];
   const content = live(path, EVERY_MS, (answer) => subjectView(name, answer));
   return { title: name, parent: anchor('#schemas', 'Schemas'), actions, content };

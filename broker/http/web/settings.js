@@ -4,7 +4,8 @@ import { post } from './api.js';
 import { age, size } from './format.js';
 import { checkbox, field, input, linesOf, openDialog } from './forms.js';
 import { live } from './live.js';
-import { button, el } from './parts.js';
+import { el } from './parts.js';
+import { actionButton } from './rights.js';
 import { filterField, table } from './table.js';
 
 /** @typedef {{setting: string, source: string, value: string | null, sensitive: boolean}} Setting */
@@ -74,12 +75,13 @@ function openNewSettingDialog(owner, name) {
 
 /** Those that are set come first. @type {(owner: 'topic' | 'group' | 'node', name: string) => import('./parts.js').Child} */
 export function settingsView(owner, name) {
+  const demand = { rights: [{ operation: 'AlterConfigs', ...(owner !== 'node' && { [owner]: name }) }] };
   /** @type {import('./table.js').Column[]} */
   const columns = [
     ['Setting', (row) => el(row.source === 'default' ? 'span' : 'strong', row.setting), 'name'],
     ['Value', valueCell, 'name'],
     ['Set by', (row) => el(row.source === 'default' ? 'span.soft' : 'span', row.source), 'wide'],
-    ['', (row) => button('Edit', () => openSettingDialog(owner, name, row)), 'actions'],
+    ['', (row) => actionButton('Edit', () => openSettingDialog(owner, name, row), demand), 'actions'],
   ];
   /** @type {(row: Setting) => number} */
   const rank = ({ source }) => (source === owner ? 0 : source === 'default' ? 2 : 1);
@@ -88,6 +90,6 @@ export function settingsView(owner, name) {
     const rows = [...output].sort((a, b) => rank(a) - rank(b) || a.setting.localeCompare(b.setting));
     return table(columns, rows, { textOf: (row) => row.setting });
   }
-  const add = button('Add a setting', () => openNewSettingDialog(owner, name));
+  const add = actionButton('Add a setting', () => openNewSettingDialog(owner, name), demand);
   return [el('div.row', filterField('Filter by name'), add), live(withQuery(`commands/${owner}/config`, { name }), EVERY_MS, render)];
 }

@@ -6,8 +6,9 @@ import { count, createMeter, moment, perSecond, size } from './format.js';
 import { confirmField, field, input, openDialog, select, textArea } from './forms.js';
 import { groupsOfTopic } from './groups.js';
 import { live } from './live.js';
-import { anchor, badge, button, el, notice, patch, tile } from './parts.js';
+import { anchor, badge, el, notice, patch, tile } from './parts.js';
 import { recordBrowser } from './records.js';
+import { actionButton, onTopic } from './rights.js';
 import { openSendDialog } from './send.js';
 import { keepRecords, settingsOf, settingsView, UNITS_HINT } from './settings.js';
 import { filterField, gaps, table } from './table.js';
@@ -29,6 +30,12 @@ const POLICIES = [
 const countInput = (name, properties) => input(name, { type: 'number', min: '1', placeholder: 'default', ...properties });
 
 // ---- changes ----
+
+/**
+ * Brokers do not tell who has Delete on the cluster. It comes with All there, and then so does Alter.
+ * @type {(topic: string) => import('./rights.js').Right}
+ */
+const rightToDelete = (topic) => ({ operation: 'Delete', topic, orOnCluster: 'Alter' });
 
 /** @type {(name: string) => Child} */
 const ownTopicWarning = (name) => OWN_TOPICS.includes(name) && notice('critical', 'The cluster itself needs this topic.');
@@ -110,11 +117,12 @@ function deletedActions({ topic: name, id }) {
     'It comes back with its records, settings and offsets.',
     'Its records are removed now, and cannot be brought back.',
   ];
+  const openUndelete = () => openDialog({ title: `Undelete ${name}`, submit: 'Undelete it', text: back, run: undelete });
+  const openPurge = () =>
+    openDialog({ title: `Purge ${name}`, submit: 'Purge it', destroys: true, text: gone, fields: confirmField(name), run: purge });
   return [
-    button('Undelete', () => openDialog({ title: `Undelete ${name}`, submit: 'Undelete it', text: back, run: undelete })),
-    button('Purge', () =>
-      openDialog({ title: `Purge ${name}`, submit: 'Purge it', destroys: true, text: gone, fields: confirmField(name), run: purge }),
-    ),
+    actionButton('Undelete', openUndelete, { rights: [rightToDelete(name), { operation: 'Create', topic: name, orOnCluster: 'Create' }] }),
+    actionButton('Purge', openPurge, { rights: [rightToDelete(name)] }),
   ];
 }
 
@@ -184,7 +192,7 @@ export function topicsPage() {
   const deleted = () => live('commands/topic/deleted', EVERY_MS, ({ output }) => table(DELETED_COLUMNS, output, options));
   const filter = el('div.row', filterField('Filter by name'));
   const content = tabs({ Existing: () => [filter, topicList()], Deleted: () => [filter, deleted()] });
-  return { title: 'Topics', actions: button('Create a topic', openCreateDialog, 'primary'), content };
+  return { title: 'Topics', actions: actionButton('Create a topic', openCreateDialog, {}, 'primary'), content };
 }
 
 /** @type {(name: string) => Page} */
@@ -200,7 +208,7 @@ export function topicPage(name) {
     patch(partitions, gaps(topic), table(PARTITION_COLUMNS, topic.partitions, { isMarked }));
     if (isFirst) requestAnimationFrame(() => partitions.querySelector('.marked')?.scrollIntoView({ block: 'center' }));
     return el(
-      'div.tiles',
+      'div.tiles.slim',
       tile('State', topicState(topic)),
       tile('Partitions', count(topic.partition_count)),
       tile('Replicas', topic.replication_factor),
@@ -215,7 +223,7 @@ export function topicPage(name) {
       partitions,
       el(
         'div.row',
-        button('Add partitions', () => openGrowDialog(name)),
+        actionButton('Add partitions', () => openGrowDialog(name), onTopic('Alter', name)),
       ),
     ],
     Traffic: () => trafficCharts(name),
@@ -223,9 +231,9 @@ export function topicPage(name) {
     Settings: () => settingsView('topic', name),
   });
   const actions = [
-    button('Send a record', () => openSendDialog(name), 'primary'),
-    button('Empty', () => openEmptyDialog(name, records)),
-    button('Delete', () => openDeleteDialog(name, records)),
+    actionButton('Send a record', () => openSendDialog(name), { need: 'write', ...onTopic('Write', name) }, 'primary'),
+    actionButton('Empty', () => openEmptyDialog(name, records), onTopic('Delete', name)),
+    actionButton('Delete', () => openDeleteDialog(name, records), { rights: [rightToDelete(name)] }),
   ];
   return { title: name, parent: anchor('#topics', 'Topics'), actions, content: [summary, parts] };
 }

@@ -4,7 +4,8 @@ import { post } from './api.js';
 import { age, duration, moment } from './format.js';
 import { openDialog } from './forms.js';
 import { live } from './live.js';
-import { anchor, badge, button, el, tile } from './parts.js';
+import { anchor, badge, el, tile } from './parts.js';
+import { actionButton } from './rights.js';
 import { filterField, table } from './table.js';
 
 /** @typedef {import('./parts.js').Page} Page */
@@ -24,7 +25,8 @@ const partitionLink = (topic, partition) => link('topics', topic, { tab: 'partit
 function abortButton({ topic: name, partition, start_offset: start }) {
   const run = () => post('commands/txn/abort', { name, partition, 'start-offset': start }).then(() => 'The transaction is aborted.');
   const text = `Its records in ${name}-${partition}, from offset ${start} on, never reach consumers that read only committed records.`;
-  return button('Abort', () => openDialog({ title: 'Abort this transaction', submit: 'Abort it', destroys: true, text, run }));
+  const open = () => openDialog({ title: 'Abort this transaction', submit: 'Abort it', destroys: true, text, run });
+  return actionButton('Abort', open, { rights: [{ operation: 'Alter', orOnCluster: 'ClusterAction' }] });
 }
 
 /** @type {Column[]} */
@@ -74,6 +76,7 @@ export function transactionPage(name) {
   ]);
   const run = () => post('commands/txn/terminate', { name }).then(() => 'The transaction is ended, and its producer is fenced.');
   const text = 'An open transaction is aborted. Its producer is fenced, and has to start again.';
-  const actions = button('Terminate', () => openDialog({ title: `Terminate ${name}`, submit: 'Terminate it', destroys: true, text, run }));
+  const open = () => openDialog({ title: `Terminate ${name}`, submit: 'Terminate it', destroys: true, text, run });
+  const actions = actionButton('Terminate', open); // brokers tell no rights on a transactional id
   return { title: name, parent: anchor('#transactions', 'Transactions'), actions, content };
 }

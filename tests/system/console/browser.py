@@ -65,11 +65,11 @@ def is_used(event):
 def case_records_stay_text_and_are_searched_and_sent():
     tab.focus("document.querySelectorAll('summary')[1]", "a record")
     tab.press("Enter")
-    tab.sees(f"key\n{MARKUP}\nvalue\n{MARKUP}\nheader\n{MARKUP}: {MARKUP}", "00 ff")
+    tab.sees(f"Copy the key\n{MARKUP}\n", f"Copy the value\n{MARKUP}\nheaders\n{MARKUP}: {MARKUP}", "00 ff")
     tab.check_screens("open-records")
     tab.fill(search="customer-3")
     tab.press("Enter")
-    tab.sees("3 records found among 52 offsets.")
+    tab.sees("3 records found among 52.")
     tab.submit("Send a record", "Send", "Written to partition 0 at offset 52", "4 records found", key="customer-3", value="x")
 
 

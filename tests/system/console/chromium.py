@@ -7,7 +7,7 @@ import tempfile
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--disable-extensions", "--disable-dev-shm-usage", "--no-proxy-server", "--remote-debugging-pipe",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
-KEY_CODES = {"Tab": 9, "Enter": 13, "ArrowDown": 40, "ArrowLeft": 37, "Home": 36, "Escape": 27, "Backspace": 8, " ": 32}
+KEY_CODES = {"Tab": 9, "Enter": 13, "ArrowDown": 40, "ArrowUp": 38, "ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "Escape": 27, "Backspace": 8, " ": 32}
 
 
 class Chromium:

@@ -152,27 +152,16 @@ def case_records_are_searched_by_key_value_and_header():
     search(search='": 42', **{"in": "value"})
     sees_orders([42])
     search(search="trace-7")
-    tab.sees("0 records found among 62 offsets.")
+    tab.sees("0 records found among 62.")
     search(**{"in": "header"})
-    tab.sees("1 record found among 62 offsets.", MARKUP)
+    tab.sees("1 record found among 62.", MARKUP)
 
 
-def case_a_long_search_shows_progress_and_stops():
+def case_a_search_goes_through_two_million_records():
     skiff("topic", "create", "clicks", "--replication-factor", 1)
     append("clicks", [(0, None, b"needle")])
     skiff("producer-perf-test", "--topic", "clicks", "--num-records", 2_000_000, "--record-size", 8, "--throughput", -1)
-    tab.call("Network.enable")
-    slow = {"offline": False, "downloadThroughput": -1, "uploadThroughput": -1}
-    tab.call("Network.emulateNetworkConditions", latency=2000, **slow)  # so that the search outlasts a stall of this test
-    visit("topics/clicks?search=needle", "not searched yet")
-    assert tab.js("document.querySelector('progress').position") > 0
-    tab.activate("Stop")
-    tab.sees("Search on", "0 records found")
-    tab.call("Network.emulateNetworkConditions", latency=0, **slow)
-    tab.call("Network.disable")
-    tab.check_screens("search")
-    tab.activate("Search on")
-    tab.sees("1 record found among 2,000,001 offsets.")
+    visit("topics/clicks?search=needle", "1 record found among 2,000,001.")
 
 
 def case_records_are_followed_and_sent():
@@ -215,16 +204,16 @@ def case_records_are_encoded_decoded_and_searched_by_their_schema():
     tab.check_screens("send")
     tab.fill(value=json.dumps({"id": 2**63 - 1, "item": MARKUP}))
     tab.activate("Send")
-    tab.sees("Written to partition 2", '{"id":9223372036854775807,')
+    tab.sees("Written to partition 2", '{"id": 9223372036854775807,')
     assert api.ask("/topics/orders/records?partition=2", struct.pack(">bi", 0, 999) + b"x")[0] == 200
     search(search='"id":92233')
-    tab.sees("1 record found among 2 offsets.")
+    tab.sees("1 record found among 2.")
     search(search="")
     tab.sees("2 records, the newest")
     for index in 0, 1:
         tab.focus(f"document.querySelectorAll('summary')[{index}]", "a record")
         tab.press("Enter")
-    tab.sees('"id": 9223372036854775807', "AVRO, schema", "not decoded")
+    tab.sees('"id": 9223372036854775807', "AVRO, schema", "not in the topic's format")
     tab.check_screens("records-decoded")
 
 
@@ -402,7 +391,7 @@ def case_a_user_who_may_only_look_changes_nothing():
         ("topics?tab=deleted", "Purge", "Purge it", {"confirmation": "gone"}),
         ("topics/orders?tab=settings", "Edit", "Save", {"value": "1d", "row": "43200000"}),
         ("topics/orders?tab=partitions", "Add partitions", "Add", {"partitions": 9}),
-        ("topics/orders?tab=groups", "Send a record", "Send", {"value_subject": "", "value": "x"}),
+        ("topics/orders?tab=groups", "Send a record", "Send", {"value_format": "", "value": "x"}),
         ("topics/orders?tab=groups", "Empty", "Empty it", {"confirmation": "orders"}),
         ("topics/orders?tab=groups", "Delete", "Delete it", {"confirmation": "orders"}),
         (group, "Delete", "Delete it", {"confirmation": IDLE_GROUP}),
@@ -419,15 +408,28 @@ def case_a_user_who_may_only_look_changes_nothing():
         ("transactions/clerk", "Terminate", "Terminate it", {}),
         ("links", "Pause", "Pause", {}),
     ]
+    for page, opener, _, values in jobs:
+        if opener not in ("Create a topic", "Register a schema", "Terminate"):  # brokers cannot tell these rights beforehand
+            visit(page, opener)
+            tab.is_refused(opener, "User:viewer may not do this: it needs", values.get("row", ""))
+    visit(group, "Lag\n13")
+    tab.is_refused("Reset offsets", "it needs Read on the group")
+    tab.check_screens("denied-button")
+    tab.call("Network.enable")
+    tab.call("Network.setBlockedURLs", urls=["*/rights*"])  # the buttons are then offered, and the brokers refuse
     for page, opener, button, values in jobs:
         visit(page, opener)
         tab.submit(opener, button, **values)
+        if opener == "Send a record":
+            tab.insist(button)
         tab.until(lambda: tab.js("Boolean(document.querySelector('dialog [role=alert]'))"), f"a refusal of {opener}")
     visit(group, "Lag\n13")
     tab.submit("Reset offsets", "Preview", "read 50 records again")
     tab.activate("Reset")
     tab.sees(DENIED)
     tab.check_screens("denied-reset")
+    tab.call("Network.setBlockedURLs", urls=[])
+    tab.call("Network.disable")
     assert (after := state_of_cluster()) == before, (before, after)
     refused = cluster.audit(event="http", principal="User:viewer", allowed=False)[logged:]
     assert len([line for line in refused if line["operation"] != "Read"]) == len(jobs) + 1, [line["operation"] for line in refused]

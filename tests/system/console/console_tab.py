@@ -71,6 +71,18 @@ class ConsoleTab(Chromium):
         self.activate(button)
         self.sees(*texts)
 
+    def insist(self, button):
+        """Sends a record in spite of the dialog's warning."""
+        self.fill(anyway=True)
+        self.activate(button)
+
+    def is_refused(self, title, words, row=""):
+        """The button says that it may not be used, and why when it is pressed."""
+        fits = f"e.innerText.trim() === {json.dumps(title)} && e.title.includes({json.dumps(words)})"
+        self.until(lambda: self.js(f"[...document.querySelectorAll('[aria-disabled=true]')].some((e) => {fits})"), f"a refusal of {title}")
+        self.activate(title, row)
+        self.sees(words)
+
     def close_dialog(self):
         self.press("Escape")
         self.until(lambda: not self.js("Boolean(document.querySelector('dialog'))"), "the dialog to close")
@@ -86,7 +98,8 @@ class ConsoleTab(Chromium):
                 is_whole = not self.js("Boolean(document.querySelector('dialog'))")
                 picture = self.call("Page.captureScreenshot", captureBeyondViewport=is_whole)["data"]
                 pathlib.Path(folder, f"{name}-{width}-{scheme}.png").write_bytes(base64.b64decode(picture))
-            is_wide = f"e.getBoundingClientRect().right > {width} && e.checkVisibility()"
+            is_cut = "e.parentElement.closest('.line > code, .tree summary')"  # these end in an ellipsis
+            is_wide = f"e.getBoundingClientRect().right > {width} && e.checkVisibility() && !{is_cut}"
             wide = f"[...document.querySelectorAll('body *')].filter((e) => {is_wide})"
             assert not (found := self.js(wide + ".map((e) => e.tagName + '.' + e.className)")), f"{name} at {width} px: {found[:9]}"
             assert self.js(r"getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128") == (scheme == "dark")

@@ -1,0 +1,66 @@
+// Finds its way in JSON as text, because JSON.parse() would round numbers of 64 bits and decimals, and lose a name that is repeated.
+
+/** @typedef {(string | number)[]} Path */
+/** @typedef {{step: string | number, text: string}} Member */
+
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
+
+/** @type {(text: string) => boolean} */
+export function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** The other functions take valid JSON without blanks around it. @type {(text: string) => boolean} */
+export const isContainer = (text) => text[0] === '{' || text[0] === '[';
+/** @type {(text: string) => Iterable<RegExpMatchArray>} */
+export const tokensOf = (text) => text.matchAll(TOKEN);
+
+/** The fields of an object or the items of an array; nothing for another value. @type {(text: string) => Generator<Member>} */
+export function* membersOf(text) {
+  let [depth, start, index] = [0, -1, 0];
+  /** @type {string | undefined} */
+  let name;
+  if (!isContainer(text)) return;
+  for (const { 0: token, index: at = 0 } of tokensOf(text)) {
+    if (token === '}' || token === ']') depth--;
+    if (depth === 0 || (depth === 1 && token === ',')) {
+      if (start >= 0) yield { step: name ?? index++, text: text.slice(start, at).trimEnd() };
+      [start, name] = [-1, undefined];
+    } else if (start < 0 && token !== ':') {
+      if (text[0] === '{' && name === undefined) name = JSON.parse(token);
+      else start = at;
+    }
+    if (isContainer(token)) depth++;
+  }
+}
+
+/** @type {(text: string, path: Path) => string | undefined} */
+export function valueAt(text, path) {
+  if (path.length === 0) return text;
+  for (const member of membersOf(text)) if (member.step === path[0]) return valueAt(member.text, path.slice(1));
+  return undefined;
+}
+
+/** As the filter language writes it: value.items[0]["unit price"]. @type {(path: Path) => string} */
+export const pathText = ([root, ...steps]) =>
+  root + steps.map((step) => (typeof step === 'string' && /^[A-Za-z_]\w*$/.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`)).join('');
+
+/** Reads paths with commas between them. Throws if the text is something else. @type {(text: string) => Path[]} */
+export function parsePaths(text) {
+  const step = /\s*(?:(?:^|,)\s*(key|value|header)s?\b|\.([^\s.,[\]"]+)|\[(\d+|"(?:[^"\\]|\\.)*")\]|,?\s*$)/y;
+  /** @type {Path[]} */
+  const paths = [];
+  for (let at = 0; at < text.length; at = step.lastIndex) {
+    const [found, root, name, bracket] = step.exec(text) ?? [];
+    if (root) paths.push([root]);
+    else if (!found || paths.length === 0 || (bracket && !isJson(bracket)))
+      throw new Error(`“${text.slice(at).replace(/^[\s,]+/, '')}” is not a field such as value.status, key.id or header.source.`);
+    else if (name || bracket) paths[paths.length - 1].push(name ?? JSON.parse(bracket));
+  }
+  return paths;
+}

@@ -1,0 +1,72 @@
+// Takes records out of the page: to the clipboard, or to a file. Both get the lines that `skiff consume --json` writes and `produce` reads.
+import { topicPath, withQuery } from './address.js';
+import { ask } from './api.js';
+import { counted } from './format.js';
+import { toast } from './forms.js';
+import { el, set } from './parts.js';
+
+/** @typedef {import('./record_view.js').View} View */
+/** @typedef {{partition: number, offset: number, line?: string, error?: string}} Line */
+
+const REQUEST_RECORDS = 100;
+
+/** Without HTTPS a browser has only the older way. @type {(text: string) => Promise<void>} */
+export async function copyText(text) {
+  try {
+    await navigator.clipboard.writeText(text);
+  } catch {
+    const [before, area] = [document.activeElement, set(document.createElement('textarea'), { className: 'unseen', value: text })];
+    document.body.append(area);
+    area.select();
+    const isCopied = document.execCommand('copy');
+    area.remove();
+    if (before instanceof HTMLElement) before.focus({ preventScroll: true });
+    if (!isCopied) return toast('The browser does not let this page copy.', 'critical');
+  }
+  toast('Copied.');
+}
+
+/**
+ * The node reads the records again, since the page may have only their beginnings.
+ * @type {(view: View, records: Line[]) => Promise<Line[]>}
+ */
+async function linesOf({ topic, decoders }, records) {
+  /** @type {Line[]} */
+  const lines = [];
+  while (lines.length < records.length) {
+    const places = records.slice(lines.length, lines.length + REQUEST_RECORDS).map(({ partition, offset }) => `${partition}:${offset}`);
+    lines.push(...(await ask(withQuery(topicPath(topic, 'lines'), { ...decoders, records: places.join(',') }))).records);
+  }
+  return lines;
+}
+
+/** @type {(line: Line) => string} */
+const leftOut = ({ partition, offset, error }) => `Offset ${offset} of partition ${partition} is left out: ${error}.`;
+
+/** @type {(view: View, record: Line) => Promise<void>} */
+export async function copyRecord(view, record) {
+  const [answer] = await linesOf(view, [record]);
+  return answer.line ? copyText(answer.line) : toast(leftOut(answer), 'critical');
+}
+
+/**
+ * `records` come oldest first, so that `produce` keeps their order. Aborted ones stay out, because it would make them count.
+ * Returns what the user must know of the file.
+ * @type {(view: View, records: any[]) => Promise<string[]>}
+ */
+export async function download(view, records) {
+  const real = records.filter((record) => !record.marker);
+  const wanted = real.filter((record) => record.transaction !== 'aborted');
+  const answers = await linesOf(view, wanted);
+  const lines = answers.flatMap(({ line }) => line ?? []);
+  const href = URL.createObjectURL(new Blob(lines));
+  if (lines.length > 0) set(el('a'), { href, download: `${view.topic}.jsonl` }).click();
+  URL.revokeObjectURL(href);
+  if (lines.length === real.length) return [];
+  const aborted = wanted.length < real.length ? ['Aborted records are left out.'] : [];
+  return [
+    `The download has ${lines.length} of ${counted(real.length, 'record')}.`,
+    ...aborted,
+    ...answers.filter((each) => each.error).map(leftOut),
+  ];
+}
