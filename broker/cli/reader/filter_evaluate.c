@@ -121,17 +121,31 @@ static bool test_json_value(const struct field_test *test, struct slice json)
     return test_field_value(test, value);
 }
 
+/* Protobuf's fields may also be named as in the schema. */
+static bool is_name_of_step(const struct field_test *test, struct slice name, const struct filter_step *step)
+{
+    if (name.n > step->name.n) name = without_escapes(test->filter, 0, name);
+    return slice_equal(name, step->name) || (test->part->message && slice_equal(name, step->json_name));
+}
+
 /* The last member with that name counts. Null if there is none, or if `object` is not one JSON object. */
 static struct slice find_json_member(const struct field_test *test, struct slice object, const struct filter_step *step)
 {
+    struct member_index *index = step == test->node->steps ? &test->filter->members : NULL;
     struct json_items items = json_items_of(object);
-    struct slice name, value, found = SLICE_NULL, renamed = SLICE_NULL;
-    while (json_items_next(&items, &name, &value)) {
-        if (name.n > step->name.n) name = without_escapes(test->filter, 0, name);
-        if (slice_equal(name, step->name)) found = value;
-        if (test->part->message && slice_equal(name, step->json_name)) renamed = value;
+    struct slice name, value, found = SLICE_NULL;
+    size_t count = 0;
+    if (index && index->object == object.p) {
+        for (size_t i = index->count; i-- > 0;)
+            if (is_name_of_step(test, index->names[i], step)) return index->values[i];
+        return SLICE_NULL;
     }
-    return items.at != items.end ? SLICE_NULL : found.p ? found : renamed;
+    for (; json_items_next(&items, &name, &value); count++) {
+        if (is_name_of_step(test, name, step)) found = value;
+        if (index && count < INDEXED_MEMBERS_MAX) index->names[count] = name, index->values[count] = value;
+    }
+    if (index) index->object = items.at == items.end && count <= INDEXED_MEMBERS_MAX ? object.p : NULL, index->count = count;
+    return items.at == items.end ? found : SLICE_NULL;
 }
 
 static bool test_json_path(const struct field_test *test, struct slice json, size_t depth)

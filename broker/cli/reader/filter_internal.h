@@ -7,6 +7,7 @@
 #include "broker/registry/formats/decimal.h"
 
 #define ALL_ELEMENTS (-1)
+#define INDEXED_MEMBERS_MAX 256
 
 /* The comparisons come first. */
 enum filter_operator { OP_EQ, OP_NE, OP_LT, OP_LE, OP_GT, OP_GE, OP_CONTAINS, OP_EXISTS, OP_UNDECODABLE, OP_NOT, OP_AND, OP_OR };
@@ -41,12 +42,20 @@ struct filter_node {
     bool was_sought, was_seen;
 };
 
+/* The members of the outermost object that was searched last, since several tests mostly look into the same. */
+struct member_index {
+    const uint8_t *object; /* NULL: none, as at the start of each record */
+    size_t count;
+    struct slice names[INDEXED_MEMBERS_MAX], values[INDEXED_MEMBERS_MAX];
+};
+
 struct record_filter {
     struct filter_clock clock;
     struct arena arena;
     struct filter_condition *conditions;
     struct filter_node *made; /* all nodes, the newest first */
     struct writer scratch[2];
+    struct member_index members;
     int64_t unchecked_count;
     const char *unchecked_reason;
 };

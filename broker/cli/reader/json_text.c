@@ -1,5 +1,6 @@
 #include "broker/cli/reader/json_text.h"
 
+#include "common/attr.h"
 #include "common/charset.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@
 
 static bool is_json_blank(uint8_t c) { return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r'); }
 
-static const uint8_t *skip_json_blanks(const uint8_t *at, const uint8_t *end)
+static ALWAYS_INLINE const uint8_t *skip_json_blanks(const uint8_t *at, const uint8_t *end)
 {
     while (at < end && is_json_blank(*at)) at++;
     return at;
@@ -52,6 +53,8 @@ static size_t read_json_escape(const uint8_t *at, const uint8_t *end, uint32_t *
     return 2 * UNIT_ESCAPE_SIZE;
 }
 
+static NOINLINE size_t size_of_json_escape(const uint8_t *at, const uint8_t *end) { return read_json_escape(at, end, &(uint32_t){0}); }
+
 void json_text_unescape(struct slice escaped, struct writer *out)
 {
     for (size_t at = 0, size; at < escaped.n; at += size) {
@@ -68,15 +71,14 @@ void json_text_unescape(struct slice escaped, struct writer *out)
     }
 }
 
-/* ---- syntax: these return the end of what begins at `at`, or NULL ---- */
+/* ---- syntax: these return the end of what begins at `at`, or NULL. Calls would take most of a scan's time. ---- */
 
-static const uint8_t *skip_json_string(const uint8_t *at, const uint8_t *end)
+static ALWAYS_INLINE const uint8_t *skip_json_string(const uint8_t *at, const uint8_t *end)
 {
-    uint32_t code;
     for (at++; at < end; at++) {
         if (*at > '"' && *at != '\\') continue;
         if (*at == '"') return at + 1;
-        size_t size = *at == '\\' ? read_json_escape(at, end, &code) : *at >= ' ';
+        size_t size = *at == '\\' ? size_of_json_escape(at, end) : *at >= ' ';
         if (size == 0) return NULL;
         at += size - 1;
     }
@@ -104,17 +106,9 @@ static const uint8_t *skip_json_word(const uint8_t *at, const uint8_t *end, stru
     return (size_t)(end - at) >= word.n && memcmp(at, word.p, word.n) == 0 ? at + word.n : NULL;
 }
 
-static const uint8_t *skip_json_container(const uint8_t *at, const uint8_t *end, unsigned depth)
-{
-    struct json_items items = json_items_of(slice_make(at, (size_t)(end - at)));
-    struct slice name, value;
-    items.depth = depth + 1;
-    if (items.depth > JSON_TEXT_DEPTH_MAX) return NULL;
-    while (json_items_next(&items, &name, &value)) continue;
-    return items.at;
-}
+static const uint8_t *skip_json_container(const uint8_t *at, const uint8_t *end, unsigned depth);
 
-static const uint8_t *skip_json_value(const uint8_t *at, const uint8_t *end, unsigned depth)
+static ALWAYS_INLINE const uint8_t *skip_json_value(const uint8_t *at, const uint8_t *end, unsigned depth)
 {
     if (at == end) return NULL;
     switch (*at) {
@@ -129,7 +123,7 @@ static const uint8_t *skip_json_value(const uint8_t *at, const uint8_t *end, uns
 }
 
 /* With the colon, and the blanks behind it. */
-static const uint8_t *skip_json_name(const uint8_t *at, const uint8_t *end, struct slice *name)
+static ALWAYS_INLINE const uint8_t *skip_json_name(const uint8_t *at, const uint8_t *end, struct slice *name)
 {
     const uint8_t *behind = at < end && *at == '"' ? skip_json_string(at, end) : NULL;
     if (!behind) return NULL;
@@ -138,18 +132,7 @@ static const uint8_t *skip_json_name(const uint8_t *at, const uint8_t *end, stru
     return behind < end && *behind == ':' ? skip_json_blanks(behind + 1, end) : NULL;
 }
 
-size_t json_text_value_size(struct slice text)
-{
-    const uint8_t *end = text.n > 0 ? skip_json_value(text.p, text.p + text.n, 0) : NULL;
-    return end ? (size_t)(end - text.p) : 0;
-}
-
-struct json_items json_items_of(struct slice text)
-{
-    return (struct json_items){.at = text.p + 1, .end = text.p + text.n, .depth = 1, .closer = text.p[0] == '{' ? '}' : ']'};
-}
-
-bool json_items_next(struct json_items *items, struct slice *name, struct slice *value)
+static ALWAYS_INLINE bool take_json_item(struct json_items *items, struct slice *name, struct slice *value)
 {
     const uint8_t *end = items->end, *at = skip_json_blanks(items->at, end);
     if (at < end && *at == items->closer) {
@@ -164,6 +147,29 @@ bool json_items_next(struct json_items *items, struct slice *name, struct slice 
     if (items->at) *value = slice_make(at, (size_t)(items->at - at));
     return items->at != NULL;
 }
+
+static const uint8_t *skip_json_container(const uint8_t *at, const uint8_t *end, unsigned depth)
+{
+    struct json_items items = json_items_of(slice_make(at, (size_t)(end - at)));
+    struct slice name, value;
+    items.depth = depth + 1;
+    if (items.depth > JSON_TEXT_DEPTH_MAX) return NULL;
+    while (take_json_item(&items, &name, &value)) continue;
+    return items.at;
+}
+
+size_t json_text_value_size(struct slice text)
+{
+    const uint8_t *end = text.n > 0 ? skip_json_value(text.p, text.p + text.n, 0) : NULL;
+    return end ? (size_t)(end - text.p) : 0;
+}
+
+struct json_items json_items_of(struct slice text)
+{
+    return (struct json_items){.at = text.p + 1, .end = text.p + text.n, .depth = 1, .closer = text.p[0] == '{' ? '}' : ']'};
+}
+
+bool json_items_next(struct json_items *items, struct slice *name, struct slice *value) { return take_json_item(items, name, value); }
 
 /* ---- the compact form ---- */
 

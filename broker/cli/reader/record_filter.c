@@ -137,6 +137,7 @@ bool record_filter_matches(struct record_filter *filter, struct record_reader *r
 {
     const char *reason = NULL;
     bool is_unknown = false;
+    filter->members.object = NULL;
     for (const struct filter_condition *condition = filter->conditions; condition; condition = condition->next) {
         enum filter_truth truth = test_filter_condition(filter, condition, reader, &reason);
         if (truth == TRUTH_NO) return false;

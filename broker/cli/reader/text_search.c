@@ -7,6 +7,7 @@
 #include "common/str.h"
 
 #define DATE_SIZE (sizeof "2026-12-27" - 1)
+#define BETWEEN_MEMBERS "{}[],"
 #define DAY_MS    86400000
 
 /* The times that are shown with the wanted text. */
@@ -140,7 +141,7 @@ struct text_search *text_search_create(struct record_filter *filter, struct slic
     search->outside = make_compact_form(filter, text, false);
     search->inside = make_compact_form(filter, text, true);
     search->quoted = make_quoted_form(filter, text);
-    search->may_span_members = has_one_of(text, "{}[],");
+    search->may_span_members = has_one_of(text, BETWEEN_MEMBERS);
     search->may_span_header = has_one_of(text, "=:,");
     search->span = make_shown_span(&filter->clock, str_trim(text));
     return search;
@@ -200,6 +201,16 @@ static bool is_time_in_span(const struct shown_span *span, int64_t ms, bool is_i
     return span->size_ms > 0 && ms >= from_ms && ms < from_ms + span->size_ms;
 }
 
+static bool has_members_of_form(struct slice json, struct slice form)
+{
+    for (size_t begin = 0, end = 0; end <= form.n; end++) {
+        if (end < form.n && !is_byte_of(form.p[end], BETWEEN_MEMBERS)) continue;
+        if (!find_bytes_in(json, slice_make(form.p + begin, end - begin))) return false;
+        begin = end + 1;
+    }
+    return true;
+}
+
 /* What lies within one member of Protobuf's JSON is also in the form with defaults, so the other is rarely needed. */
 static bool is_in_record_part(struct record_filter *filter, const struct text_search *search, struct record_reader *reader,
                               enum part_side side)
@@ -209,7 +220,8 @@ static bool is_in_record_part(struct record_filter *filter, const struct text_se
     for (size_t i = 0; i < part->time_count; i++)
         if (is_time_in_span(&search->span, part->times[i].ms, part->times[i].kind == VALUE_TIME_INSTANT)) return true;
     if (is_in_decoded_json(search, part->text) || (part->decoder == DECODER_JSON && find_bytes_in(part->bytes, search->text))) return true;
-    return part->message && search->may_span_members && may_be_in_text(search, part->text) &&
+    return part->message && search->may_span_members &&
+           (has_members_of_form(part->text, search->outside) || has_members_of_form(part->text, search->inside)) &&
            is_in_decoded_json(search, record_reader_part(reader, side, false)->text);
 }
 
