@@ -38,6 +38,7 @@ DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/sy
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
 CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
+DEPLOY_RUN += 'tests/system/cli/find_and_send.sh 1000000'
 DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
