@@ -6,7 +6,7 @@
 #include "broker/cli/reader/record_filter.h"
 #include "broker/registry/formats/decimal.h"
 
-#define ALL_ELEMENTS (-1)
+#define ALL_ELEMENTS        (-1)
 #define INDEXED_MEMBERS_MAX 256
 
 /* The comparisons come first. */

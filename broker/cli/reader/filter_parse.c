@@ -99,7 +99,9 @@ static struct slice take_filter_string(struct filter_parser *parser)
     struct writer *out = filter_scratch(parser->filter, 0);
     size_t end = 1, copied = 1;
     for (; end < rest.n && rest.p[end] != rest.p[0]; end++) {
-        if (rest.p[end] != '\\' || ++end == rest.n || rest.p[end] != '\'') continue;
+        if (rest.p[end] != '\\') continue;
+        end++;
+        if (end == rest.n || rest.p[end] != '\'') continue;
         json_text_unescape(slice_make(rest.p + copied, end - 1 - copied), out);
         copied = end;
     }
@@ -168,14 +170,14 @@ static bool parse_filter_step(struct filter_parser *parser, const char *signs, s
 
 static void parse_filter_path(struct filter_parser *parser, struct filter_node *node)
 {
-    struct filter_step step, *steps = NULL;
-    size_t capacity = 0;
+    struct filter_step step, steps[FILTER_DEPTH_MAX];
+    size_t count = 0;
     for (size_t at = parser->at; parse_filter_step(parser, "_-$@", &step); at = parser->at) {
-        if (node->step_count == FILTER_DEPTH_MAX) fail_filter_at(parser, at, "a path has at most %d steps", FILTER_DEPTH_MAX);
-        ARRAY_GROW_IN(&parser->filter->arena, steps, node->step_count, capacity, 2);
-        steps[node->step_count++] = step;
+        if (count == FILTER_DEPTH_MAX) fail_filter_at(parser, at, "a path has at most %d steps", FILTER_DEPTH_MAX);
+        if (count < FILTER_DEPTH_MAX) steps[count++] = step;
     }
-    node->steps = steps;
+    node->steps = memcpy(arena_calloc(&parser->filter->arena, count, sizeof step), steps, count * sizeof step);
+    node->step_count = count;
 }
 
 static void parse_filter_field(struct filter_parser *parser, struct filter_node *node)

@@ -6,9 +6,9 @@
 #include "common/json.h"
 #include "common/str.h"
 
-#define DATE_SIZE (sizeof "2026-12-27" - 1)
+#define DATE_SIZE       (sizeof "2026-12-27" - 1)
 #define BETWEEN_MEMBERS "{}[],"
-#define DAY_MS    86400000
+#define DAY_MS          86400000
 
 /* The times that are shown with the wanted text. */
 struct shown_span {
@@ -92,7 +92,9 @@ static struct slice make_unescaped_form(struct record_filter *filter, struct sli
     size_t copied = 0;
     if (!has_one_of(text, "\\")) return SLICE_NULL;
     for (size_t at = 0; at + 1 < text.n; at++) {
-        if (text.p[at] != '\\' || text.p[++at] != 'x' || hex_pair_at(text, at + 1) < 0) continue;
+        if (text.p[at] != '\\') continue;
+        at++;
+        if (text.p[at] != 'x' || hex_pair_at(text, at + 1) < 0) continue;
         json_text_unescape(slice_make(text.p + copied, at - 1 - copied), out);
         writer_u8(out, (uint8_t)hex_pair_at(text, at + 1));
         copied = at + 3;

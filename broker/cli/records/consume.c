@@ -139,6 +139,7 @@ static bool read_consumed_ranges(struct consume_run *run, struct range_reader *r
         return true;
     }
     reader->follows = run->last ? cli_has(command, "--follow") : !cli_count(command, "--until --exit-at-end");
+    run->lines.follows = reader->follows;
     if (!console_signal()) print_consumed_ranges(run, reader);
     return report_search(run, describe_unsearched(run, reader));
 }
@@ -164,6 +165,7 @@ static bool consume_with_group(struct consume_run *run)
                                 .from_ms = run->from_ms == NOT_GIVEN ? 0 : max_i64(run->from_ms, 1)};
     if (!run->topics.is_regex && run->topics.pattern) pairs_set(&run->console.settings, "exclude.internal.topics", "false");
     pairs_default(&run->console.settings, "auto.offset.reset", cli_has(run->console.command, "--from-end") ? "latest" : "earliest");
+    run->lines.follows = !receiver.stops_at_end;
     if (!receiver_open(&receiver)) return false;
     while (wants_more_records(run) && receiver_may_go_on(&receiver)) {
         rd_kafka_message_t *message = receiver_next(&receiver, CONSOLE_POLL_MS);

@@ -51,11 +51,23 @@ static void add_line_note(struct record_lines *lines, enum part_side side, struc
     line->notes = note;
 }
 
+static void note_first_untested(struct record_lines *lines, const rd_kafka_message_t *message)
+{
+    struct filter_doubts doubts = record_filter_doubts(lines->filter);
+    if (!doubts.unchecked_count || lines->has_noted_untested) return;
+    lines->has_noted_untested = true;
+    cli_note(lines->console->command, "records that cannot be tested are left out, the first at offset %lld of partition %d: %s",
+             (long long)message->offset, message->partition, doubts.unchecked_reason);
+}
+
 bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *message, struct record_line *line)
 {
     lines->read_count++;
     take_consumed_message(lines, message);
-    if (!record_filter_matches(lines->filter, lines->reader)) return false;
+    if (!record_filter_matches(lines->filter, lines->reader)) {
+        if (lines->follows) note_first_untested(lines, message);
+        return false;
+    }
     if (lines->console->is_json)
         json_line_write(lines->reader, lines->layout.with_defaults, &line->text);
     else

@@ -21,10 +21,12 @@ struct record_lines {
     struct record_filter *filter;
     struct record_layout layout; /* unless the console prints JSON */
     bool names_topics;           /* in notes, since there may be several */
+    bool follows;                /* so what a filter could not test is noted at once */
     int64_t read_count, printed_count;
     struct record_header *headers;
     size_t header_capacity;
     int64_t mark_counts[MARK_BAD + 1]; /* of printed keys and values */
+    bool has_noted_untested;
     struct names noted_reasons;
     int64_t noted_bad_count, note_window_us, window_note_count;
 };

@@ -31,7 +31,6 @@ struct record_codec {
     struct registry_client *registry;
     struct schema_cache_map by_id, formats, encoders;
     struct writer key;
-    struct value_error error;
     char *reason; /* why there is no encoder */
 };
 
@@ -166,17 +165,6 @@ static struct schema_match supply_named_schema(void *user, const char *subject, 
 struct schema_supplier record_codec_supplier(struct record_codec *codec)
 {
     return (struct schema_supplier){supply_named_schema, supply_latest_schema, codec};
-}
-
-struct decoded_value record_codec_decode(struct record_codec *codec, struct slice bytes, struct slice header)
-{
-    struct value_frame frame;
-    if (!bytes.p || !value_read_frame(bytes, header, &frame, &codec->error) || frame.id == 0)
-        return (struct decoded_value){.schema_id = -1};
-    struct schema_match match = supply_named_schema(codec, ":.:", &frame);
-    if (!match.schema) return (struct decoded_value){.failure = match.reason, .schema_id = frame.id};
-    struct slice json = value_decode(match.schema->values, &frame, &codec->error);
-    return (struct decoded_value){json, json.p ? NULL : codec->error.message, frame.id, schema_type_name(match.schema->type)};
 }
 
 /* ---- encoding ---- */

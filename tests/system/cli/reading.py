@@ -90,6 +90,7 @@ def test_contexts():
     same("and so may an alias", '0 {"count":3}\n', read(send("sales", framed(1))).said)
     matches("without a subject the id is not guessed", "^0 \0.*people-value or that of :.shop:orders", read(send("bytes", framed(1))).said)
     same("but its context can be chosen", '0 {"count":3}\n', read("bytes", "--subject", ":.shop:").said)
+    same("also the default one", '0 {"age":3}\n', read("bytes", "--subject", ":.:").said)
     same("or its subject", '0 {"age":3}\n', read("bytes", "--subject", "people-value").said)
     matches("which must exist", "^1 .*schema of peple-value is needed", read("bytes", "--subject", "peple-value").said)
     register(":.test:orders-value", record("Order", pieces="int"))
@@ -146,13 +147,16 @@ def test_marks(paid, other):
     same("nothing is bad while the registry is down", [], [each for each in objects("payments", *down) if "value_bad" in each])
     said = read("payments", "--where", "cannot be decoded", *down).said
     matches("and a search says that it cannot tell", "^1 .*0 records found among 5.*4 of them could not be tested: no response", said)
+    said = run("consume", "payments", "-n", 1, "--where", "value.cents == 3", *down).said
+    matches("at once, if it has no end", "^1 .*cannot be tested are left out, the first at offset 0 ", said)
     if reason := why_lacking("pseudo-terminals"):
         check(f"a terminal shows the mark in the line # SKIP {reason}", True)
         return
     screen, terminal = pty.openpty()
     subprocess.run(command("consume", "payments", "-n", 2), stdout=terminal, stderr=subprocess.DEVNULL, check=True)
     lines = os.fdopen(screen, "rb")
-    same("a terminal shows the mark in the line", b'{"cents":3}\r\n[cannot be decoded] {"cents":3}\r\n', lines.readline() + lines.readline())
+    shown = lines.readline() + lines.readline()
+    same("a terminal shows the mark in the line", b'{"cents":3}\r\n[cannot be decoded] {"cents":3}\r\n', shown)
 
 
 class OtherRegistry(http.server.BaseHTTPRequestHandler):
@@ -187,7 +191,7 @@ def test_other_registry():
         url = f"127.0.0.1:{server.server_port}"
         same("another registry is asked with the subject", '0 {"count":3}\n', read("orders", "--registry", url).said)
         matches("and its fallback on the default context is not trusted", "^0 \0.*not decoded", read("bytes", "--registry", url).said)
-        matches("one that names no subjects is only likely", '^0 {"count":3}.*does not say', read("orders", "--registry", url + "/old").said)
+        matches("one that names no subjects is unsure", '^0 {"count":3}.*does not say', read("orders", "--registry", url + "/old").said)
         server.shutdown()
 
 
@@ -201,7 +205,8 @@ def test_filters():
     matches("a condition counts what it has searched", '^0 {"orderId":"2","method":"CASH"}\n.*1 record found among 2\n$', said)
     matches("a misspelt field is named", "^0 .*no record that was tested has value.metod", read("cards", "-w", "value.metod == 1").said)
     said = read("cards", "-w", "value.städte == Köln").said
-    same("an error points to its place", '2 skiff consume: --where: a text needs quotes: write "Köln"\n  value.städte == Köln\n' + " " * 18 + "^\n", said)
+    error = '2 skiff consume: --where: a text needs quotes: write "Köln"\n  value.städte == Köln\n'
+    same("an error points to its place", error + " " * 18 + "^\n", said)
 
 
 def test_interrupted_search():
@@ -238,8 +243,8 @@ def test_formats():
     send("shown", b"\0\xff")
     form = "%t [%p] at %o, %T: %k (%K) %s (%S) %R %h 100%%\\t\\x21\\n"
     if shutil.which("kcat"):
-        theirs = subprocess.run(["kcat", "-b", ADDRESS, "-C", "-t", "shown", "-e", "-q", "-f", form], capture_output=True, check=True).stdout
-        same("--format prints what kcat does", theirs, read("shown", "--format", form).stdout)
+        theirs = subprocess.run(["kcat", "-b", ADDRESS, "-C", "-t", "shown", "-e", "-q", "-f", form], capture_output=True, check=True)
+        same("--format prints what kcat does", theirs.stdout, read("shown", "--format", form).stdout)
     else:
         check("--format prints what kcat does # SKIP kcat is not installed", True)
     said = read("shown", "-n", 1, "--format", "%i %v{hex} %k{base64raw} %V{little16}%o{hex8} %H%h{ %k=%v} %{%d{strftime[%Y]}%}").said

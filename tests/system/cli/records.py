@@ -106,12 +106,14 @@ def test_lost_records():
     for _ in range(20):
         send("replaced", 0, ["x" * 1000] * 100)
     slow = User(node, **{"queued.min.messages": "1", "max.partition.fetch.bytes": "1000"})
-    with subprocess.Popen(slow.command("consume", "replaced", "-e"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+    command = slow.command("consume", "replaced", "-e", "--filter", "x")
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
         reader.stdout.readline()
         admin.lines("topic", "delete", "replaced", "--yes")
         create("replaced")
         errors = reader.communicate(timeout=120)[1]
     matches("a partition that ends too early is a failure", "^1 .*(missing|cannot continue)", f"{reader.returncode} {errors}")
+    matches("and a search says how far it got", r"found among (\d+); not searched: partition 0 from offset \1 to 1999", errors)
 
 
 def test_transactions():
