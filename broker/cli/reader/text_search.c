@@ -8,6 +8,7 @@
 
 #define DATE_SIZE       (sizeof "2026-12-27" - 1)
 #define BETWEEN_MEMBERS "{}[],"
+#define WORDS_MAX       8
 #define DAY_MS          86400000
 
 /* The times that are shown with the wanted text. */
@@ -20,7 +21,8 @@ struct shown_span {
 struct text_search {
     unsigned places;
     struct slice text;
-    struct slice piece;     /* its longest part that is the same in all forms of JSON, unless that has escapes; may be empty */
+    struct slice words[WORDS_MAX]; /* its parts that are the same in all forms of JSON, unless that has escapes */
+    size_t word_count;
     struct slice unescaped; /* what it stands for if it is copied from a terminal or a JSON string; or null */
     struct slice binary;    /* what it stands for if it is hex; or null */
     struct slice outside, inside, quoted; /* in compact JSON: beginning outside a string, inside one, and as a string's content */
@@ -51,14 +53,14 @@ static const uint8_t *find_bytes_in(struct slice text, struct slice wanted)
 
 static struct slice keep_search_form(struct record_filter *filter) { return arena_copy(&filter->arena, writer_slice(&filter->scratch[0])); }
 
-static struct slice longest_plain_piece(struct slice text)
+static void split_search_words(struct text_search *search, struct slice text)
 {
-    struct slice longest = slice_make(text.p, 0);
-    for (size_t begin = 0, end = 0; end < text.n && !has_one_of(slice_make(text.p + end, 1), "\\"); end++) {
-        if (is_byte_of(text.p[end], "{}[],:\" \t\r\n")) begin = end + 1;
-        if (end + 1 - begin > longest.n) longest = slice_make(text.p + begin, end + 1 - begin);
+    for (size_t begin = 0, end = 0; end <= text.n && search->word_count < WORDS_MAX; end++) {
+        if (end < text.n && !is_byte_of(text.p[end], BETWEEN_MEMBERS ":\"\\ \t\r\n")) continue;
+        if (end > begin) search->words[search->word_count++] = slice_make(text.p + begin, end - begin);
+        if (end < text.n && text.p[end] == '\\') return;
+        begin = end + 1;
     }
-    return longest;
 }
 
 /* -1 unless two hex digits stand at that place. */
@@ -137,7 +139,8 @@ struct text_search *text_search_create(struct record_filter *filter, struct slic
 {
     struct text_search *search = arena_alloc(&filter->arena, sizeof *search);
     text = slice_make(arena_text(&filter->arena, text), text.n);
-    *search = (struct text_search){.places = places, .text = text, .piece = longest_plain_piece(text)};
+    *search = (struct text_search){.places = places, .text = text};
+    split_search_words(search, text);
     search->unescaped = make_unescaped_form(filter, text);
     search->binary = make_binary_form(filter, str_trim(text));
     search->outside = make_compact_form(filter, text, false);
@@ -165,7 +168,9 @@ static bool is_form_in_json(struct slice json, struct slice form, bool begins_in
 
 static bool may_be_in_text(const struct text_search *search, struct slice text)
 {
-    return text.p && (find_bytes_in(text, search->piece) || memchr(text.p, '\\', text.n));
+    for (size_t i = search->word_count; text.p && i-- > 0;)
+        if (!find_bytes_in(text, search->words[i])) return memchr(text.p, '\\', text.n) != NULL;
+    return text.p != NULL;
 }
 
 static bool is_in_compact_json(const struct text_search *search, struct slice json)
