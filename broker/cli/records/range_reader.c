@@ -11,6 +11,10 @@
 
 #define REFRESH_PERIOD_US  5000000
 #define REFRESH_TIMEOUT_MS 500
+#define QUEUE_BACKOFF      "fetch.queue.backoff.ms" /* of librdkafka from 2.2 on */
+#define FULL_QUEUE_BYTES   (16 << 20)               /* less than its queue holds by default, with RECORD_BYTES for each record */
+#define RECORD_BYTES       256
+#define WAKE_TIMEOUT_MS    20
 #define LEADER_WAIT_MS     5000 /* longer than a failover takes */
 
 struct read_topic {
@@ -126,7 +130,10 @@ bool range_reader_open(struct range_reader *reader)
     pairs_set(&console->settings, "enable.partition.eof", "true");
     pairs_set(&console->settings, "auto.offset.reset", "earliest"); /* if retention overtakes the reader */
     if (!measure_ranges(reader) || !console_connect(console, false)) return false;
-    reader->handle = console_open(console, RD_KAFKA_CONSUMER, console->rd.conf_new());
+    rd_kafka_conf_t *conf = console->rd.conf_new();
+    char refusal[CONSOLE_ERROR_MAX];
+    (void)console->rd.conf_set(conf, QUEUE_BACKOFF, "10", refusal, sizeof refusal);
+    reader->handle = console_open(console, RD_KAFKA_CONSUMER, conf);
     if (!reader->handle) return false;
     reader->queue = console->rd.queue_new(reader->handle);
     return true;
@@ -219,10 +226,25 @@ static bool take_range_message(struct range_reader *reader, const rd_kafka_messa
     return is_wanted;
 }
 
+/* Once its queue was full, an older librdkafka fetches again only after a second, or when it has another request for that broker. That
+ * would limit a scan to one queue, 100,000 records, a second. */
+static void wake_range_fetchers(struct range_reader *reader)
+{
+    const struct rdkafka *rd = &reader->console->rd;
+    rd_kafka_topic_partition_list_t *list = rd->topic_partition_list_new(reader->count);
+    for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++)
+        if (range->is_reading) rd->topic_partition_list_add(list, range->topic->name, range->partition)->offset = RD_KAFKA_OFFSET_END;
+    if (list->cnt > 0) (void)rd->offsets_for_times(reader->handle, list, WAKE_TIMEOUT_MS);
+    rd->topic_partition_list_destroy(list);
+    reader->taken_bytes = 0;
+}
+
 rd_kafka_message_t *range_reader_next(struct range_reader *reader, int timeout_ms)
 {
     const struct rdkafka *rd = &reader->console->rd;
     rd_kafka_message_t *message = rd->consume_queue(reader->queue, timeout_ms);
+    if (message) reader->taken_bytes += message->len + RECORD_BYTES;
+    if (!message && reader->taken_bytes >= FULL_QUEUE_BYTES) wake_range_fetchers(reader);
     int64_t now_us = console_now_us();
     if (!message || now_us >= reader->refresh_at_us) (void)rd->poll(reader->handle, 0);
     if (now_us >= reader->refresh_at_us) follow_new_partitions(reader);

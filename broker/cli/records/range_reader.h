@@ -31,6 +31,7 @@ struct range_reader {
     int32_t count, reading_count;
     bool follows; /* the ranges have no end, and new partitions and topics are read, too */
     int64_t progress_us, refresh_at_us;
+    size_t taken_bytes; /* since librdkafka's fetchers were last woken */
     bool has_failed; /* some records are missing */
 };
 
