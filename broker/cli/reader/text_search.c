@@ -23,8 +23,8 @@ struct text_search {
     struct slice text;
     struct slice words[WORDS_MAX]; /* its parts that are the same in all forms of JSON, unless that has escapes */
     size_t word_count;
-    struct slice unescaped; /* what it stands for if it is copied from a terminal or a JSON string; or null */
-    struct slice binary;    /* what it stands for if it is hex; or null */
+    struct slice unescaped;               /* what it stands for if it is copied from a terminal or a JSON string; or null */
+    struct slice binary;                  /* what it stands for if it is hex; or null */
     struct slice outside, inside, quoted; /* in compact JSON: beginning outside a string, inside one, and as a string's content */
     bool may_span_members, may_span_header;
     struct shown_span span;
