@@ -91,9 +91,9 @@ export function guardedForm(run) {
       await run(valuesOf(form));
     } catch (error) {
       const alert = set(notice(isConflict(error) ? 'warning' : 'critical', messageOf(error)), { role: 'alert' });
-      (form.querySelector('.insistence') ?? form.lastChild)?.before(alert);
-      form.lastElementChild?.scrollIntoView({ block: 'nearest' });
-      alert.scrollIntoView({ block: 'nearest' });
+      const box = form.querySelector('.insistence');
+      (box ?? form.lastChild)?.before(alert);
+      for (const each of [box, alert]) each?.scrollIntoView({ block: 'nearest' });
     }
     form.ariaBusy = null;
   };

@@ -95,7 +95,11 @@ function node(tree, text, path) {
     set(branch, { open: true });
     unfold();
   }
-  return set(branch, { ontoggle: () => branch.children.length === 1 && set(tree, { rows: OPEN_ROWS }) && unfold() });
+  branch.ontoggle = () => {
+    tree.rows = OPEN_ROWS;
+    unfold();
+  };
+  return branch;
 }
 
 /** The arrow keys fold a branch, and go from one to the next. @type {(event: KeyboardEvent) => void} */

@@ -31,9 +31,9 @@ const DECODERS = [
   ['json', 'JSON'],
   ...NUMBERS.map(([name, title]) => [name, title]),
   ['hex', 'Hex'],
-  ['registry', 'The schema that it names'],
-  ['schema', 'The schema of a subject'],
-  ['internal', "Kafka's internal topics"],
+  ['registry', 'By its schema id'],
+  ['schema', 'By a subject'],
+  ['internal', 'Internal topic'],
 ];
 const EXAMPLES = [
   ['value.status == "NEW" and value.total > 100', 'Compare with `==`, `!=`, `<`, `<=`, `>` and `>=`. Combine with `and`, `or` and `not`.'],
@@ -80,7 +80,11 @@ function startFields(values) {
 
 /** @type {(title: string, panel: HTMLElement) => HTMLElement} */
 function panelButton(title, panel) {
-  const show = (/** @type {boolean} */ isOpen) => set(opener, { ariaExpanded: String(!set(panel, { hidden: !isOpen }).hidden) });
+  /** @type {(isOpen: boolean) => HTMLElement} */
+  function show(isOpen) {
+    panel.hidden = !isOpen;
+    return set(opener, { ariaExpanded: String(isOpen) });
+  }
   const opener = button(title, () => show(panel.hidden), 'text.link');
   panel.addEventListener('invalid', () => show(true), { capture: true });
   return show(!panel.hidden);
@@ -88,7 +92,10 @@ function panelButton(title, panel) {
 
 /** Shows an error below its field until that changes. @type {(control: HTMLInputElement, place: HTMLElement, ...words: Child[]) => void} */
 function showFieldError(control, place, ...words) {
-  const clear = () => fill(place, set(control, { ariaInvalid: null }) && null);
+  function clear() {
+    control.ariaInvalid = null;
+    fill(place);
+  }
   fill(place, set(el('p.error', words), { role: 'alert' }));
   control.ariaInvalid = 'true';
   control.dispatchEvent(new Event('invalid'));
@@ -124,10 +131,10 @@ function helpPanel(take) {
 /** @type {(form: HTMLFormElement) => void} */
 function saveForm(form) {
   const { time, ...values } = valuesOf(form);
-  const cleared = SIDES.flatMap((side) => [`${side}_subject`, `${side}_message`, values[`${side}_subject`] && `${side}_decoder`]);
-  for (const side of SIDES) if (values[`${side}_subject`]) delete values[`${side}_decoder`];
-  const absent = Object.fromEntries(['offset', ...cleared].filter(Boolean).map((name) => [name, null]));
-  changeAddress({ ...absent, ...values, time: time && new Date(time).toISOString() });
+  // The form has no values of hidden fields, and a subject stands in the place of its decoder.
+  const hidden = { offset: null, key_subject: null, key_message: null, value_subject: null, value_message: null };
+  for (const side of SIDES) if (values[`${side}_subject`]) values[`${side}_decoder`] = '';
+  changeAddress({ ...hidden, ...values, time: time && new Date(time).toISOString() });
 }
 
 /** @type {(onSubmit: () => void) => HTMLFormElement} */
@@ -138,7 +145,11 @@ export function searchForm(onSubmit) {
   const where = select('in', PLACES, values.in);
   const columns = input('columns', { value: values.columns ?? '', placeholder: 'value.status, header.source' });
   const columnsError = el('div');
-  const take = (/** @type {string} */ text) => set(where, { value: '' }) && set(search, { value: text });
+  /** @type {(text: string) => HTMLElement} */
+  function take(text) {
+    where.value = '';
+    return set(search, { value: text });
+  }
   const help = helpPanel((text) => take(text).focus());
   const choices = [SIDES.map((side) => decoderFields(side, values)), set(field('Columns', columns), { className: 'field columns' })];
   const options = el('div.card.options', el('div.row', choices, el('button.plain', 'Apply')), columnsError);

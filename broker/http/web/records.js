@@ -16,7 +16,8 @@ import { fitColumns, listHead, recordView } from './record_view.js';
  * @typedef {{view: import('./record_view.js').View, filter: Values, isSearch: boolean, isBackward: boolean, isLive: boolean,
  *            cursor: string | null, found: number, searched: number, covered: number, left: number, skipped: number,
  *            rows: {record: any, element: HTMLElement, redraw: () => void}[], warnings: Set<string>, unseenField?: string | null,
- *            turn: number, form: HTMLElement, list: HTMLElement, status: HTMLElement, controls: HTMLElement, footer: HTMLElement}} Reading
+ *            turn: number, form: HTMLElement, list: HTMLElement, status: HTMLElement, notes: HTMLElement, controls: HTMLElement,
+ *            footer: HTMLElement}} Reading
  */
 
 const PAGE_RECORDS = 25;
@@ -101,7 +102,7 @@ function downloadButton(reading) {
       fill(outcome, notice('critical', messageOf(error)));
     }
     save.ariaBusy = null;
-    reading.status.append(outcome);
+    reading.notes.append(outcome);
   });
   return save;
 }
@@ -115,9 +116,9 @@ function showState(reading, isRunning, error) {
   const goOn = () => !isRunning && (left > 0 || isLive) && button(next, () => run(reading));
   const progress = isRunning && isSearch && !isLive && set(el('progress'), covered > 0 && { max: covered + left, value: covered });
   const hasNumbers = isSearch && !isLive && covered > 0;
+  fill(reading.status, el('p.soft', error && !hasNumbers ? 'Reading has stopped.' : statusWords(reading, isRunning), progress));
   fill(
-    reading.status,
-    el('p.soft', error && !hasNumbers ? 'Reading has stopped.' : statusWords(reading, isRunning), progress),
+    reading.notes,
     Boolean(error) && notice('critical', messageOf(error)),
     !isRunning && unseenField && notice('plain', 'None of these records has ', el('code', unseenField), '. Is it spelled right?'),
     [...reading.warnings].map((text) => notice('warning', text)),
@@ -187,7 +188,7 @@ function beginReading(topic, form, place) {
   const { start = '', offset = '0', time = '', search } = values;
   const cursor = { oldest: 'earliest', offset, time }[start] ?? null;
   const [head, list, controls, footer] = [el('div.line.head.soft'), el('div.list'), el('div.buttons'), el('div.row')];
-  const status = set(el('div'), { role: 'status', tabIndex: -1 });
+  const [status, notes] = [set(el('div'), { role: 'status', tabIndex: -1 }), set(el('div'), { role: 'status' })];
   /** @type {(path: import('./json_text.js').Path) => void} */
   function addColumn(path) {
     const columns = [...new Set([...view.columns, path].map(pathText))].join(', ');
@@ -199,9 +200,9 @@ function beginReading(topic, form, place) {
   const view = { topic, decoders: decodersOf(values), columns: [], addColumn };
   const kind = { isSearch: Boolean(search), isLive: start === 'live', isBackward: cursor === null && start !== 'live' };
   const progress = { cursor, found: 0, searched: 0, covered: 0, left: search ? Infinity : 0, skipped: 0, warnings: new Set(), turn: 0 };
-  const reading = { view, filter: filterOf(values), ...kind, ...progress, rows: [], form, list, status, controls, footer };
+  const reading = { view, filter: filterOf(values), ...kind, ...progress, rows: [], form, list, status, notes, controls, footer };
   const drawColumns = columnDrawer(reading, head);
-  fill(place, el('div.heading.outcome', status, controls), el('div.card.sheet.records', head, list), footer);
+  fill(place, el('div.heading.outcome', status, controls), notes, el('div.card.sheet.records', head, list), footer);
   drawColumns();
   run(reading);
   return drawColumns;

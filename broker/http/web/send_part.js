@@ -116,7 +116,10 @@ export function partEditor(topic, side, subjects, known, record) {
   const wantsSchema = known.subject && (!record || (ownFormat === '' && (decoded.mark === 'bad' || record[side] === null)));
   const choices = formatChoices([...new Set([known.subject ?? [], subjects].flat())], decoded);
   const format = select(`${side}_format`, choices, wantsSchema ? OF_SUBJECT + known.subject : ownFormat);
-  const text = textArea(side, { rows: side === 'key' ? 1 : 10, value: wantsSchema ? indentJson(ownText) : ownText });
+  const text = textArea(side, {
+    rows: side === 'value' ? 10 : ownText.length > 40 || wantsSchema || ownFormat === OF_RECORD ? 3 : 1,
+    value: wantsSchema ? indentJson(ownText) : ownText,
+  });
   const shownText = text.value; // a text area changes line ends
   if (!record) text.dataset.isNew = '1';
   const { fields, hint, message } = schemaControls(topic, side, format, text, known);
