@@ -9,7 +9,7 @@ SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxde
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights tool_apis passwords ports implied_listener))
 CHECK_RUN_ASAN += $(call system,faults/faults process/nodes console/logins)
-DEPLOY_RUN += $(call system,console/console)
+DEPLOY_RUN += $(call system,console/console console/records)
 COMPAT_RUN += $(call system,faults/real_clients)
 RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \
@@ -37,6 +37,8 @@ DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/sy
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
+CHECK_RUN += 'tests/system/console/records.sh three_bad with_markup few_rights no_script'
+DEPLOY_RUN += 'RECORDS=1000000 SKIFF_BUILD=release tests/system/console/records.sh three_bad'
 CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
 DEPLOY_RUN += 'tests/system/cli/find_and_send.sh 1000000'
 DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'

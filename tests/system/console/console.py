@@ -415,8 +415,10 @@ def case_a_user_who_may_only_look_changes_nothing():
     visit(group, "Lag\n13")
     tab.is_refused("Reset offsets", "it needs Read on the group")
     tab.check_screens("denied-button")
-    tab.call("Network.enable")
-    tab.call("Network.setBlockedURLs", urls=["*/rights*"])  # the buttons are then offered, and the brokers refuse
+    # Without an answer about the rights, the buttons are offered, and the brokers refuse.
+    no_rights = "const real = fetch; window.fetch = (path, more) => (path.startsWith('rights') ? Promise.reject() : real(path, more))"
+    tab.call("Page.enable")
+    script = tab.call("Page.addScriptToEvaluateOnNewDocument", source=no_rights)
     for page, opener, button, values in jobs:
         visit(page, opener)
         tab.submit(opener, button, **values)
@@ -428,8 +430,7 @@ def case_a_user_who_may_only_look_changes_nothing():
     tab.activate("Reset")
     tab.sees(DENIED)
     tab.check_screens("denied-reset")
-    tab.call("Network.setBlockedURLs", urls=[])
-    tab.call("Network.disable")
+    tab.call("Page.removeScriptToEvaluateOnNewDocument", **script)
     assert (after := state_of_cluster()) == before, (before, after)
     refused = cluster.audit(event="http", principal="User:viewer", allowed=False)[logged:]
     assert len([line for line in refused if line["operation"] != "Read"]) == len(jobs) + 1, [line["operation"] for line in refused]

@@ -95,6 +95,7 @@ class ConsoleTab(Chromium):
             self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=width < 500)
             self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
             if folder:
+                self.js("document.querySelector('dialog [role=alert]')?.scrollIntoView()")
                 is_whole = not self.js("Boolean(document.querySelector('dialog'))")
                 picture = self.call("Page.captureScreenshot", captureBeyondViewport=is_whole)["data"]
                 pathlib.Path(folder, f"{name}-{width}-{scheme}.png").write_bytes(base64.b64decode(picture))
