@@ -69,6 +69,7 @@ static bool is_named_for_logins(const struct config *config, const struct listen
     return false;
 }
 
+/* A proxy on the same host opens a console on loopback to others. */
 static bool is_console_on_loopback(const struct config *config)
 {
     struct slice host = SLICE_LITERAL("");
@@ -76,7 +77,7 @@ static bool is_console_on_loopback(const struct config *config)
     char text[HOST_MAX + 1];
     if (!str_parse_host_port(slice_str(config_console_port(config).address), &host, &port)) return false;
     (void)snprintf(text, sizeof text, "%.*s", SLICE_ARG(host));
-    return is_loopback_host(text);
+    return is_loopback_host(text) && config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text.n == 0;
 }
 
 /* Who can reach a listener, from the widest to the narrowest. A narrow one may be weak because it is hidden, and the console would

@@ -71,6 +71,8 @@ def hidden_listener():
     allowed = "users of listener LOCAL log in"
     matches("a console on loopback stands for a listener there", allowed, check_config(local))
     matches("a public one stands for the public listener", "refuses passwords, because listener CLIENT also demands", check_config(public))
+    proxied = check_config({**local, "admin.http.trusted.proxies": "127.0.0.1"})
+    matches("and so does one behind a proxy", "refuses passwords, because listener CLIENT also demands", proxied)
     said = check_config({**public, "listeners": others})
     matches("and for none without that", "refuses passwords, because .*on loopback.*admin.http.login.listener=LOCAL", said)
     matches("unless it is named", allowed, check_config({**public, "admin.http.login.listener": "LOCAL"}))
