@@ -95,5 +95,6 @@ END
 for id in 0 1 2; do must "load balancer $id has an address" publish "$id"; done
 must "the pods have restarted" kubectl rollout status statefulset kafka-skiff --timeout 3m
 bootstrap=kafka-0.example:9094
-same "each node has its name and zone" "$(echo kafka-{0,1,2}.example:9094/north)" "$(nodes '"\(.host):\(.port)/\(.rack)"')"
+# A service learns of a ready pod a moment after the rollout does.
+check "each node has its name and zone" await 30 nodes_are "$(echo kafka-{0,1,2}.example:9094/north)" '"\(.host):\(.port)/\(.rack)"'
 check "records are read through them" has_numbers history
