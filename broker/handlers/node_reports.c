@@ -73,6 +73,7 @@ static void add_log_dir_facts(struct call *call, struct api_versions_response *r
 int32_t dispatch_percent_used(const struct dispatch *dispatch, enum budget budget)
 {
     const struct pool *pool = env_budgets(dispatch->env)->pools[budget];
+    if (budget == BUDGET_PRODUCER_BYTES) return replica_manager_producers_percent(dispatch->replicas);
     int32_t percent = pool ? (int32_t)pool_percent_of_fullest(pool) : image_percent_used(dispatch->image, dispatch->config, budget);
     /* The registry's texts and the parsed schemas of the checks each have this much. */
     int32_t stored = budget == BUDGET_SCHEMA_BYTES && dispatch->registry_percent ? *dispatch->registry_percent : -1;

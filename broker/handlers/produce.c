@@ -292,6 +292,12 @@ enum request_progress handle_produce(struct call *call, const void *message)
     struct request_origin origin = request_origin(call->request);
     p->produce.user_id = pool_user_of(slice_str(origin.principal));
     p->produce.sender = origin.sender;
+    if (request_user_has_abandoned_too_much(call->request)) {
+        p->produce.postponement = "Too many requests of this user still wait after their connections have closed. Send the batch again.";
+        budget_reached(env_budgets(call->dispatch->env), BUDGET_ABANDONED_BYTES,
+                       "%.200s has closed connections whose Produce requests still wait, and must send further ones again",
+                       origin.principal);
+    }
     p->response.throttle_time_ms = call_charge(call, QUOTA_PRODUCE, call->request->client_id, (int64_t)call->request->frame->size);
     p->response.responses_count = request->topic_data_count;
     p->response.responses = arena_calloc(&call->arena, (size_t)request->topic_data_count, sizeof *p->response.responses);

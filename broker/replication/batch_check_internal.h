@@ -7,7 +7,7 @@
  *   batch_checker_submit() ---- on another thread, together with other waiting batches ----> done()
  *
  * Senders take turns on the threads. Each run has an allowance of time and memory. A batch that exceeds it is run again with the next
- * larger one: the loop's, a short job's, a long job's.
+ * larger one: the loop's, a short job's, a long job's, and that with the most memory.
  *
  * If the topic has a schema.check, the records are also checked against their schemas. A batch with a schema that the shard does not have
  * is submitted, too. It waits for the lookup, and is then checked again on another thread.
@@ -19,6 +19,7 @@
 #include "broker/registry/check/record_check.h"
 #include "common/env.h"
 #include "common/list.h"
+#include "common/shared_bytes.h"
 #include "proto/records/record_batch.h"
 
 #define BATCH_CHECK_LACKS_MEMORY                                                                                                           \
@@ -51,7 +52,7 @@ struct batch_check {
     /* For the checker. */
     struct batch_checker *checker;
     struct check_sender *sender;
-    bool is_long;
+    bool is_long, is_largest; /* which allowance it needs */
     /* For the owner. */
     uint64_t sender_id;
     struct produce_partition *part; /* NULL: the request no longer waits */
@@ -77,7 +78,7 @@ struct batch_checker;
 struct check_memory {
     size_t node_bytes; /* for all checks of all shards that run at the same time */
     uint32_t shard_count;
-    _Atomic uint32_t *long_jobs; /* those under way in all shards; may be NULL */
+    struct shared_bytes *long_jobs; /* the memory of those under way in all shards; may be NULL */
 };
 struct batch_checker *batch_checker_create(struct env *env, struct check_memory memory);
 /* For the end of the process. Checks under way end with dropped() instead of done(). `checker` may be NULL. */

@@ -8,8 +8,6 @@
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 
-#include <stdatomic.h>
-
 #define LOOP_BATCH_MAX     ((size_t)16 << 10)  /* from this size on, decompressing and compressing take some hundred microseconds */
 #define LOOP_OPENED_MAX    ((size_t)256 << 10) /* the most that a shorter one may expand to on the loop ... */
 #define LOOP_CONVERTED_MAX ((size_t)32 << 10)  /* ... and the same if it must also be compressed again */
@@ -18,7 +16,7 @@
 #define SHORT_STEPS        4000000u
 #define SHORT_MEMORY_PARTS 16                  /* of a shard's part of the budget, for each short job */
 #define LONG_MEMORY_MAX    ((size_t)128 << 20) /* the largest batch, and as much for its values */
-#define LONG_WAIT_US       10000               /* between two looks whether another shard's long job has ended */
+#define LONG_MEMORY_PARTS  4                   /* a long job is first tried with so small a part, which fits beside one that has the most */
 #define JOB_BYTES_MAX      ((size_t)1 << 20)   /* batches of one job, which are answered together; at least one batch */
 #define JOB_BATCHES_MAX    64
 #define JOB_NS             TURN_TIME_NS /* then a job hands back the batches that it has not begun; a batch that takes longer is slow */
@@ -55,11 +53,10 @@ struct check_job {
 
 struct batch_checker {
     struct env *env;
-    size_t short_bytes, long_bytes; /* for one job */
-    uint32_t node_long_jobs_max;
-    _Atomic uint32_t *node_long_jobs, own_long_jobs; /* the second serves a node without other shards */
-    struct env_timer long_wait;
-    int64_t long_from_us;         /* after its own long job, a shard gives the others the time for a look */
+    size_t short_bytes, largest_bytes; /* for one job */
+    size_t node_long_bytes;            /* for the long jobs of all shards, since a shard's part would not suffice for one large record */
+    struct shared_claim long_claim;
+    struct shared_bytes own_long_jobs; /* for a node without other shards */
     struct record_walker *walker; /* the loop's */
     int64_t turn_ns;              /* that checks have taken on the loop in this turn */
     struct env_turn_end turn_end;
@@ -141,9 +138,10 @@ static void free_job(struct check_job *job)
     mem_free(job);
 }
 
-static struct check_allowance allowance_of_job(const struct batch_checker *checker, enum job_kind kind)
+static struct check_allowance allowance_of_check(const struct batch_checker *checker, const struct batch_check *check)
 {
-    if (kind == JOB_LONG) return (struct check_allowance){.memory_bytes = checker->long_bytes};
+    if (check->is_long)
+        return (struct check_allowance){.memory_bytes = checker->largest_bytes / (check->is_largest ? 1 : LONG_MEMORY_PARTS)};
     size_t memory_bytes = checker->short_bytes;
     return (struct check_allowance){
         .memory_bytes = memory_bytes, .opened_max = min_size(memory_bytes, SHORT_OPENED_MAX), .steps = SHORT_STEPS};
@@ -177,12 +175,20 @@ static void fill_long_job(struct batch_checker *checker, struct check_job *job)
     list_push_back(&job->checks, next);
 }
 
-/* The memory of long jobs is the node's, since a shard's part would not suffice for one large record. */
-static bool take_long_job(struct batch_checker *checker)
+/* Takes the memory for the check of the first sender for which there is enough, and moves that sender to the front. */
+static bool take_long_memory(struct batch_checker *checker)
 {
-    if (atomic_fetch_add(checker->node_long_jobs, 1) < checker->node_long_jobs_max) return true;
-    atomic_fetch_sub(checker->node_long_jobs, 1);
-    env_timer_set(checker->env, &checker->long_wait, env_now_us(checker->env) + LONG_WAIT_US);
+    LIST_FOR_EACH (&checker->turns[JOB_LONG], turn) {
+        struct list_node *next = list_first(&CONTAINER_OF(turn, struct check_sender, long_turn)->long_checks);
+        ASSERT(next != NULL);
+        const struct batch_check *check = check_of(next);
+        if (shared_claim_take(&checker->long_claim, allowance_of_check(checker, check).memory_bytes, checker->node_long_bytes)) {
+            list_remove(turn);
+            list_push_front(&checker->turns[JOB_LONG], turn);
+            return true;
+        }
+        if (!check->is_largest) break;
+    }
     return false;
 }
 
@@ -190,8 +196,7 @@ static bool may_start_job(struct batch_checker *checker, enum job_kind kind)
 {
     const size_t *running = checker->running;
     if (list_is_empty(&checker->turns[kind])) return false;
-    if (kind == JOB_LONG)
-        return running[JOB_LONG] < LONG_JOBS && env_now_us(checker->env) >= checker->long_from_us && take_long_job(checker);
+    if (kind == JOB_LONG) return running[JOB_LONG] < LONG_JOBS && take_long_memory(checker);
     return running[JOB_SHARED] + running[JOB_OWN] < SHORT_JOBS && running[kind] < (kind == JOB_OWN ? OWN_JOBS : SHORT_JOBS);
 }
 
@@ -213,7 +218,7 @@ static void start_job(struct batch_checker *checker, enum job_kind kind)
     job->run_count = 0;
     if (!job->walker) job->walker = record_walker_create();
     (kind == JOB_LONG ? fill_long_job : fill_short_job)(checker, job);
-    LIST_FOR_EACH (&job->checks, node) check_of(node)->allowance = allowance_of_job(checker, kind);
+    LIST_FOR_EACH (&job->checks, node) check_of(node)->allowance = allowance_of_check(checker, check_of(node));
     checker->running[kind]++;
     env_work(checker->env, &job->op, run_job, job);
 }
@@ -226,11 +231,7 @@ static void start_jobs(struct batch_checker *checker)
         while (may_start_job(checker, kind)) start_job(checker, kind);
 }
 
-static void on_long_wait(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    start_jobs(CONTAINER_OF(timer, struct batch_checker, long_wait));
-}
+static void on_long_retry(struct shared_claim *claim) { start_jobs(CONTAINER_OF(claim, struct batch_checker, long_claim)); }
 
 /* ---- a check's way ---- */
 
@@ -269,12 +270,24 @@ static void on_schemas_looked_up(void *user)
     start_jobs(checker);
 }
 
+static void end_long_job(struct batch_checker *checker, struct check_job *job, struct batch_check *check)
+{
+    record_walker_destroy(job->walker); /* its codecs may have grown large */
+    job->walker = NULL;
+    shared_claim_give_back(&checker->long_claim, check->allowance.memory_bytes);
+    check->sender->has_long_job = false;
+    if (!check->lacks_memory || check->is_largest) return;
+    check->lacks_memory = false;
+    check->is_largest = check->needs_more = true;
+}
+
 static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
     struct batch_checker *checker = job->checker;
     struct list checked;
     ASSERT(err == ERR_OK && checker); /* a job is never cancelled */
+    (void)now_us;
     list_init(&checked);
     for (struct list_node *node; job->run_count > 0 && (node = list_pop_front(&job->checks)); job->run_count--)
         list_push_back(&checked, node);
@@ -286,16 +299,9 @@ static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
     LIST_FOR_EACH (&checked, node) {
         struct batch_check *check = check_of(node);
         check->is_long |= check->needs_more;
-        if (job->kind == JOB_LONG) check->sender->has_long_job = false;
+        if (job->kind == JOB_LONG) end_long_job(checker, job, check);
         if (check->was_slow) mark_slow(checker, check->sender);
         line_up(checker, check->sender);
-    }
-    if (job->kind == JOB_LONG) { /* its codecs may have grown large */
-        record_walker_destroy(job->walker);
-        job->walker = NULL;
-        atomic_fetch_sub(checker->node_long_jobs, 1);
-        checker->long_from_us = checker->node_long_jobs == &checker->own_long_jobs ? 0 : now_us + LONG_WAIT_US;
-        if (checker->long_from_us) env_timer_set(checker->env, &checker->long_wait, checker->long_from_us);
     }
     checker->running[job->kind]--;
     start_jobs(checker);
@@ -362,10 +368,9 @@ struct batch_checker *batch_checker_create(struct env *env, struct check_memory 
     struct batch_checker *checker = mem_alloc(sizeof *checker);
     checker->env = env;
     checker->short_bytes = memory.node_bytes / memory.shard_count / SHORT_MEMORY_PARTS;
-    checker->long_bytes = min_size(memory.node_bytes / 3 * 2, LONG_MEMORY_MAX);
-    checker->node_long_jobs_max = (uint32_t)(memory.node_bytes / 3 * 2 / checker->long_bytes);
-    checker->node_long_jobs = memory.shard_count > 1 && memory.long_jobs ? memory.long_jobs : &checker->own_long_jobs;
-    env_timer_init(&checker->long_wait, on_long_wait);
+    checker->largest_bytes = min_size(memory.node_bytes / 3 * 2, LONG_MEMORY_MAX);
+    checker->node_long_bytes = (memory.node_bytes / 3 * 2) + (checker->largest_bytes / LONG_MEMORY_PARTS);
+    shared_claim_init(&checker->long_claim, memory.long_jobs ? memory.long_jobs : &checker->own_long_jobs, env, on_long_retry);
     checker->walker = record_walker_create();
     checker->turn_end.run = on_checker_turn_end;
     for (size_t i = 0; i < JOB_KINDS; i++) list_init(&checker->turns[i]);
@@ -376,7 +381,7 @@ struct batch_checker *batch_checker_create(struct env *env, struct check_memory 
 void batch_checker_destroy(struct batch_checker *checker)
 {
     if (!checker) return;
-    env_timer_clear(checker->env, &checker->long_wait);
+    shared_claim_deinit(&checker->long_claim);
     env_cancel_turn_end(checker->env, &checker->turn_end);
     drop_checks(&checker->looking_up);
     MAP_FOR_EACH (&checker->senders, struct check_sender, sender) {

@@ -32,6 +32,7 @@
 #include "broker/replication/replica_manager.h"
 #include "broker/replication/replica_metrics_internal.h"
 #include "broker/replication/replica_parts_internal.h"
+#include "broker/replication/replica_producers_internal.h"
 #include "broker/storage/disks/disks.h"
 
 struct replica_fetchers;
@@ -81,6 +82,7 @@ struct replica_manager {
     struct replica_table *table;      /* replica_table.c */
     struct settings_cache *settings;  /* replica_settings.c */
     struct produce_queue *produces;   /* replica_produce.c */
+    struct producer_census producers; /* replica_producers.c */
     struct fetch_queue *fetches;      /* replica_fetch.c */
     struct offset_queue *offsets;     /* replica_offsets.c */
     struct deletion_queue *deletions; /* replica_admin.c */

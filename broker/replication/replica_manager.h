@@ -24,6 +24,7 @@
 #include "broker/storage/disks/shard_layout.h"
 #include "broker/storage/log/log.h"
 #include "broker/storage/log/producer_state.h"
+#include "common/shared_bytes.h"
 #include "common/store.h"
 #include "controller/metadata/delta.h"
 #include "proto/store_access.h"
@@ -52,7 +53,7 @@ struct tier_options {
 struct replica_manager_options {
     int32_t node_id;
     struct replica_share share;
-    _Atomic uint32_t *long_checks; /* optional: counts the long checks of batches in all shards */
+    struct shared_bytes *long_checks; /* optional: the memory of the long checks of batches in all shards */
     const char *const *log_dirs; /* log.dirs; created when missing */
     size_t log_dir_count;
     uint64_t locked_dirs;                /* from shard_layout_settle() */
@@ -187,6 +188,7 @@ struct replica_produce {
     int16_t acks;    /* -1, 0, 1 */
     uint64_t user_id; /* pool_user_of(), for the memory of its schemas */
     uint64_t sender;  /* the batches of different senders take turns for their checks */
+    const char *postponement; /* mostly NULL; otherwise the reason why all batches are refused, to be sent again */
     int16_t api_version;
     bool is_restore; /* see struct record_batch_rules */
     struct plog_condition condition;
@@ -210,6 +212,8 @@ struct replica_produce {
     size_t pending, queued;
 };
 void replica_manager_produce(struct replica_manager *manager, struct replica_produce *request);
+/* How full BUDGET_PRODUCER_BYTES is. */
+int32_t replica_manager_producers_percent(const struct replica_manager *m);
 
 /* ---- fetch --------------------------------------------------------------------------------------------------------- */
 

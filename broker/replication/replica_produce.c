@@ -399,6 +399,10 @@ static void take_produce(struct replica_manager *m, struct produce_partition *pa
     if (error == KAFKA_NONE && part->refusal == KAFKA_NOT_ENOUGH_REPLICAS && part->guard.needs_verification)
         explain_produce(part, "No coordinator could confirm that the partition belongs to the transaction. Send the batch again.");
     if (error == KAFKA_NONE) error = part->refusal;
+    if (error == KAFKA_NONE && part->request->postponement) {
+        explain_produce(part, part->request->postponement);
+        error = KAFKA_NOT_ENOUGH_REPLICAS;
+    }
     if (replica && error == KAFKA_NONE)
         admit(replica, part);
     else
@@ -549,7 +553,11 @@ static enum kafka_error check_append(const struct replica *replica, struct produ
     if (plog_is_busy(replica->log)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (replica_owes_marker(replica)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     bool is_beginning = part->producer_id >= 0 && !plog_knows_producer(replica->log, part->producer_id);
-    return is_beginning && follows_refused_batch(part) ? KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_NONE;
+    if (!is_beginning) return KAFKA_NONE;
+    if (follows_refused_batch(part)) return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (replica_producers_admit(replica->manager)) return KAFKA_NONE;
+    explain_produce(part, NO_ROOM_FOR_PRODUCERS);
+    return KAFKA_NOT_ENOUGH_REPLICAS;
 }
 
 /* The first batch in the queue, or NULL if its check has not ended. */

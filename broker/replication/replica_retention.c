@@ -161,16 +161,10 @@ void replica_retain_dir(void *manager, struct log_dir *dir)
     front_cuts_begin(m->retention->cuts);
 }
 
-static void expire_producers(const struct replica *replica)
-{
-    struct plog *log = replica_used_log(replica);
-    if (log && replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(log)) plog_expire_producers(log);
-}
-
 static void on_producer_check(struct env_timer *timer, int64_t now_us)
 {
-    const struct replica_manager *m = CONTAINER_OF(timer, struct retention, producers)->manager;
-    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) expire_producers(replica);
+    struct replica_manager *m = CONTAINER_OF(timer, struct retention, producers)->manager;
+    replica_producers_sweep(m);
     replica_produce_expire_gaps(m);
     env_timer_set(m->env, timer, saturating_add_i64(now_us, m->options.producer_check_ms * 1000));
 }

@@ -474,7 +474,8 @@ enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_name
     group_coordinator_set_authorizer(shard->groups, shard->dispatch.authorizer);
     /* The first shard is created before the default of num.shards is known. */
     shard->server.limits.pending_bytes_max = (int64_t)config_budget(shard->config, BUDGET_PENDING_BYTES);
-    shard->server.memory.limit /= node->layout.count;
+    shard->server.abandoned.size = config_budget(shard->config, BUDGET_ABANDONED_BYTES);
+    memory_divide(&shard->server.memory, node->layout.count, &node->large_frames, (size_t)shard->server.limits.frame_bytes_max, shard->env);
     if (!is_first_shard(shard)) server_add_colleague(&node->shards[0]->server, &shard->server);
     return ERR_OK;
 }

@@ -19,8 +19,19 @@
 
 /* ---- the end ------------------------------------------------------------------------------------------------------- */
 
+void request_end_charge(struct request *request)
+{
+    memory_release(request->account, request->charged);
+    request->charged = 0;
+    if (!request->abandoned_at) return;
+    list_remove(&request->node);
+    pool_release(&request->abandoned_at->abandoned, &request->abandoned);
+    request->abandoned_at = NULL;
+}
+
 static void request_free(struct request *request)
 {
+    request_end_charge(request);
     for (size_t i = 0; i < request->answer_count; i++) {
         buf_unref(request->answer[i].buf);
         env_file_unref(request->answer[i].file);
@@ -30,14 +41,32 @@ static void request_free(struct request *request)
     mem_free(request);
 }
 
+/* Otherwise a client could fill the node by sending requests and closing their connections. */
+static void count_abandoned_frame(struct request *request)
+{
+    struct server *server = request->abandoned_at = request->connection->server;
+    list_push_back(&server->abandoned_requests, &request->node);
+    if (request->charged > 0 || request->api_key != API_PRODUCE) return;
+    pool_assign(&server->abandoned, &request->abandoned, pool_user_of(slice_str(connection_principal(request->connection))));
+    pool_set(&server->abandoned, &request->abandoned, request->frame->size + (size_t)request->pending_bytes);
+}
+
+bool request_user_has_abandoned_too_much(const struct request *request)
+{
+    const struct pool *pool = request->connection ? &request->connection->server->abandoned : NULL;
+    if (!pool || pool->used == 0 || pool->size == 0) return false;
+    uint64_t user = pool_user_of(slice_str(connection_principal(request->connection)));
+    return map_get(&pool->users, MAP_KEY(&user)) && pool_percent_used(pool, NULL, user, 0) >= 100;
+}
+
 static void abandon(struct request *request)
 {
     if (request->is_finished) {
         request_free(request);
         return;
     }
+    if (request->frame) count_abandoned_frame(request);
     request->connection = NULL;
-    request->charged = 0;
     if (request->on_abandoned) request->on_abandoned(request);
 }
 
@@ -66,11 +95,7 @@ static void end_connection(struct connection *connection)
     env_timer_clear(connection->server->env, &connection->unmute);
     relief_on_drained(connection);
     relief_add_pending(connection, -connection->pending_bytes, 0);
-    for (struct list_node *node; (node = list_pop_front(&connection->requests));) {
-        struct request *request = CONTAINER_OF(node, struct request, node);
-        memory_release(request->account, request->charged);
-        abandon(request);
-    }
+    for (struct list_node *node; (node = list_pop_front(&connection->requests));) abandon(CONTAINER_OF(node, struct request, node));
     connection->request_count = 0;
     const struct server_handler *handler = &connection->server->handler;
     if (handler->on_closed) handler->on_closed(handler->user, connection);
@@ -167,8 +192,7 @@ static void forget_request(struct connection *connection, struct request *reques
     ASSERT(connection->request_count > 0);
     connection->request_count--;
     if (request->pending_bytes > 0) request_hold_memory(request, 0);
-    memory_release(request->account, request->charged);
-    request->charged = 0;
+    request_end_charge(request);
 }
 
 /* Sends the finished answers at the front of the queue. */
@@ -224,6 +248,7 @@ static void finish_connection(struct request *request, const struct env_piece *p
         int64_t bytes = 0;
         for (size_t i = 0; i < count; i++) bytes += pieces[i].length;
         request_hold_memory(request, bytes);
+        request_release_frame(request); /* a Fetch before it may wait for days */
     }
     flush(connection);
 }
@@ -302,8 +327,7 @@ void request_release_frame(struct request *request)
     request->body = request->client_id = SLICE_NULL;
     buf_unref(request->frame);
     request->frame = NULL;
-    memory_release(request->account, request->charged);
-    request->charged = 0;
+    request_end_charge(request);
     if (request->stand_in) request->stand_in->on_frame_released(request->stand_in);
 }
 
@@ -507,6 +531,7 @@ void connection_open(struct server *server, struct server_listener *listener, st
 {
     struct connection *connection = mem_alloc(sizeof *connection);
     connection->server = server;
+    connection->serial = ++server->opened_count;
     connection->listener = listener;
     connection->address = address;
     connection->stream = stream;

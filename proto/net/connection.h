@@ -27,6 +27,7 @@
 #include "common/limits.h"
 #include "common/log_limit.h"
 #include "common/map.h"
+#include "common/pool.h"
 #include "common/token_bucket.h"
 #include "proto/net/address_limits.h"
 #include "proto/net/assembler.h"
@@ -45,7 +46,7 @@ enum request_progress {
 };
 
 struct request {
-    struct list_node node;         /* in connection->requests */
+    struct list_node node;         /* in connection->requests, or in server->abandoned_requests */
     struct connection *connection; /* NULL: the connection broke, or this is a stand-in */
     struct stand_in *stand_in;     /* stand_in.h; mostly NULL */
     int16_t api_key;
@@ -63,6 +64,8 @@ struct request {
     size_t answer_count;
     struct memory_account *account; /* to which `charged` bytes go back */
     int64_t charged;
+    struct server *abandoned_at; /* while it keeps its frame after its connection has closed */
+    struct pool_holding abandoned;
     int64_t pending_bytes; /* its share of connection->pending_bytes */
     bool is_finished, is_silent, ends_connection, has_header_room;
     bool is_unsafe_to_repeat; /* set by its handler: without an answer the client sends it again, and it takes effect twice */
@@ -85,6 +88,8 @@ void request_end_connection(struct request *request);
 void request_close(struct request *request, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Serves SaslHandshake and SaslAuthenticate. A handler passes them on as soon as it can look users up. */
 enum request_progress request_serve_sasl(struct request *request);
+/* Whether its user's closed connections have left as many Produce requests waiting as BUDGET_ABANDONED_BYTES allows. */
+bool request_user_has_abandoned_too_much(const struct request *request);
 /* Tells what the handler keeps in memory while the request waits. */
 void request_hold_memory(struct request *request, int64_t bytes);
 /* Lets the connection's next requests start, though this one is not finished. */
@@ -186,6 +191,9 @@ struct server {
     struct request_memory memory;
     struct request_memory reserve;      /* for connections between nodes: one frame at least */
     struct request_memory of_strangers; /* for connections that have not authenticated yet */
+    struct list abandoned_requests;
+    struct pool abandoned; /* the Produce requests among them that are too small for a charge; size 0: no limit */
+    uint64_t opened_count;
     struct list connections;
     struct list ready; /* connections that hold bytes and may go on with them */
     struct list listeners;

@@ -27,6 +27,7 @@ struct connection {
     struct list_node ready_node;
     struct list_node waiting_node; /* in account->waiting */
     struct server *server;
+    uint64_t serial; /* among the server's connections */
     struct server_listener *listener;
     struct server_address *address;
     struct env_stream *stream; /* NULL: closed; the connection is freed as soon as no function works on it */
@@ -87,6 +88,8 @@ void connection_end_in_order(struct connection *connection);
 /* Logs the reason, then closes the connection. */
 void connection_refuse(struct connection *connection, enum server_cause cause, const char *format, ...) PRINTF_LIKE(3, 4);
 
+/* Gives back what is counted for the request's frame. */
+void request_end_charge(struct request *request);
 /* Answers, and closes the connection when the answer has left. `body` may be NULL. */
 void request_respond_last(struct request *request, struct buf *body);
 

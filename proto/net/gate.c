@@ -69,7 +69,8 @@ const char *connection_principal(const struct connection *connection)
 uint64_t connection_sender(const struct connection *connection)
 {
     const char *principal = connection_principal(connection);
-    return strcmp(principal, ANONYMOUS) == 0 ? (uintptr_t)connection : map_hash(0, slice_str(principal));
+    if (strcmp(principal, ANONYMOUS) != 0) return map_hash(0, slice_str(principal));
+    return map_hash((uintptr_t)connection->server, MAP_KEY(&connection->serial));
 }
 
 const char *connection_mechanism(const struct connection *connection)

@@ -55,6 +55,16 @@ static bool may_overdraw(const struct memory_account *account)
     return account->used - account->held_by_waiting <= share_of_sender(account->memory) / 2;
 }
 
+static bool take_overdraft(struct request_memory *memory, const struct connection *connection)
+{
+    size_t bytes = (size_t)connection->assembler.frame_size;
+    if (memory->overdraft.used > 0 || !may_overdraw(connection->account)) return false;
+    if (!memory->large_claim.shared || connection->assembler.frame_size <= memory->limit) return true;
+    if (!shared_claim_take(&memory->large_claim, bytes, memory->large_bytes_max)) return false;
+    memory->large_bytes = bytes;
+    return true;
+}
+
 /* ---- waiting ------------------------------------------------------------------------------------------------------- */
 
 size_t memory_next_waiting(const struct request_memory *memory, struct connection *next[static MEMORY_SENDERS_PASSED_MAX])
@@ -87,12 +97,11 @@ static void end_memory_wait(struct connection *connection)
     if (list_is_empty(&account->waiting)) list_remove(&account->turn);
 }
 
-static struct connection *next_to_serve(const struct request_memory *memory)
+static struct connection *next_to_serve(struct request_memory *memory)
 {
     struct connection *next[MEMORY_SENDERS_PASSED_MAX];
     for (size_t i = 0, count = memory_next_waiting(memory, next); i < count; i++)
-        if (fits_budget(next[i]->account, next[i]->wanted) || (memory->overdraft.used == 0 && may_overdraw(next[i]->account)))
-            return next[i];
+        if (fits_budget(next[i]->account, next[i]->wanted) || take_overdraft(memory, next[i])) return next[i];
     return NULL;
 }
 
@@ -146,6 +155,10 @@ static void give_back_to_account(struct memory_account *account, int64_t bytes)
 {
     struct request_memory *memory = account->memory;
     add_to_account(account, -bytes);
+    if (account == &memory->overdraft && memory->large_bytes > 0) {
+        shared_claim_give_back(&memory->large_claim, memory->large_bytes);
+        memory->large_bytes = 0;
+    }
     close_account_if_unused(account);
     serve_waiting(memory);
 }
@@ -166,6 +179,12 @@ void memory_abandon(struct connection *connection)
     give_back_to_account(account, charged);
 }
 
+bool memory_keeps_shards_waiting(const struct connection *connection)
+{
+    const struct request_memory *memory = connection->memory;
+    return connection->account == &memory->overdraft && memory->large_bytes > 0 && shared_claim_keeps_others_waiting(&memory->large_claim);
+}
+
 bool memory_is_in_the_way(const struct connection *holder, const struct connection *waiting)
 {
     const struct memory_account *account = waiting->account;
@@ -183,8 +202,18 @@ void memory_init(struct request_memory *memory, int64_t limit)
     list_init(&memory->turns);
 }
 
+static void on_large_frame_retry(struct shared_claim *claim) { serve_waiting(CONTAINER_OF(claim, struct request_memory, large_claim)); }
+
+void memory_divide(struct request_memory *memory, int64_t count, struct shared_bytes *shared, size_t frame_bytes_max, struct env *env)
+{
+    memory->limit /= count;
+    memory->large_bytes_max = frame_bytes_max;
+    if (count > 1) shared_claim_init(&memory->large_claim, shared, env, on_large_frame_retry);
+}
+
 void memory_deinit(struct request_memory *memory)
 {
+    if (memory->large_claim.shared) shared_claim_deinit(&memory->large_claim);
     ASSERT(memory->used == 0 && map_count(&memory->accounts) == 0);
     map_deinit(&memory->accounts);
 }

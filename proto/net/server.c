@@ -15,6 +15,7 @@
  * byte now and then. */
 #define SLOW_FRAME_US          10000000
 #define SLOW_FRAME_BYTES_PER_S 1024
+#define WANTED_FRAME_BYTES_PER_S (1 << 20) /* if another shard waits for its memory, which relief.c does not see */
 
 /* ---- what admission.c and connection.c share ------------------------------------------------------------------------- */
 
@@ -87,13 +88,18 @@ static bool is_idle(const struct connection *connection, int64_t now_us)
            now_us - connection->last_active_us >= limit_us;
 }
 
+static int least_frame_speed(const struct connection *connection)
+{
+    return memory_keeps_shards_waiting(connection) ? WANTED_FRAME_BYTES_PER_S : SLOW_FRAME_BYTES_PER_S;
+}
+
 static bool is_slow(const struct connection *connection, int64_t now_us)
 {
     int64_t since_us = now_us - connection->frame_started_us;
     if (assembler_is_idle(&connection->assembler) || connection->held || since_us < SLOW_FRAME_US) return false;
     const struct buf *unfinished = connection->assembler.unfinished;
     int64_t came = unfinished ? (int64_t)unfinished->size : 0;
-    return came / SLOW_FRAME_BYTES_PER_S < since_us / 1000000;
+    return came / least_frame_speed(connection) < since_us / 1000000;
 }
 
 static int64_t sweep_period_us(const struct server *server)
@@ -118,7 +124,7 @@ static void on_sweep(struct env_timer *timer, int64_t now_us)
         struct connection *connection = CONTAINER_OF(node, struct connection, node);
         if (is_slow(connection, now_us))
             connection_refuse(connection, SERVER_BAD_FRAME, "a frame of %d bytes came slower than %d bytes/s",
-                              connection->assembler.frame_size, SLOW_FRAME_BYTES_PER_S);
+                              connection->assembler.frame_size, least_frame_speed(connection));
         else if (is_idle(connection, now_us))
             connection_close(connection);
     }
@@ -139,6 +145,7 @@ void server_init(struct server *server, struct env *env, const struct server_lim
     memory_init(&server->of_strangers, STRANGERS_MEMORY_BYTES);
     list_init(&server->connections);
     list_init(&server->ready);
+    list_init(&server->abandoned_requests);
     list_init(&server->listeners);
     admission_init(server);
     env_timer_init(&server->ready_timer, on_ready);
@@ -226,6 +233,7 @@ void server_deinit(struct server *server)
 {
     server_stop_listening(server);
     server_close_connections(server);
+    LIST_FOR_EACH (&server->abandoned_requests, node) request_end_charge(CONTAINER_OF(node, struct request, node));
     LIST_FOR_EACH (&server->listeners, node) free_server_listener(CONTAINER_OF(node, struct server_listener, node));
     env_timer_clear(server->env, &server->ready_timer);
     env_timer_clear(server->env, &server->sweep.timer);

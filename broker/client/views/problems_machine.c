@@ -42,6 +42,8 @@ static void check_limits(struct findings *findings, int32_t node, const struct a
             "let unused ids expire sooner: `skiff cluster config transactional.id.expiration.ms=1d`. From 90% on the oldest expire early",
         [BUDGET_GROUP_BYTES] =
             "delete groups that are no longer used (`skiff group list`, `skiff group delete`). At 100% new ones are refused",
+        [BUDGET_PRODUCER_BYTES] =
+            "let unused producers expire sooner: `skiff cluster config producer.id.expiration.ms=1h`. At 100% new ones are refused",
         [BUDGET_SHARE_STATE_BYTES] = "delete share groups that are no longer used: `skiff group delete`",
         [BUDGET_GROUP_SETTINGS_BYTES] = "remove the settings of groups that are no longer used",
         [BUDGET_TOKENS] = "let delegation tokens expire that are no longer used",

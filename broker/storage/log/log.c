@@ -225,9 +225,11 @@ void plog_epoch_end(const struct plog *log, int32_t epoch, int32_t *found_epoch,
     epoch_cache_end(&log->epochs, epoch, plog_end(log), found_epoch, end_offset);
 }
 
-void plog_expire_producers(struct plog *log)
+void plog_expire_producers(struct plog *log, int64_t transactional_ms)
 {
     producer_state_expire(&log->producers, plog_producer_time_us(log), log->config.producer_id_expiration_ms);
+    if (transactional_ms < log->config.producer_id_expiration_ms)
+        producer_state_expire_transactional(&log->producers, plog_producer_time_us(log), transactional_ms);
 }
 
 /* ---- directory, segments ------------------------------------------------------------------------------------------- */

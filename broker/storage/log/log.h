@@ -437,8 +437,9 @@ NODISCARD enum err plog_set_aside(struct env *env, const char *log_dir, const ch
 
 /* ---- producers ----------------------------------------------------------------------------------------------------- */
 
-/* Forgets producers that have been silent for producer.id.expiration.ms, by the monotonic clock. */
-void plog_expire_producers(struct plog *log);
+/* Forgets producers that have been silent for producer.id.expiration.ms, by the monotonic clock. Transactional ones go after
+ * `transactional_ms`, if that is sooner. */
+void plog_expire_producers(struct plog *log, int64_t transactional_ms);
 /* Iterates over the producers that the log remembers. *at begins at 0. NULL: no more. */
 const struct producer *plog_next_producer(const struct plog *log, uint32_t *at);
 /* Whether the log remembers a batch of this producer. */

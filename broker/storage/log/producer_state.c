@@ -253,6 +253,13 @@ void producer_state_expire(struct producer_state *state, int64_t now_us, int64_t
         if (clock_age_ms(producer->seen_us, now_us) >= expiration_ms) forget_unless_in_txn(state, producer);
 }
 
+void producer_state_expire_transactional(struct producer_state *state, int64_t now_us, int64_t expiration_ms)
+{
+    MAP_FOR_EACH (&state->producers, struct producer, producer)
+        if (producer->coordinator_epoch >= 0 && clock_age_ms(producer->seen_us, now_us) >= expiration_ms)
+            forget_unless_in_txn(state, producer);
+}
+
 void producer_state_forget_all(struct producer_state *state)
 {
     if (MUTANT("link_keeps_producers")) return;

@@ -107,6 +107,8 @@ void producer_state_prepare_undo(const struct producer_state *state, int64_t pro
 void producer_state_undo(struct producer_state *state, const struct producer_undo *undo);
 /* Forgets producers that were not seen for `expiration_ms`, but never one with an open transaction (I-EXPIRE). */
 void producer_state_expire(struct producer_state *state, int64_t now_us, int64_t expiration_ms);
+/* The same, but only for those that have had a marker. */
+void producer_state_expire_transactional(struct producer_state *state, int64_t now_us, int64_t expiration_ms);
 /* For record_batch_forgets_producers(). */
 void producer_state_forget_all(struct producer_state *state);
 const struct producer *producer_state_get(const struct producer_state *state, int64_t producer_id);

@@ -1,6 +1,7 @@
 /* What a producer is told when its records are not taken: an error that clients repeat without harm, and the true reason. */
 #include "tests/node/fixture/nodes.h"
 
+#include "broker/replication/replica_internal.h"
 #include "proto/errors.h"
 #include "tests/support/suite.h"
 
@@ -35,22 +36,53 @@ START_TEST(a_full_disk_is_named_and_the_records_can_be_sent_again)
 }
 END_TEST
 
-static int16_t produce_sequence(struct fixture *f, int32_t sequence)
+static int16_t produce_as(struct fixture *f, int64_t producer_id, int32_t sequence)
 {
-    struct record_batch_spec spec;
-    struct record_batch_builder builder;
-    record_batch_spec_init(&spec);
-    spec.producer_id = 7;
-    spec.producer_epoch = 0;
-    spec.base_sequence = sequence;
-    record_batch_builder_init(&builder, &spec);
-    record_batch_builder_add(&builder, 1000, SLICE_NULL, SLICE_LITERAL("value"), NULL, 0);
-    struct buf *batch = record_batch_builder_finish(&builder);
-    record_batch_builder_deinit(&builder);
+    struct buf *batch = batch_of_producer(1, producer_id, sequence);
     int16_t error = produce(f, 12, batch)->error_code;
     buf_unref(batch);
     return error;
 }
+
+static int16_t produce_sequence(struct fixture *f, int32_t sequence) { return produce_as(f, 7, sequence); }
+
+/* One batch each of a thousand new producers. Returns the error of the last. */
+static int16_t produce_as_many(struct fixture *f, int64_t first_id)
+{
+    enum { COUNT = 1000 };
+    static struct produce_request_partition_data data[COUNT];
+    struct buf *batches[COUNT];
+    for (int i = 0; i < COUNT; i++) data[i].records = buf_slice(batches[i] = batch_of_producer(1, first_id + i, 0));
+    struct produce_request_topic_data topic = {.name = SLICE_LITERAL("events"), .partition_data = data, .partition_data_count = COUNT};
+    struct produce_request request = {.acks = -1, .timeout_ms = 10000, .topic_data = &topic, .topic_data_count = 1};
+    const struct produce_response *response = fixture_ask(f, API_PRODUCE, 12, &request);
+    for (int i = 0; i < COUNT; i++) buf_unref(batches[i]);
+    return response->responses[0].partition_responses[COUNT - 1].error_code;
+}
+
+START_TEST(known_producers_go_on_when_there_is_no_memory_for_new_ones)
+{
+    struct fixture *f = fixture_create("num.shards=1\nlog.retention.ms=-1");
+    struct replica_manager *replicas = first_replicas(f->broker);
+    replicas->options.memory_limit_bytes = 1; /* so each budget has its least size */
+    ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
+    int64_t count = 0;
+    while (count < 100000 && produce_as_many(f, count) == KAFKA_NONE) count += 1000;
+    ck_assert(count >= 30000 && count < 40000);
+    ck_assert_int_eq(replica_manager_producers_percent(replicas), 100);
+    for (int seconds = 0; seconds < 4200; seconds += 30) {
+        ck_assert_int_eq(produce_as(f, 1000000, 0), KAFKA_NOT_ENOUGH_REPLICAS);
+        sim_run_for(f->sim, 30L * SIM_SECOND);
+    }
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_NONE);
+    ck_assert_int_eq(produce_sequence(f, 5), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(fixture_alter_config(f, 1, 4, "", "producer.id.expiration.ms", 0, "3600000"), KAFKA_NONE);
+    sim_run_for(f->sim, 11L * SIM_SECOND);
+    ck_assert_int_eq(produce_as(f, 1000000, 0), KAFKA_NONE);
+    ck_assert_int_eq(replica_manager_producers_percent(replicas), 0);
+    fixture_end(f);
+}
+END_TEST
 
 /* A producer can learn of a new topic from another broker before its leader does. */
 START_TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for)
@@ -88,6 +120,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(a_full_disk_is_named_and_the_records_can_be_sent_again),
+        TEST(known_producers_go_on_when_there_is_no_memory_for_new_ones),
         TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for),
         TEST(i_gap_a_first_batch_that_was_appended_but_not_committed_is_waited_for),
     };

@@ -255,7 +255,7 @@ struct stage {
     int checked[8]; /* how often */
     int done_before[8]; /* `done_count` when the last check with that number ended */
     enum kafka_error expected;
-    _Atomic uint32_t long_jobs;
+    struct shared_bytes long_jobs;
 };
 static struct stage stage;
 
@@ -392,13 +392,21 @@ START_TEST(a_conversion_has_the_memory_of_a_long_job)
     struct buf *batch = make_batch(COMPRESSION_ZSTD, _i ? 45000 : 35000);
     stage_begin();
     stage.expected = _i ? KAFKA_INVALID_RECORD : KAFKA_NONE;
-    stage.long_jobs = 1; /* another shard's */
+    stage.long_jobs.used = 16 << 20; /* another shard's */
     submit(batch, 1);
     sim_run_for(stage.sim, SIM_SECOND);
     ck_assert_int_eq(stage.done_count, 0);
-    stage.long_jobs = 0;
+    struct buf *smaller = make_batch(COMPRESSION_ZSTD, 6000);
+    enum kafka_error expected = stage.expected;
+    stage.expected = KAFKA_NONE;
+    submit(smaller, 2);
     sim_run_for(stage.sim, SIM_SECOND);
-    ck_assert(stage.done_count == 1 && stage.long_jobs == 0);
+    ck_assert_int_eq(stage.checked[2], 1); /* it is too large for a short job, but fits beside the other shard's */
+    buf_unref(smaller);
+    stage.expected = expected;
+    stage.long_jobs.used = 0;
+    sim_run_for(stage.sim, SIM_SECOND);
+    ck_assert(stage.checked[1] == 1 && stage.long_jobs.used == 0 && stage.long_jobs.waiting_count == 0);
     batch_checker_destroy(stage.checker);
     sim_destroy(stage.sim);
     buf_unref(batch);

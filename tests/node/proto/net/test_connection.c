@@ -2,6 +2,7 @@
 #include "common/limits.h"
 #include "common/mem.h"
 #include "common/writer.h"
+#include "proto/api.h"
 #include "proto/net/channel.h"
 #include "proto/net/connection.h"
 #include "tests/node/fixture/host.h"
@@ -84,7 +85,7 @@ static enum request_progress on_request(void *user, struct request *request)
     }
     ck_assert_uint_lt(w->parked_count, CALLS_MAX);
     w->parked[w->parked_count++] = request;
-    request->on_abandoned = on_abandoned;
+    if (request->api_key != API_PRODUCE) request->on_abandoned = on_abandoned;
     return request->api_key == KEY_BLOCK ? REQUEST_BLOCKED : REQUEST_PARKED;
 }
 
@@ -480,6 +481,77 @@ START_TEST(one_user_leaves_request_memory_to_the_others)
 }
 END_TEST
 
+START_TEST(a_request_keeps_its_memory_until_its_handler_lets_go)
+{
+    struct world *w = begin(17);
+    w->server.abandoned.size = 40000;
+    for (size_t i = 0; i < 2; i++) {
+        open_channel(w);
+        send_call(w, API_PRODUCE, 100000, 600 * SIM_SECOND);
+        send_call(w, API_PRODUCE, 16000, 600 * SIM_SECOND);
+        sim_run_for(w->sim, SIM_SECOND);
+        ck_assert(!request_user_has_abandoned_too_much(w->parked[2 * i]));
+        channel_close(w->channel);
+        sim_run_for(w->sim, SIM_SECOND);
+    }
+    ck_assert_uint_eq(w->closed_connections, 2);
+    ck_assert_int_gt(w->server.memory.used, 200000);
+    for (size_t i = 0; i < 2; i++) {
+        open_channel(w);
+        if (i == 1) send_call(w, KEY_AS_ANN, 1, 600 * SIM_SECOND);
+        send_call(w, KEY_PARK, 1, 600 * SIM_SECOND);
+        sim_run_for(w->sim, SIM_SECOND);
+        ck_assert(request_user_has_abandoned_too_much(w->parked[4 + i]) == (i == 0));
+        channel_close(w->channel);
+    }
+    w->channel = NULL;
+    for (size_t i = 0; i < 4; i++) request_finish(w->parked[i]);
+    ck_assert(w->server.memory.used == 0 && w->server.abandoned.used == 0);
+    end(w);
+}
+END_TEST
+
+START_TEST(a_request_whose_answer_waits_for_an_earlier_one_holds_no_request_memory)
+{
+    struct world *w = begin(18);
+    open_channel(w);
+    send_call(w, KEY_PARK, 1, 600 * SIM_SECOND);
+    send_call(w, KEY_ECHO, 100000, 600 * SIM_SECOND);
+    sim_run_for(w->sim, SIM_SECOND);
+    ck_assert_uint_eq(w->started, 2);
+    ck_assert_int_eq(w->server.memory.used, 0);
+    end(w);
+}
+END_TEST
+
+/* A shard's part is 150,000 bytes here. The test stands for the other shard. */
+START_TEST(frames_above_a_shards_part_share_the_memory_of_the_node)
+{
+    static const uint8_t head[100000] = {0x00, 0x0f, 0x00, 0x00};
+    struct shared_bytes shared = {.used = 900000};
+    struct server_limits before = limits;
+    limits.memory_bytes_max = 300000;
+    struct world *w = begin(19);
+    limits = before;
+    memory_divide(&w->server.memory, 2, &shared, 1 << 20, w->broker.env);
+    open_channel(w);
+    send_call(w, KEY_ECHO, 140000, 600 * SIM_SECOND);
+    send_call(w, KEY_ECHO, 500000, 600 * SIM_SECOND);
+    sim_run_for(w->sim, SIM_SECOND);
+    ck_assert(w->started == 1 && shared.waiting_count == 1);
+    shared.used = 0;
+    wait_for_all(w);
+    open_raw(w);
+    send_raw(w, slice_make(head, sizeof head));
+    sim_run_for(w->sim, 30 * SIM_SECOND);
+    ck_assert(!w->is_raw_closed && shared.used == 0xf0000 && shared.waiting_count == 0);
+    shared.waiting_count = 1;
+    sim_run_for(w->sim, 15 * SIM_SECOND);
+    ck_assert(w->is_raw_closed && shared.used == 0);
+    end(w);
+}
+END_TEST
+
 /* A client on a slow line holds memory while another waits, but that one waits only for its own share. */
 START_TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share)
 {
@@ -740,8 +812,9 @@ START_TEST(requests_outlive_their_connection)
     sim_run_for(w->sim, SIM_SECOND);
     ck_assert_uint_eq(w->abandoned, 2);
     ck_assert_ptr_null(late->connection);
-    ck_assert_int_eq(w->server.memory.used, 0);
+    ck_assert_int_eq(w->server.memory.used, (int64_t)late->frame->size);
     request_release_frame(late);
+    ck_assert_int_eq(w->server.memory.used, 0);
     request_respond_buf(late, buf_copy(SLICE_LITERAL("nobody reads this")));
     end(w);
 }
@@ -762,6 +835,9 @@ int main(void)
         TEST_LOOP(request_memory_is_overdrawn_by_one_frame_at_most, 1, 4),
         TEST_LOOP(request_memory_is_shared_without_a_deadlock, 1, 11),
         TEST_LOOP(one_user_leaves_request_memory_to_the_others, 0, 4),
+        TEST(a_request_keeps_its_memory_until_its_handler_lets_go),
+        TEST(a_request_whose_answer_waits_for_an_earlier_one_holds_no_request_memory),
+        TEST(frames_above_a_shards_part_share_the_memory_of_the_node),
         TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share),
         TEST(large_answers_are_given_in_turns),
         TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow),

@@ -228,10 +228,10 @@ START_TEST(i_dup_a_clock_that_jumps_makes_no_retry_a_duplicate)
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_APPENDED);
     if (_i) restart(&bench, _i == 1, 0);
     sim_node_shift_wall_clock(bench.host.node, 2 * DAY_MS);
-    plog_expire_producers(bench.log);
+    plog_expire_producers(bench.log, INT64_MAX);
     ck_assert_int_eq(bench_append(&bench, &wish), PLOG_DUPLICATE);
     bench_pass(&bench, DAY_MS * SIM_MS);
-    plog_expire_producers(bench.log);
+    plog_expire_producers(bench.log, INT64_MAX);
     ck_assert(!plog_knows_producer(bench.log, 7));
     bench_end(&bench);
 }

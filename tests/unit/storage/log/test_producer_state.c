@@ -113,6 +113,23 @@ START_TEST(i_expire_never_with_an_open_transaction)
 }
 END_TEST
 
+START_TEST(i_expire_early_only_after_a_transaction)
+{
+    struct producer_state state;
+    producer_state_init(&state, 1);
+    append(&state, data(7, 0, 0, 1, 0));
+    for (int64_t id = 8; id <= 9; id++) append(&state, (struct producer_event){.producer_id = id, .base_offset = id, .is_marker = true});
+    struct producer_event in_txn = data(9, 0, 0, 1, 10);
+    in_txn.is_transactional = true;
+    append(&state, in_txn);
+    producer_state_expire_transactional(&state, 100000, 100);
+    ck_assert_uint_eq(producer_state_count(&state), 3);
+    producer_state_expire_transactional(&state, 100001, 100);
+    ck_assert(producer_state_get(&state, 7) && !producer_state_get(&state, 8) && producer_state_get(&state, 9));
+    producer_state_deinit(&state);
+}
+END_TEST
+
 START_TEST(a_marker_ends_the_transaction)
 {
     struct producer_state state;
@@ -254,6 +271,7 @@ int main(void)
         TEST(i_epoch_older_is_fenced_newer_starts_at_zero),
         TEST(i_nostate_an_unknown_producer_may_start_anywhere),
         TEST(i_expire_never_with_an_open_transaction),
+        TEST(i_expire_early_only_after_a_transaction),
         TEST(a_marker_ends_the_transaction),
         TEST(i_repl_a_snapshot_brings_all_back),
         TEST(i_repl_a_snapshot_below_an_offset_and_the_later_batches_give_the_state),

@@ -1,0 +1,62 @@
+#include "broker/replication/replica_internal.h"
+#include "common/checked.h"
+
+#define PRODUCER_BYTES      (sizeof(struct producer) + (2 * sizeof(struct map_entry))) /* with its part of the log's map */
+#define EARLY_FROM_PERCENT  90
+#define EARLY_EXPIRATION_MS 3600000 /* far longer than a transaction's requests stay under way */
+#define COUNT_PERIOD_US     10000000
+
+/* NULL while another thread may work on its producers. */
+static struct plog *log_with_producers(const struct replica *replica)
+{
+    struct plog *log = replica_used_log(replica);
+    return log && replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(log) ? log : NULL;
+}
+
+static size_t count_producers_of_logs(const struct replica_manager *m)
+{
+    size_t count = 0;
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+        const struct plog *log = log_with_producers(replica);
+        if (log) count += producer_state_count(plog_producers(log));
+    }
+    return count;
+}
+
+static int32_t percent_of_producer_budget(const struct replica_manager *m, size_t count)
+{
+    return (int32_t)min_size(count * PRODUCER_BYTES * 100 / replica_budget(m, BUDGET_PRODUCER_BYTES), INT32_MAX);
+}
+
+int32_t replica_manager_producers_percent(const struct replica_manager *m)
+{
+    return percent_of_producer_budget(m, count_producers_of_logs(m));
+}
+
+static void recount_producers(struct replica_manager *m)
+{
+    m->producers = (struct producer_census){count_producers_of_logs(m), env_now_us(m->env) + COUNT_PERIOD_US};
+}
+
+void replica_producers_sweep(struct replica_manager *m)
+{
+    int64_t transactional_ms = replica_manager_producers_percent(m) >= EARLY_FROM_PERCENT ? EARLY_EXPIRATION_MS : INT64_MAX;
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+        struct plog *log = log_with_producers(replica);
+        if (log) plog_expire_producers(log, transactional_ms);
+    }
+    recount_producers(m);
+}
+
+bool replica_producers_admit(struct replica_manager *m)
+{
+    if (env_now_us(m->env) >= m->producers.next_count_us)
+        (replica_manager_producers_percent(m) >= EARLY_FROM_PERCENT ? replica_producers_sweep : recount_producers)(m);
+    if (percent_of_producer_budget(m, m->producers.count) < 100) {
+        m->producers.count++;
+        return true;
+    }
+    budget_reached(env_budgets(m->env), BUDGET_PRODUCER_BYTES, "the logs remember %zu producers. " NO_ROOM_FOR_PRODUCERS,
+                   m->producers.count);
+    return false;
+}
