@@ -57,8 +57,8 @@ struct batch_checker {
     size_t node_long_bytes;            /* for the long jobs of all shards, since a shard's part would not suffice for one large record */
     struct shared_claim long_claim;
     struct shared_bytes own_long_jobs; /* for a node without other shards */
-    struct record_walker *walker; /* the loop's */
-    int64_t turn_ns;              /* that checks have taken on the loop in this turn */
+    struct record_walker *walker;      /* the loop's */
+    int64_t turn_ns;                   /* that checks have taken on the loop in this turn */
     struct env_turn_end turn_end;
     struct map senders;
     struct list turns[JOB_KINDS]; /* senders with waiting checks; the first is next */

@@ -35,8 +35,8 @@ struct request_memory {
     int64_t used; /* with the overdraft */
     struct map accounts;
     struct list turns;
-    struct memory_account overdraft; /* of the one frame outside the budget */
-    struct shared_claim large_claim; /* without `shared` if there are no other shards */
+    struct memory_account overdraft;     /* of the one frame outside the budget */
+    struct shared_claim large_claim;     /* without `shared` if there are no other shards */
     size_t large_bytes_max, large_bytes; /* what all shards may take for frames above their budgets, and what this one has */
 };
 
