@@ -6,9 +6,12 @@
 #include "common/str.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define MARGIN_PARTS 16
 
 /* The last -Xmx among the options of a JVM; 0: there is none, or it is no size. */
 static int64_t limit_of_heap(const char *options)
@@ -28,6 +31,29 @@ static int64_t limit_of_heap(const char *options)
 
 /* 0: it is unknown. */
 static int64_t machine_memory(void) { return max_i64(sysconf(_SC_PHYS_PAGES), 0) * sysconf(_SC_PAGESIZE); }
+
+/* Resident memory that is no file's, so that the kernel cannot take it back. -1: it is unknown. */
+static int64_t anonymous_memory(void)
+{
+    char line[128] = "";
+    FILE *file = fopen("/proc/self/statm", "re");
+    if (!file) return -1;
+    struct slice rest = slice_str(fgets(line, sizeof line, file));
+    (void)fclose(file);
+    enum { MAPPED, RESIDENT, OF_FILES, FIELD_COUNT };
+    int64_t pages[FIELD_COUNT];
+    struct slice word;
+    for (size_t i = 0; i < FIELD_COUNT; i++)
+        if (!str_split(&rest, ' ', &word) || !str_parse_i64(word, &pages[i])) return -1;
+    return (pages[RESIDENT] - pages[OF_FILES]) * sysconf(_SC_PAGESIZE);
+}
+
+int64_t memory_limit_spare_bytes(void)
+{
+    int64_t limit = lower_limit(cgroup_memory_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT), machine_memory());
+    int64_t used = anonymous_memory();
+    return limit > 0 && used >= 0 ? max_i64(limit - (limit / MARGIN_PARTS) - used, 0) : INT64_MAX;
+}
 
 void memory_limit_apply(struct config *config, const struct logger *logger)
 {

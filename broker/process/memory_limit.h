@@ -8,5 +8,8 @@
 /* Sets the limit in the config: the least of the machine's memory, the limits of the control group, and -Xmx of KAFKA_HEAP_OPTS. Logs what
  * follows from it. */
 void memory_limit_apply(struct config *config, const struct logger *logger);
+/* What the process can still take before the kernel ends it, less a margin for the kernel's own memory. -Xmx does not count here, since
+ * nothing enforces it. INT64_MAX if that is unknown. Any thread. */
+int64_t memory_limit_spare_bytes(void);
 
 #endif

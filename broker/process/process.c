@@ -261,6 +261,7 @@ static struct controller_node_config *controller_config(struct process *process)
     struct controller_node_config *c = mem_alloc(sizeof *c);
     controller_node_configure(c, config, &process->listeners);
     c->limits = broker_server_limits(config);
+    c->limits.spare_bytes = memory_limit_spare_bytes;
     c->audit = process->audit;
     c->defaults.cluster_name = process->dirs.given_cluster_name;
     c->broker_env = process->is_broker ? io_env(process->main_io) : NULL;
@@ -416,6 +417,7 @@ static int listen_for_clients(struct process *process)
                                           .keeps_history = true,
                                           .busy_percent = io_busy_percent,
                                           .read_credentials = secrets_read_link_file,
+                                          .spare_bytes = memory_limit_spare_bytes,
                                           .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,

@@ -368,6 +368,7 @@ static enum err open_broker_security(struct broker_shard *shard, char *reason)
 static enum err open_server(struct broker_shard *shard, char *reason)
 {
     struct server_limits limits = broker_server_limits(shard->config);
+    limits.spare_bytes = shard->node->options.spare_bytes;
     struct server_handler handler = {.on_request = on_broker_request,
                                      .on_closed = on_broker_connection_closed,
                                      .on_connecting = on_connecting,

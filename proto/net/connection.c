@@ -16,6 +16,7 @@
 
 #define FRAME_HEADER_BYTES 8         /* length, correlation id */
 #define OUTPUT_BYTES_MAX   (4 << 20) /* queued output; above it the connection's next requests must wait */
+#define LARGE_FRAME_BYTES  (8 << 20)
 
 /* ---- the end ------------------------------------------------------------------------------------------------------- */
 
@@ -394,7 +395,20 @@ static bool may_grow(struct assembler *assembler, size_t capacity)
 {
     struct connection *connection = CONTAINER_OF(assembler, struct connection, assembler);
     if (assembler->frame_size <= FRAME_CHARGE_MIN) return true;
-    return memory_charge(connection, (int64_t)capacity);
+    if (!memory_charge(connection, (int64_t)capacity)) return false;
+    int64_t (*spare_bytes)(void) = connection->server->limits.spare_bytes;
+    size_t have = assembler->unfinished ? assembler->unfinished->size : 0;
+    return capacity <= LARGE_FRAME_BYTES || !spare_bytes || (int64_t)(capacity - have) <= spare_bytes();
+}
+
+static void refuse_for_lack_of_memory(struct connection *connection)
+{
+    budget_reached(
+        env_budgets(connection->server->env), BUDGET_REQUEST_BYTES,
+        "the node has too little memory left for a request of %d bytes from %.200s at %s, and closes its connection: send smaller "
+        "requests, or give the node more memory",
+        connection->assembler.frame_size, connection_principal(connection), connection_peer(connection));
+    connection_close(connection);
 }
 
 static void refuse_size(struct connection *connection)
@@ -432,7 +446,9 @@ static void pump_connection(struct connection *connection, struct slice *input)
         switch (assembler_feed(&connection->assembler, input, &frame)) {
         case ASSEMBLER_FRAME: start_request(connection, frame); break;
         case ASSEMBLER_MORE: break;
-        case ASSEMBLER_NO_SPACE: ASSERT(list_is_linked(&connection->waiting_node)); break;
+        case ASSEMBLER_NO_SPACE:
+            if (!list_is_linked(&connection->waiting_node)) refuse_for_lack_of_memory(connection);
+            break;
         case ASSEMBLER_BAD_SIZE: refuse_size(connection); break;
         }
         if (frame) connection->had_long_turn = is_long = env_clock_ns(server->env) > end_ns;

@@ -12,7 +12,8 @@ ACTORS = {"Node:0", "User:node at 127.0.0.1"}
 PASSWORD = "a-password-that-only-ann-knows"
 
 # Without HTTPS, whose buffers keep what they have decrypted until they are used again.
-cluster = SecuredCluster(2, {"admin.http.trusted.proxies": PROXY, "admin.http.tls": "false", "admin.http.login.without": "tls"}).start()
+BEHIND_PROXY = {"admin.http.trusted.proxies": PROXY, "admin.http.login.listener": "CLIENT"}
+cluster = SecuredCluster(2, {**BEHIND_PROXY, "admin.http.tls": "false", "admin.http.login.without": "tls"}).start()
 node = cluster.nodes[0]
 
 

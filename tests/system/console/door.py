@@ -91,7 +91,8 @@ def refusals():
 
 
 def proxy_with_certificate():
-    settings = {**DEMAND, "listener.name.http.ssl.client.auth": "required", "admin.http.trusted.proxies": PROXY}
+    proxy = {"admin.http.trusted.proxies": PROXY, "admin.http.login.listener": "CLIENT"}
+    settings = {**DEMAND, **proxy, "listener.name.http.ssl.client.auth": "required"}
     own = certificate("proxy", "/CN=proxy", "ca")
     with running(settings):
         status, answer = Visitor(node, PROXY, own).send_login(PASSWORD)

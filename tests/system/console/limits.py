@@ -11,7 +11,7 @@ from secured import SecuredCluster, Visitor
 PROXY, STRANGER = "127.0.0.3", "127.0.0.2"
 SETTINGS = {"admin.http.command.config": os.path.abspath("admin.properties"), "admin.http.trusted.proxies": f"{PROXY}, 10.1.0.0/16"}
 
-cluster = SecuredCluster(1, {**SETTINGS, "admin.http.visitor.cpu.percent": 1}).start()
+cluster = SecuredCluster(1, {**SETTINGS, "admin.http.login.listener": "CLIENT", "admin.http.visitor.cpu.percent": 1}).start()
 [node] = cluster.nodes
 admin = Visitor(node)
 assert admin.log_in("admin") == 200

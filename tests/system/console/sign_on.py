@@ -69,6 +69,7 @@ node.settings.update(
         "schema.registry.security.protocol": "SSL",
         "schema.registry.listener": f"{HOME}:0",  # not where the broker listens
         "admin.http.trusted.proxies": PROXY,
+        "admin.http.login.listener": "CLIENT,MTLS",
         "admin.http.oidc.client.id": "console",
         "admin.http.oidc.client.secret": SECRET,
         "super.users": "User:node;User:admin;User:CN=node",

@@ -106,7 +106,8 @@ class Bench:
         return peak
 
     def longest_ping_ms(self, caller, frame, count):
-        """In the node's CPU time, while it serves `count` copies of the request; and whether it has answered them."""
+        """In the node's CPU time, while it serves `count` copies of the request; and whether it has answered them, or has logged
+        that it lacks the memory for one of the largest."""
         def exchange():
             try:
                 caller.socket.sendall(frame * count)
@@ -128,7 +129,7 @@ class Bench:
             longest = max(longest, self.cpu_ms() - before)
         caller.socket.close()
         assert outcomes, "no answer"
-        return longest, outcomes[0]
+        return longest, outcomes[0] or (len(frame) > 64 << 20 and bool(eventually(lambda: "too little memory left" in self.node.log())))
 
     def measure(self, user, listener, frame, count):
         for _ in range(TRIES):

@@ -552,6 +552,23 @@ START_TEST(frames_above_a_shards_part_share_the_memory_of_the_node)
 }
 END_TEST
 
+static int64_t spare_ten_megabytes(void) { return 10 << 20; }
+
+START_TEST(a_frame_for_which_the_process_has_no_memory_left_is_refused)
+{
+    struct server_limits before = limits;
+    limits.frame_bytes_max = 64 << 20;
+    limits.spare_bytes = spare_ten_megabytes;
+    struct world *w = begin(20);
+    limits = before;
+    open_channel(w);
+    send_call(w, KEY_APPEND, _i ? 30 << 20 : 9 << 20, 600 * SIM_SECOND);
+    sim_run_for(w->sim, 100 * SIM_SECOND);
+    ck_assert(w->is_channel_closed == _i && w->started == !_i && w->server.memory.used == 0);
+    end(w);
+}
+END_TEST
+
 /* A client on a slow line holds memory while another waits, but that one waits only for its own share. */
 START_TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share)
 {
@@ -838,6 +855,7 @@ int main(void)
         TEST(a_request_keeps_its_memory_until_its_handler_lets_go),
         TEST(a_request_whose_answer_waits_for_an_earlier_one_holds_no_request_memory),
         TEST(frames_above_a_shards_part_share_the_memory_of_the_node),
+        TEST_LOOP(a_frame_for_which_the_process_has_no_memory_left_is_refused, 0, 2),
         TEST(a_slow_frame_does_not_give_way_to_a_sender_that_has_its_share),
         TEST(large_answers_are_given_in_turns),
         TEST(a_frame_that_came_while_the_broker_stood_still_is_not_slow),
