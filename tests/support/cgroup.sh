@@ -15,3 +15,13 @@ make_group() { # BYTES
 # Kills by the kernel for lack of memory; both versions of the interface have the line.
 oom_kills() { cat "$group"/memory.oom_control "$group"/memory.events 2>/dev/null | awk '$1 == "oom_kill" { print $2 }'; }
 remove_group() { rmdir "$group" 2>/dev/null; }
+# For the trap of EXIT. A group can go only when it is empty, and leave() does not return after a failure.
+leave_with_group() {
+  local status=$? pid
+  if ((BASHPID == $$)); then
+    while read -r pid; do echo "$pid" >"${group%/*}/cgroup.procs" || kill -KILL "$pid"; done <"$group/cgroup.procs"
+    await 10 remove_group
+  fi
+  (exit "$status")
+  leave
+}

@@ -18,8 +18,7 @@ exec $skiff "\$@"
 END
 chmod +x "$work/server"
 skiff=$work/server
-# The group can go when the node has.
-trap '(leave); status=$?; await 10 remove_group; exit "$status"' EXIT
+trap leave_with_group EXIT
 
 start_cluster 1
 check "without a setting, requests get an eighth of the limit" shows 'may have 64 MB of memory .*: queued.max.request.bytes is 8388608' node_log 0

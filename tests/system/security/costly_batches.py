@@ -36,6 +36,7 @@ class CostlyBatches:
 
     def register(self, topic, kind, schema):
         """The bytes before each record of this schema."""
+        self.registry.connection.close()  # the node may have closed it as idle
         answer = self.registry.ask("POST", f"/subjects/{topic}-value/versions", {"schemaType": kind, "schema": json.dumps(schema)})
         return struct.pack(">bi", 0, answer["id"])
 

@@ -10,7 +10,7 @@
 export PYTHONPATH=$PYTHONPATH:$root/tests/system/registry
 if make_group $((512 << 20)); then
   export COSTS_GROUP=$group
-  trap '(leave); status=$?; await 10 remove_group; exit "$status"' EXIT
+  trap leave_with_group EXIT
 else
   echo "# no control group can be made, so only the node's resident memory is checked"
 fi
