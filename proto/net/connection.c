@@ -395,7 +395,10 @@ static bool may_grow(struct assembler *assembler, size_t capacity)
 {
     struct connection *connection = CONTAINER_OF(assembler, struct connection, assembler);
     if (assembler->frame_size <= FRAME_CHARGE_MIN) return true;
-    if (!memory_charge(connection, (int64_t)capacity)) return false;
+    if (!memory_charge(connection, connection_sender(connection), (int64_t)capacity)) {
+        relief_on_waiting(connection);
+        return false;
+    }
     int64_t (*spare_bytes)(void) = connection->server->limits.spare_bytes;
     size_t have = assembler->unfinished ? assembler->unfinished->size : 0;
     return capacity <= LARGE_FRAME_BYTES || !spare_bytes || (int64_t)(capacity - have) <= spare_bytes();

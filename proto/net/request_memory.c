@@ -6,10 +6,8 @@
 
 /* ---- accounts ------------------------------------------------------------------------------------------------------ */
 
-static struct memory_account *open_account(const struct connection *connection)
+static struct memory_account *open_account(struct request_memory *memory, uint64_t sender)
 {
-    struct request_memory *memory = connection->memory;
-    uint64_t sender = connection_sender(connection);
     struct memory_account *account = map_get(&memory->accounts, MAP_KEY(&sender));
     if (account) return account;
     account = mem_alloc(sizeof *account);
@@ -127,18 +125,18 @@ static void serve_waiting(struct request_memory *memory)
     for (struct connection *connection = NULL; (connection = next_to_serve(memory));) {
         grant_whole_frame(connection);
         connection->frame_started_us = env_now_us(connection->server->env); /* the wait does not make its frame a slow one */
-        server_make_ready(connection);
+        memory->on_granted(connection);
     }
 }
 
 /* ---- charges ------------------------------------------------------------------------------------------------------- */
 
-bool memory_charge(struct connection *connection, int64_t capacity)
+bool memory_charge(struct connection *connection, uint64_t sender, int64_t capacity)
 {
     int64_t bytes = capacity - connection->charged;
     ASSERT(!list_is_linked(&connection->waiting_node));
     if (bytes <= 0) return true; /* granted while it waited */
-    if (!connection->account) connection->account = open_account(connection);
+    if (!connection->account) connection->account = open_account(connection->memory, sender);
     if (list_is_empty(&connection->memory->turns) && fits_budget(connection->account, bytes)) {
         add_to_account(connection->account, bytes);
         connection->charged = capacity;
@@ -146,9 +144,7 @@ bool memory_charge(struct connection *connection, int64_t capacity)
     }
     begin_memory_wait(connection);
     serve_waiting(connection->memory);
-    if (!list_is_linked(&connection->waiting_node)) return true;
-    relief_on_waiting(connection);
-    return false;
+    return !list_is_linked(&connection->waiting_node);
 }
 
 static void give_back_to_account(struct memory_account *account, int64_t bytes)
@@ -195,9 +191,9 @@ bool memory_is_in_the_way(const struct connection *holder, const struct connecti
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-void memory_init(struct request_memory *memory, int64_t limit)
+void memory_init(struct request_memory *memory, int64_t limit, void (*on_granted)(struct connection *connection))
 {
-    *memory = (struct request_memory){.limit = limit, .overdraft.memory = memory};
+    *memory = (struct request_memory){.limit = limit, .on_granted = on_granted, .overdraft.memory = memory};
     map_init(&memory->accounts, 0);
     list_init(&memory->turns);
 }

@@ -33,6 +33,7 @@ struct memory_account {
 struct request_memory {
     int64_t limit;
     int64_t used; /* with the overdraft */
+    void (*on_granted)(struct connection *connection); /* its wait has ended */
     struct map accounts;
     struct list turns;
     struct memory_account overdraft;     /* of the one frame outside the budget */
@@ -40,13 +41,13 @@ struct request_memory {
     size_t large_bytes_max, large_bytes; /* what all shards may take for frames above their budgets, and what this one has */
 };
 
-void memory_init(struct request_memory *memory, int64_t limit);
+void memory_init(struct request_memory *memory, int64_t limit, void (*on_granted)(struct connection *connection));
 /* Divides the budget among `count` shards, whose frames above their part may take `frame_bytes_max` together. */
 void memory_divide(struct request_memory *memory, int64_t count, struct shared_bytes *shared, size_t frame_bytes_max, struct env *env);
 void memory_deinit(struct request_memory *memory);
 
 /* Charges up to `capacity` bytes for the connection's unfinished frame. Returns false if the connection now waits. */
-NODISCARD bool memory_charge(struct connection *connection, int64_t capacity);
+NODISCARD bool memory_charge(struct connection *connection, uint64_t sender, int64_t capacity);
 /* `account` may be NULL if `bytes` is 0. */
 void memory_release(struct memory_account *account, int64_t bytes);
 /* Ends the connection's wait, and gives back the memory of its unfinished frame. */

@@ -140,9 +140,9 @@ void server_init(struct server *server, struct env *env, const struct server_lim
     ASSERT(handler->on_request != NULL);
     ASSERT(limits->frame_bytes_max > 0);
     *server = (struct server){.env = env, .limits = *limits, .handler = *handler, .long_turn_us = -1};
-    memory_init(&server->memory, limits->memory_bytes_max);
-    memory_init(&server->reserve, limits->frame_bytes_max);
-    memory_init(&server->of_strangers, STRANGERS_MEMORY_BYTES);
+    memory_init(&server->memory, limits->memory_bytes_max, server_make_ready);
+    memory_init(&server->reserve, limits->frame_bytes_max, server_make_ready);
+    memory_init(&server->of_strangers, STRANGERS_MEMORY_BYTES, server_make_ready);
     list_init(&server->connections);
     list_init(&server->ready);
     list_init(&server->abandoned_requests);
