@@ -150,6 +150,8 @@ int64_t replica_visible_end(const struct replica *replica, bool is_read_committe
 const struct replica *replica_find(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 void replica_table_add(struct replica_table *table, const struct replica *replica);
 void replica_table_remove(struct replica_table *table, const struct replica *replica);
+/* `visit` must not add or remove a replica. */
+void replica_table_visit(const struct replica_table *table, void (*visit)(const struct replica *replica, void *user), void *user);
 struct replica_table *replica_table_create(uint64_t seed);
 void replica_table_destroy(struct replica_table *table);
 

@@ -13,13 +13,22 @@ static struct plog *log_with_producers(const struct replica *replica)
     return log && replica->partition.role != PARTITION_OFFLINE && !plog_is_busy(log) ? log : NULL;
 }
 
+static void add_producers_of_log(const struct replica *replica, void *count)
+{
+    const struct plog *log = log_with_producers(replica);
+    if (log) *(size_t *)count += producer_state_count(plog_producers(log));
+}
+
+static void expire_producers_of_log(const struct replica *replica, void *transactional_ms)
+{
+    struct plog *log = log_with_producers(replica);
+    if (log) plog_expire_producers(log, *(int64_t *)transactional_ms);
+}
+
 static size_t count_producers_of_logs(const struct replica_manager *m)
 {
     size_t count = 0;
-    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
-        const struct plog *log = log_with_producers(replica);
-        if (log) count += producer_state_count(plog_producers(log));
-    }
+    replica_table_visit(m->table, add_producers_of_log, &count);
     return count;
 }
 
@@ -41,10 +50,7 @@ static void recount_producers(struct replica_manager *m)
 void replica_producers_sweep(struct replica_manager *m)
 {
     int64_t transactional_ms = replica_manager_producers_percent(m) >= EARLY_FROM_PERCENT ? EARLY_EXPIRATION_MS : INT64_MAX;
-    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
-        struct plog *log = log_with_producers(replica);
-        if (log) plog_expire_producers(log, transactional_ms);
-    }
+    replica_table_visit(m->table, expire_producers_of_log, &transactional_ms);
     recount_producers(m);
 }
 

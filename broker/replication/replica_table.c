@@ -58,6 +58,13 @@ void replica_table_remove(struct replica_table *table, const struct replica *rep
     mem_free(topic);
 }
 
+void replica_table_visit(const struct replica_table *table, void (*visit)(const struct replica *replica, void *user), void *user)
+{
+    MAP_FOR_EACH (&table->topics, const struct table_topic, topic)
+        for (size_t i = 0; i < topic->capacity; i++)
+            if (topic->replicas[i]) visit(topic->replicas[i], user);
+}
+
 struct replica_table *replica_table_create(uint64_t seed)
 {
     struct replica_table *table = mem_alloc(sizeof *table);
