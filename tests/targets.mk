@@ -45,6 +45,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 	@tests/run.py --name $@ -t 1800 $(LINT_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
 	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/system/server/shards.sh' \
+	    'SKIFF_BUILD=tsan tests/system/console/sign_on.sh' 'SKIFF_BUILD=tsan tests/system/console/acting.sh' \
 	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
 	  --after '$(BUILD) MODE=release $(PACKAGED)' '$(MEASURED) tests/bench/instructions.sh' \
 	  $(FUZZ_RUN)

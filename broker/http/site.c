@@ -196,12 +196,13 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
     visit->began_ms = admin_now_ms();
     visit->address = *address;
     visit->place.kind = site_routes[route].need == PAGE_NEEDS_LOGIN ? PLACE_OF_LOGIN : PLACE_OF_VISITOR;
-    visit->place.party = visit->address.network;
+    (void)snprintf(visit->place.party, sizeof visit->place.party, "%s", visit->address.network);
     if (visit->place.kind == PLACE_OF_LOGIN) visit->attempt = mem_alloc(sizeof *visit->attempt);
     if (!session) return visit;
     visit->user = session->user;
     oidc_grant_ref(visit->user.grant);
-    visit->place = (struct place){.kind = PLACE_OF_SESSION, .party = visit->user.name};
+    visit->place.kind = PLACE_OF_SESSION;
+    (void)snprintf(visit->place.party, sizeof visit->place.party, "%s", visit->user.name);
     visit->order.access = PAGE_ACCESS_WRITE;
     memcpy(visit->order.user, session->user.name, sizeof visit->order.user);
     memcpy(visit->session_id, session->id, sizeof visit->session_id);

@@ -14,13 +14,14 @@
 #define LOGIN_NAME_FACTOR    3 /* a name may fail so much more often than an address, so that one stranger cannot lock a user out */
 #define VISITOR_WAIT_US_MAX  INT64_C(12000000)
 #define LIMIT_BUCKETS        256
+#define PARTY_BYTES          256
 
 /* Each kind has places of its own, so that strangers take none of those for sessions. */
 enum place_kind { PLACE_OF_SESSION, PLACE_OF_VISITOR, PLACE_OF_LOGIN };
 struct place {
     struct list_node node;
     enum place_kind kind;
-    const char *party;
+    char party[PARTY_BYTES]; /* a copy, because the visit's thread writes its user while other visits are compared with it */
     size_t answer_bytes; /* that wait to be read */
 };
 
