@@ -163,6 +163,9 @@ START_TEST(bad_json_for_avro_names_its_field)
         {PRICE, "{`p`:1.234}", "field p: 1.234 does not fit a decimal with the precision 4 and the scale 2"},
         {PRICE, "{`p`:100}", "does not fit a decimal"},
         {PRICE, "{`p`:`12.34`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`12,50`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`unknown`}", "a decimal without quotes"},
+        {PRICE, "{`p`:``}", "a decimal without quotes"},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) expect_error(SCHEMA_AVRO, rows[i][0], ROW_ENCODE, row_text(rows[i][1]), rows[i][2]);
 }
