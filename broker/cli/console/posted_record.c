@@ -72,8 +72,8 @@ static bool encode_posted_part(struct page_job *job, enum part_side side, struct
 /* A part that is encoded anew has its schema's id in front, and consumers would prefer the source's header to that. */
 static bool is_header_outdated(const struct page_job *job, struct record_header header)
 {
-    return (slice_equal_str(header.key, VALUE_KEY_HEADER) && page_parameter(job, "key_subject").p) ||
-           (slice_equal_str(header.key, VALUE_VALUE_HEADER) && page_parameter(job, "value_subject").p);
+    return (value_is_id_header(header.key, true) && page_parameter(job, "key_subject").p) ||
+           (value_is_id_header(header.key, false) && page_parameter(job, "value_subject").p);
 }
 
 static bool find_source_header(struct page_job *job, struct record source, struct slice number, struct record_header *header)

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #define TOPIC_SUBJECT_SIZE (TOPIC_NAME_MAX + sizeof "-value")
-#define PREFIX_SIZE        5u /* the magic byte and an id */
 #define LONG_SIZE          8u
 #define NO_ID              "it has no schema id"
 #define ASK_FOR_IT         "the decoder 'registry' reads it by that schema"
@@ -15,16 +14,9 @@
 static const char *const ORIGIN_HEADERS[] = {"__dlq.errors.topic", "__connect.errors.topic", "__streams.errors.topic",
                                              "kafka_dlt-original-topic"};
 
-/* Protobuf's message indexes for a decoder's `message`. */
-struct message_choice {
-    int32_t schema_id;
-    struct writer indexes; /* empty until they are known */
-};
-
 struct record_reader {
     struct schema_supplier supplier;
     struct decoder decoders[PART_SIDES];
-    struct message_choice messages[PART_SIDES];
     char topic[TOPIC_NAME_MAX + 1], subjects[PART_SIDES][TOPIC_SUBJECT_SIZE];
     bool is_internal_topic;
     struct plain_record record;
@@ -65,6 +57,11 @@ static struct slice last_record_header(const struct plain_record *record, const 
     for (size_t i = record->header_count; i-- > 0;)
         if (slice_equal(record->headers[i].key, wanted)) return record->headers[i].value;
     return SLICE_NULL;
+}
+
+struct slice plain_record_id_header(const struct plain_record *record, enum part_side side)
+{
+    return last_record_header(record, side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER);
 }
 
 /* ---- by a schema ---- */
@@ -184,22 +181,6 @@ static void decode_named_schema(struct part_job *job, bool trusts)
 
 /* ---- by a given schema ---- */
 
-/* The indexes of a message are what its encoding has behind the id. What follows them is not read. */
-static struct slice find_message_indexes(struct part_job *job, const struct record_schema *schema)
-{
-    struct slice message = slice_str(job->reader->decoders[job->side].message);
-    struct message_choice *choice = &job->reader->messages[job->side];
-    if (!message.p || schema->type != SCHEMA_PROTOBUF) return SLICE_LITERAL("");
-    if (writer_size(&choice->indexes) > 0 && choice->schema_id == schema->id) return writer_slice(&choice->indexes);
-    struct slice bytes = value_example(schema->values, message, &job->error);
-    if (bytes.p) bytes = value_encode(schema->values, 1, message, arena_copy(&job->reader->arena, bytes), &job->error);
-    if (!bytes.p) return SLICE_NULL;
-    writer_deinit(&choice->indexes);
-    writer_bytes(&choice->indexes, slice_make(bytes.p + PREFIX_SIZE, bytes.n - PREFIX_SIZE));
-    choice->schema_id = schema->id;
-    return writer_slice(&choice->indexes);
-}
-
 /* Avro without a prefix may begin like one, so both readings are tried. */
 static void decode_with_or_without_id(struct part_job *job, const struct record_schema *schema, const char *doubt)
 {
@@ -213,9 +194,10 @@ static void decode_with_or_without_id(struct part_job *job, const struct record_
         return;
     }
     const char *framed_reason = job->has_frame ? keep_for_record(job->reader, job->error.message) : NULL;
-    struct value_frame bare = {.id = -1, .indexes = find_message_indexes(job, schema), .data = job->part->bytes};
-    if (!bare.indexes.p || !decode_part_by(job, schema, &bare))
-        mark_part(job, MARK_BAD, framed_reason ? framed_reason : job->error.message);
+    struct slice indexes = value_message_indexes(schema->values, slice_str(job->reader->decoders[job->side].message), &job->error);
+    struct value_frame bare = {
+        .id = -1, .indexes = indexes.n ? arena_copy(&job->reader->arena, indexes) : indexes, .data = job->part->bytes};
+    if (!indexes.p || !decode_part_by(job, schema, &bare)) mark_part(job, MARK_BAD, framed_reason ? framed_reason : job->error.message);
 }
 
 static void decode_by_subject(struct part_job *job)
@@ -238,7 +220,7 @@ static void decode_by_subject(struct part_job *job)
 static void decode_schema_part(struct part_job *job, const struct decoder *decoder)
 {
     job->subject = decoder->kind == DECODER_SCHEMA ? decoder->subject : job->reader->subjects[job->side];
-    job->id_header = last_record_header(&job->reader->record, job->side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER);
+    job->id_header = plain_record_id_header(&job->reader->record, job->side);
     /* Most plain text ends here, without the cost of an error message. No schema has the id 0, which is how small numbers begin. */
     bool may_have_frame = job->id_header.p || (job->part->bytes.n > 0 && job->part->bytes.p[0] <= 1);
     job->has_frame = may_have_frame && value_read_frame(job->part->bytes, job->id_header, &job->frame, &job->error) && job->frame.id != 0;
@@ -343,7 +325,6 @@ struct record_reader *record_reader_create(struct schema_supplier supplier, cons
 void record_reader_destroy(struct record_reader *reader)
 {
     if (!reader) return;
-    for (enum part_side side = PART_KEY; side < PART_SIDES; side++) writer_deinit(&reader->messages[side].indexes);
     writer_deinit(&reader->scratch);
     arena_deinit(&reader->arena);
     mem_free(reader);

@@ -21,6 +21,9 @@ struct plain_record {
     size_t header_count;
 };
 
+/* The `header` for value_read_frame(): null unless a header names the schema of this side. */
+struct slice plain_record_id_header(const struct plain_record *record, enum part_side side);
+
 /* DECODER_SCHEMA needs `subject` or `schema`. What these point to must outlive the reader. */
 struct decoder {
     enum decoder_kind kind;

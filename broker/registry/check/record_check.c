@@ -148,9 +148,9 @@ static int64_t find_entry_by_record_name(struct check_run *run, struct schema_ke
 
 static struct slice schema_id_header(struct record record, enum record_side side)
 {
-    struct slice name = side == RECORD_KEY ? SLICE_LITERAL(VALUE_KEY_HEADER) : SLICE_LITERAL(VALUE_VALUE_HEADER), last = SLICE_NULL;
+    struct slice last = SLICE_NULL;
     for (struct record_header header; record.header_count > 0 && record_next_header(&record, &header);) {
-        if (slice_equal(header.key, name)) last = header.value;
+        if (value_is_id_header(header.key, side == RECORD_KEY)) last = header.value;
     }
     return last;
 }

@@ -1,5 +1,5 @@
 /* The entry points for values: the frame, and the beginning and end of each call. */
-#include "broker/registry/formats/value_internal.h"
+#include "broker/registry/formats/protobuf_value_internal.h"
 
 #include "common/mem.h"
 
@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 enum { MAGIC_ID, MAGIC_GUID };
+#define ID_PREFIX_SIZE  5u
 #define OUTPUT_KEPT_MAX (1u << 20) /* a larger buffer is freed by the next call */
 #define STACK_KEPT_MAX  1024u
 #define EXAMPLE_BYTES   (64u << 10) /* an example may take the steps of an input of this size */
@@ -210,4 +211,25 @@ struct slice value_encode(struct value_codec *codec, int32_t id, struct slice me
     const struct tree *tree = tree_parse(&codec->work, json, codec->type == SCHEMA_JSON ? TREE_JSON_VALUE : TREE_VALUE);
     bool fits = !codec->work.failed && value_formats[codec->type].write(codec, message, tree);
     return end_value_call(codec, fits) ? writer_slice(&codec->out) : SLICE_NULL;
+}
+
+struct slice value_frame_like(const struct value_codec *codec, struct slice encoded, const struct value_frame *like, struct arena *arena)
+{
+    struct reader in = reader_make(slice_make(encoded.p + ID_PREFIX_SIZE, encoded.n - ID_PREFIX_SIZE));
+    int32_t indexes = like->indexes.p && codec->type == SCHEMA_PROTOBUF ? reader_varint32(&in) : 0;
+    while (indexes-- > 0) (void)reader_varint32(&in);
+    if (like->indexes.p) return slice_make(in.p, in.left);
+    if (!like->guid.p) return encoded;
+    uint8_t *bytes = arena_alloc(arena, 1 + VALUE_GUID_SIZE + in.left);
+    bytes[0] = MAGIC_GUID;
+    memcpy(bytes + 1, like->guid.p, VALUE_GUID_SIZE);
+    memcpy(bytes + 1 + VALUE_GUID_SIZE, in.p, in.left);
+    return slice_make(bytes, 1 + VALUE_GUID_SIZE + in.left);
+}
+
+struct slice value_message_indexes(struct value_codec *codec, struct slice message, struct value_error *error)
+{
+    if (!message.p || codec->type != SCHEMA_PROTOBUF) return SLICE_LITERAL("");
+    begin_value_call(codec, message.n, true, error);
+    return end_value_call(codec, pb_begin_record(codec, message) != NULL) ? writer_slice(&codec->out) : SLICE_NULL;
 }

@@ -16,6 +16,10 @@
 /* The record headers that name the schema in place of a prefix. */
 #define VALUE_KEY_HEADER   "__key_schema_id"
 #define VALUE_VALUE_HEADER "__value_schema_id"
+static inline bool value_is_id_header(struct slice name, bool is_of_key)
+{
+    return slice_equal(name, is_of_key ? SLICE_LITERAL(VALUE_KEY_HEADER) : SLICE_LITERAL(VALUE_VALUE_HEADER));
+}
 
 /* Both texts are UTF-8 without control characters. */
 struct value_error {
@@ -87,6 +91,10 @@ const struct value_time *value_times(const struct value_codec *codec, size_t *co
  *
  * `message` names a Protobuf message of the schema's own file, with or without the package. If it is null, the first one is taken. */
 struct slice value_encode(struct value_codec *codec, int32_t id, struct slice message, struct slice json, struct value_error *error);
+/* Makes a result of value_encode() name its schema as `like` does: in a header, by a GUID, or by an id. Copies to `arena` if need be. */
+struct slice value_frame_like(const struct value_codec *codec, struct slice encoded, const struct value_frame *like, struct arena *arena);
+/* The `indexes` of a frame for bytes that have none. Null if there is no such message. `message` and their life are as above. */
+struct slice value_message_indexes(struct value_codec *codec, struct slice message, struct value_error *error);
 
 /* One line of JSON that value_encode() takes, for a user to edit: it has every field, and one item in each list and map. A type is not
  * repeated within itself, and behind some thousand values only those follow that are required. `message` and the text's life are as for
