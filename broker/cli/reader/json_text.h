@@ -3,6 +3,7 @@
 #ifndef SKIFF_BROKER_CLI_READER_JSON_TEXT_H
 #define SKIFF_BROKER_CLI_READER_JSON_TEXT_H
 
+#include "common/arena.h"
 #include "common/writer.h"
 
 #define JSON_TEXT_DEPTH_MAX 256 /* a text with more brackets within each other counts as no JSON */
@@ -27,6 +28,8 @@ bool json_items_next(struct json_items *items, struct slice *name, struct slice 
 
 /* Appends what the inside of a string stands for. What is no valid escape stays as it is. */
 void json_text_unescape(struct slice escaped, struct writer *out);
+/* The same as a result: the text itself if it has no escapes, and otherwise in the arena. */
+struct slice json_text_unescaped(struct arena *arena, struct slice escaped);
 /* Appends JSON, or any piece of it, as the decoders write it: without blanks between tokens, and with only the escapes that are needed. */
 void json_text_compact(struct slice text, bool begins_in_string, struct writer *out);
 

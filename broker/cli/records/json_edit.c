@@ -1,7 +1,6 @@
 #include "broker/cli/records/json_edit.h"
 
 #include "broker/cli/reader/json_text.h"
-#include "broker/cli/records/record_input.h"
 #include "broker/registry/formats/decimal.h"
 #include "common/array.h"
 
@@ -126,12 +125,12 @@ static void walk_edited_object(struct edit_walk *walk, struct slice original, st
     struct slice name, value;
     for (struct json_items items = json_items_of(original); json_items_next(&items, &name, &value);) {
         ARRAY_GROW_IN(walk->arena, members, count, capacity, 8);
-        members[count++] = (struct edit_member){record_input_unescape(walk->arena, name), value, false};
+        members[count++] = (struct edit_member){json_text_unescaped(walk->arena, name), value, false};
     }
     if (count > 0) qsort(members, count, sizeof *members, compare_slices);
     uint8_t sign = 0;
     for (struct json_items items = json_items_of(given); json_items_next(&items, &name, &value); sign = ',') {
-        struct slice wanted = record_input_unescape(walk->arena, name);
+        struct slice wanted = json_text_unescaped(walk->arena, name);
         struct edit_member *member = count > 0 ? bsearch(&wanted, members, count, sizeof *members, compare_slices) : NULL;
         met += member && !member->is_met;
         if (member) member->is_met = true;
@@ -157,7 +156,7 @@ static void walk_edited_value(struct edit_walk *walk, struct slice original, str
         writer_u8(&walk->out, first == '{' ? '}' : ']');
     } else {
         walk->edit.is_changed |=
-            !is_same_kind || !slice_equal(record_input_unescape(walk->arena, original), record_input_unescape(walk->arena, given));
+            !is_same_kind || !slice_equal(json_text_unescaped(walk->arena, original), json_text_unescaped(walk->arena, given));
         writer_bytes(&walk->out, given);
     }
 }

@@ -18,16 +18,6 @@ struct input_parser {
     const char *fault;
 };
 
-struct slice record_input_unescape(struct arena *arena, struct slice escaped)
-{
-    if (!memchr(escaped.p, '\\', escaped.n)) return escaped;
-    struct writer text = {0};
-    json_text_unescape(escaped, &text);
-    struct slice copy = arena_copy(arena, writer_slice(&text));
-    writer_deinit(&text);
-    return copy;
-}
-
 /* ---- single members; a member that is missing or null has a null slice ---- */
 
 static void expect_member(struct input_parser *p, const char *name, const char *wanted)
@@ -40,7 +30,7 @@ static bool is_json_string(struct slice json) { return json.p && json.p[0] == '"
 
 static struct slice read_member_text(struct input_parser *p, const char *name, struct slice json)
 {
-    if (is_json_string(json)) return record_input_unescape(p->arena, slice_make(json.p + 1, json.n - 2));
+    if (is_json_string(json)) return json_text_unescaped(p->arena, slice_make(json.p + 1, json.n - 2));
     if (unless_json_null(json).p) expect_member(p, name, "a string");
     return SLICE_NULL;
 }
@@ -203,7 +193,7 @@ const char *record_input_parse(struct slice json, int64_t now_ms, struct arena *
     *record = (struct input_record){.partition = -1, .timestamp = -1};
     if (json.p[0] != '{') return "it is no JSON object";
     for (struct json_items items = json_items_of(json); json_items_next(&items, &name, &value);) {
-        name = record_input_unescape(arena, name);
+        name = json_text_unescaped(arena, name);
         if (!take_part_member(members, name, value)) take_record_member(&p, name, value, now_ms, record);
     }
     const struct slice *of_value = members[PART_VALUE];

@@ -28,7 +28,5 @@ struct input_record {
 
 /* `json` is one valid JSON value in UTF-8. The record points into it, and into the arena. Returns NULL, or what is wrong with it. */
 const char *record_input_parse(struct slice json, int64_t now_ms, struct arena *arena, struct input_record *record);
-/* What the inside of a JSON string stands for. It is that text itself if it has no escapes, and otherwise in the arena. */
-struct slice record_input_unescape(struct arena *arena, struct slice escaped);
 
 #endif
