@@ -51,14 +51,17 @@ static void warn_of_partition(struct page_job *job, const struct group_row *row,
 }
 
 /* All warnings come at once, because a user who insists sends the record again without the check. */
-static bool check_posted_record(struct page_job *job, const struct group_row *row, size_t count, const struct plain_record *record)
+static bool check_posted_record(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted)
 {
     struct writer warnings = {0};
     int64_t checks = 0;
     if (!page_number(job, "check", 0, 1, &checks)) return false;
     if (!checks) return true;
-    warn_of_format(job, *record, &warnings);
-    warn_of_partition(job, row, count, record->key, &warnings);
+    warn_of_format(job, posted->record, &warnings);
+    for (enum part_side side = PART_KEY; side < PART_SIDES; side++)
+        if (posted->omissions[side])
+            writer_bytes(&warnings, arena_printf(job->arena, "\nIts %s would lose %s.", part_side_name(side), posted->omissions[side]));
+    warn_of_partition(job, row, count, posted->record.key, &warnings);
     if (writer_size(&warnings) > 0) page_fail(job, HTTP_CONFLICT, "the record was not written.%.*s", SLICE_ARG(writer_slice(&warnings)));
     writer_deinit(&warnings);
     return job->status == HTTP_OK;
@@ -129,7 +132,7 @@ void page_send_record(struct page_job *job)
     if (!page_load_topic(job, &rows)) return;
     size_t count = rows.count;
     if (posted_record_read(job, &posted) && choose_send_partition(job, &rows, posted.record.key) &&
-        check_posted_record(job, rows.at, count, &posted.record))
+        check_posted_record(job, rows.at, count, &posted))
         send_posted_record(job, rows.at, &posted);
     record_picks_deinit(&posted.source);
 }

@@ -67,6 +67,21 @@ static bool encode_posted_part(struct page_job *job, enum part_side side, struct
     return true;
 }
 
+/* The user has edited the JSON that the subject makes of the source's part. */
+static const char *find_source_omission(struct page_job *job, struct record source, enum part_side side)
+{
+    struct decoder decoders[PART_SIDES] = {0};
+    decoders[side] = (struct decoder){
+        .kind = DECODER_SCHEMA, .subject = page_part_parameter(job, side, "subject"), .message = page_part_parameter(job, side, "message")};
+    if (!decoders[side].subject) return NULL;
+    struct record_reader *reader = record_reader_create(record_codec_supplier(page_codec(job)), decoders);
+    record_reader_take_stored(reader, "", 0, NULL, source);
+    const char *omission = record_reader_part(reader, side, false)->omission;
+    if (omission) omission = arena_text(job->arena, slice_str(omission));
+    record_reader_destroy(reader);
+    return omission;
+}
+
 /* ---- headers ---- */
 
 /* A part that is encoded anew has its schema's id in front, and consumers would prefer the source's header to that. */
@@ -127,6 +142,8 @@ bool posted_record_read(struct page_job *job, struct posted_record *posted)
     record->key = keeps_part(job, "key") ? source.record.key : page_parameter(job, "key");
     record->value = keeps_part(job, "value") ? source.record.value : job->body;
     if (is_tombstone) record->value = SLICE_NULL;
+    for (enum part_side side = PART_KEY; posted->source.count > 0 && side < PART_SIDES; side++)
+        posted->omissions[side] = find_source_omission(job, source.record, side);
     return encode_posted_part(job, PART_KEY, &record->key) && encode_posted_part(job, PART_VALUE, &record->value) &&
            read_posted_headers(job, source.record, record);
 }

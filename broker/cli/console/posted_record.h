@@ -6,9 +6,10 @@
 #include "broker/cli/console/page_internal.h"
 
 struct posted_record {
-    struct plain_record record;   /* without a topic and a place */
-    enum compression compression; /* that of the source, which may not fit into a topic without it */
-    struct record_picks source;   /* owns what was taken from there */
+    struct plain_record record;        /* without a topic and a place */
+    enum compression compression;      /* that of the source, which may not fit into a topic without it */
+    const char *omissions[PART_SIDES]; /* what a part of the source loses by being encoded anew, or NULL */
+    struct record_picks source;        /* owns what was taken from there */
 };
 
 /* After page_connect(). Returns false if the job has failed. The caller frees `source` in any case. */

@@ -85,6 +85,7 @@ static bool decode_part_by(struct part_job *job, const struct record_schema *sch
     part->text = arena_copy(arena, json);
     part->decoder = DECODER_REGISTRY;
     part->is_json = true;
+    part->omission = keep_for_record(job->reader, value_omission(schema->values));
     const struct value_time *times = value_times(schema->values, &part->time_count);
     if (part->time_count)
         part->times = memcpy(arena_calloc(arena, part->time_count, sizeof *times), times, part->time_count * sizeof *times);

@@ -51,6 +51,7 @@ struct record_part {
     int32_t schema_id, version;
     const char *schema_type, *subject;
     const char *message;            /* Protobuf: its full name */
+    const char *omission;           /* see value_omission() */
     const struct value_time *times; /* the values in `text` that the schema calls timestamps or dates */
     size_t time_count;
 };

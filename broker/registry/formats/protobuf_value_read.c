@@ -7,6 +7,7 @@
 #include "common/array.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* One occurrence of a known field. */
@@ -32,6 +33,14 @@ static struct pb_value pb_last_of(const struct value_codec *codec, struct pb_run
 {
     return run.count ? codec->pb_values[run.first + run.count - 1] : (struct pb_value){0};
 }
+
+static void pb_note_omission(struct value_codec *codec, int64_t number, const char *why)
+{
+    if (codec->prints && !*codec->pb_omission)
+        (void)snprintf(codec->pb_omission, sizeof codec->pb_omission, "the field with the number %" PRId64 ", %s", number, why);
+}
+
+const char *value_omission(const struct value_codec *codec) { return *codec->pb_omission ? codec->pb_omission : NULL; }
 
 /* ---- the wire format ---- */
 
@@ -119,6 +128,7 @@ static bool pb_push_fields(struct value_codec *codec, const struct pb_plan *plan
         struct pb_field *field = pb_planned_field(plan, tag >> 3);
         struct pb_value value = {.field = field};
         if (field) value_at_name(codec, field->name);
+        if (!field && plan->form != PB_FORM_OPAQUE) pb_note_omission(codec, tag >> 3, "which its schema lacks");
         if (field && !pb_takes_wire_type(field, tag & 7))
             return value_refuse(codec, "it has the wire type %u, but its type needs %u", tag & 7, pb_scalars[field->type].wire);
         if (!pb_take_value(codec, &in, tag, &value) || (field && !pb_push_value(codec, value))) return false;
@@ -210,6 +220,8 @@ static bool pb_read_scalar(struct value_codec *codec, struct pb_field *field, st
     if (field->type == PB_TYPE_STRING && field->needs_utf8 && !text_is_utf8(pb_bytes_of(&value)))
         return value_refuse(codec, "this string is not valid UTF-8");
     if (!codec->prints) return true;
+    if (field->type == PB_TYPE_STRING && !field->needs_utf8 && !text_is_utf8(pb_bytes_of(&value)))
+        pb_note_omission(codec, field->number, "whose bytes are not UTF-8");
     if (field->type == PB_TYPE_STRING)
         value_put_string(codec, pb_bytes_of(&value));
     else if (field->type == PB_TYPE_BYTES)
@@ -494,6 +506,7 @@ bool protobuf_read_value(struct value_codec *codec, const struct value_frame *fr
     if (frame->indexes.p) in = reader_make(frame->data);
     struct pb_run whole = {0, 1};
     codec->pb_value_count = 0;
+    *codec->pb_omission = 0;
     if (!plan || !pb_push_value(codec, (struct pb_value){.bytes = in.p, .number = in.left})) return false;
     return pb_check_message(codec, plan, whole) && (!codec->prints || pb_read_message(codec, plan, whole));
 }

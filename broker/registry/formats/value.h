@@ -75,6 +75,10 @@ struct slice value_decode(struct value_codec *codec, const struct value_frame *f
  * empty list or map. Both texts encode to the same bytes. If the defaults would take the call beyond a limit, they are left out. */
 struct slice value_decode_with_defaults(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
 
+/* What the data has that the text just decoded lacks, and what encoding that text would therefore lose, as in: the field with the number 3,
+ * which its schema lacks. NULL if there is nothing. Only Protobuf has such parts. Valid until the next call with this codec. */
+const char *value_omission(const struct value_codec *codec);
+
 /* A value that its schema calls a time: one of Avro's timestamps or dates, or Protobuf's Timestamp. */
 enum value_time_kind { VALUE_TIME_INSTANT, VALUE_TIME_LOCAL, VALUE_TIME_DATE };
 struct value_time {

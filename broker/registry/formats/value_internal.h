@@ -21,22 +21,23 @@ struct value_codec {
     const struct schema *schema;
     enum schema_type type;
     const void *parsed;
-    struct work work;           /* of the current call */
-    struct work lasting;        /* holds `plans` */
-    struct map *plans;          /* what a format has derived from a part of the schema, by the address of that part */
-    uint64_t plan_steps;        /* those of `lasting` that a call has paid for */
-    uint64_t budget;            /* the steps that the caller allows, with those for plans */
-    size_t memory_max;          /* of both works */
-    uint64_t js_guesses;        /* JSON Schema: json_schema_value.c describes these two */
+    struct work work;    /* of the current call */
+    struct work lasting; /* holds `plans` */
+    struct map *plans;   /* what a format has derived from a part of the schema, by the address of that part */
+    uint64_t plan_steps; /* those of `lasting` that a call has paid for */
+    uint64_t budget;     /* the steps that the caller allows, with those for plans */
+    size_t memory_max;   /* of both works */
+    uint64_t js_guesses; /* JSON Schema: json_schema_value.c describes these two */
     const struct js_scope *js_scope;
     uint64_t avro_rounding;     /* Avro: grows with each number that a branch of a union rounds */
     struct pb_value *pb_values; /* Protobuf: a stack */
     size_t pb_value_count, pb_value_capacity;
     unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
+    char pb_omission[80];       /* for value_omission() */
     struct writer out;
     struct value_time *times; /* in `out` */
     size_t time_count, time_capacity;
-    bool prints;     /* false while a value is only checked */
+    bool prints; /* false while a value is only checked */
     bool prints_defaults;
     unsigned example_values; /* that the current example has tried */
     unsigned unchecked_parts;

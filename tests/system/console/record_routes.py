@@ -145,6 +145,14 @@ def case_the_example_of_a_topic_can_be_sent():
     equal(last("payments", decode=1)["decoded_value"]["message"], "shop.Refund")
 
 
+def case_an_edit_that_would_drop_an_unknown_field_is_refused():
+    framed = base64.b64decode(last("payments")["value"]["base64"])
+    append("payments", [(None, framed + b"\x78\7")])
+    edit = {"source": f"payments:0:{last('payments')['offset']}", "keep": "key,headers", "value_subject": "payments-value"}
+    assert "value would lose the field with the number 15" in send("payments", b"{}", status=409, check=1, **edit)["error"]
+    send("payments", b"{}", **edit)
+
+
 def case_a_user_copies_only_from_what_it_may_read_and_the_audit_log_has_both_topics():
     viewer = Visitor(cluster.nodes[0])
     equal(viewer.log_in("viewer"), 200)
