@@ -1,6 +1,7 @@
 #include "broker/cli/reader/json_line.h"
 
 #include "broker/cli/reader/json_text.h"
+#include "common/crc32c.h"
 
 /* The name of a member that belongs to the key or the value. */
 #define MEMBER(side, ending) ((side) == PART_KEY ? "key" ending : "value" ending)
@@ -55,6 +56,7 @@ static void put_shown_part(struct json *json, enum part_side side, const struct 
     if (part->mark == MARK_BAD) json_put_flag(json, MEMBER(side, "_bad"), true);
     if (part->decoder == DECODER_RAW) return;
     if (part->decoder != DECODER_REGISTRY) json_put_text(json, MEMBER(side, "_decoder"), decoder_name(part->decoder));
+    if (part->decoder == DECODER_SCHEMA) json_put_number(json, MEMBER(side, "_crc32c"), crc32c(part->text));
     json_put_base64(json, MEMBER(side, "_base64"), part->bytes);
 }
 

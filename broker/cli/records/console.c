@@ -162,8 +162,9 @@ bool console_end_output(struct console *console)
 static void on_console_error(rd_kafka_t *handle, int err, const char *reason, void *user)
 {
     struct console *console = user;
-    (void)handle;
     console->is_broken |= err == RD_KAFKA_RESP_ERR__FATAL;
+    /* The record that has failed tells of this one. */
+    if (console->rd.fatal_error(handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX) == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE) return;
     if (err == RD_KAFKA_RESP_ERR__FATAL)
         cli_note(console->command, "the client cannot continue: %s", reason);
     else

@@ -164,6 +164,14 @@ static void prepare_common_record(struct produce_run *run)
     if (run->checks.has_copies) run->lines.send = send_record_line;
 }
 
+static bool prepare_copy(struct produce_run *run)
+{
+    if (!run->checks.has_copies) return true;
+    send_checks_allow_topic_size(&run->checks);
+    run->lines.sender.copy = copy_progress_open(run->console.command, run->access.topic, cli_value(run->console.command, "--resume"));
+    return run->lines.sender.copy != NULL;
+}
+
 static bool send_produced_records(struct produce_run *run)
 {
     struct sender *sender = &run->lines.sender;
@@ -174,7 +182,7 @@ static bool send_produced_records(struct produce_run *run)
     pairs_default(&run->console.settings, "client.id", "skiff-produce");
     if (!open_produce_encoder(run, "--encode", "--subject", "value", run->version, &run->resend.encoders[PART_VALUE]) ||
         !open_produce_encoder(run, "--encode-key", "--key-subject", "key", 0, &run->resend.encoders[PART_KEY]) ||
-        !choose_produced_values(run) || !sender_open(sender))
+        !choose_produced_values(run) || !prepare_copy(run) || !sender_open(sender))
         return false;
     bool is_sent = line_producer_run(&run->lines), is_whole = resend_finish(&run->resend, is_sent) && is_sent;
     if (!run->console.is_json)
@@ -188,6 +196,7 @@ static int run_produce(struct console *console)
     int status = check_produce_options(run);
     if (status != CLI_OK) return status;
     bool is_whole = topic_access_open(&run->access, console) && send_produced_records(run);
+    copy_progress_close(run->lines.sender.copy, is_whole && !console_signal());
     send_checks_deinit(&run->checks);
     writer_deinit(&run->encoded_key);
     topic_access_close(&run->access);
@@ -214,6 +223,7 @@ int command_produce(int argc, char **argv)
          .only_with = "--records", .not_with = "--partition --partitioner"},
         {"--keep-bytes", .help = "send the records' bytes, and ignore corrections", .flag = &run.resend.keeps_bytes,
          .only_with = "--records"},
+        {"--resume", "FILE", .help = "skip the records that a stopped run has written", .only_with = "--records"},
         {"--encode", .help = "values are JSON; encode them by the schema of TOPIC-value"},
         {"--subject", "SUBJECT", .help = "like --encode, by the schema of this subject"},
         {"--version", "N", "of the values' schema (the latest)", .number = &run.version, .only_with = "--encode --subject"},

@@ -6,12 +6,13 @@
 #include "common/array.h"
 #include "common/base64.h"
 #include "common/charset.h"
+#include "common/crc32c.h"
 #include "common/str.h"
 
 /* The members of a key or value, by what follows its name. The last is "decoded_key" or "decoded_value" of the older download. */
-enum part_member { OWN, BASE64, SCHEMA_ID, SUBJECT, VERSION, MESSAGE, DECODER, ERROR, BAD, WARNING, DOWNLOADED, PART_MEMBERS };
-static const char *const PART_ENDINGS[DOWNLOADED] = {"",         "_base64",  "_schema_id", "_subject", "_version",
-                                                     "_message", "_decoder", "_error",     "_bad",     "_warning"};
+enum part_member { OWN, BASE64, SCHEMA_ID, SUBJECT, VERSION, MESSAGE, DECODER, ERROR, BAD, WARNING, CHECKSUM, DOWNLOADED, PART_MEMBERS };
+static const char *const PART_ENDINGS[DOWNLOADED] = {"",         "_base64", "_schema_id", "_subject", "_version", "_message",
+                                                     "_decoder", "_error",  "_bad",       "_warning", "_crc32c"};
 
 struct input_parser {
     struct arena *arena;
@@ -116,8 +117,19 @@ static void read_downloaded_part(struct input_parser *p, const struct slice *mem
     part->is_decoded = decoded.p != NULL;
     if (!decoded.p || (members[OWN].p && !part->bytes.p)) return;
     part->json = json_text_trim(is_json_string(decoded) ? read_member_text(p, "json", decoded) : decoded);
+    part->is_downloaded = true;
     part->has_editable_bytes = is_json_string(members[OWN]);
     if (!json_text_is_value(part->json)) expect_member(p, "decoded key or value", "valid JSON");
+}
+
+static bool has_json_checksum(struct slice json, int64_t checksum)
+{
+    if (!json.p || checksum < 0) return false;
+    struct writer compact = {0};
+    json_text_compact(json, false, &compact);
+    bool is_equal = crc32c(writer_slice(&compact)) == checksum;
+    writer_deinit(&compact);
+    return is_equal;
 }
 
 static struct input_part read_input_part(struct input_parser *p, enum part_side side, const struct slice *members)
@@ -132,6 +144,7 @@ static struct input_part read_input_part(struct input_parser *p, enum part_side 
     part.is_decoded = part.bytes.p || part.decoder || (members[SCHEMA_ID].p && !members[ERROR].p);
     if (part.is_decoded) {
         part.json = part.bytes.p ? members[OWN] : unless_json_null(members[OWN]);
+        part.is_unchanged = part.bytes.p && has_json_checksum(part.json, read_member_number(p, "checksum", members[CHECKSUM], 64));
         return part;
     }
     part.bytes = read_member_bytes(p, name, members[OWN]);
@@ -172,6 +185,8 @@ static void take_record_member(struct input_parser *p, struct slice name, struct
         record->topic = read_member_name(p, "topic", value);
     else if (slice_equal_str(name, "partition"))
         record->partition = (int32_t)read_member_number(p, "partition", value, 32);
+    else if (slice_equal_str(name, "offset"))
+        record->offset = read_member_number(p, "offset", value, 64);
     else if (slice_equal_str(name, "timestamp"))
         read_input_timestamp(p, value, now_ms, record);
     else if (slice_equal_str(name, "headers"))
@@ -182,7 +197,7 @@ static void take_record_member(struct input_parser *p, struct slice name, struct
         record->is_truncated = slice_equal_str(value, "true");
     else if (slice_equal_str(name, "transaction"))
         record->is_uncommitted = slice_equal_str(value, "\"aborted\"") || slice_equal_str(value, "\"pending\"");
-    else if (!record->unknown_member.p && !str_list_has(SLICE_LITERAL("offset,timestamp_type,producer_id"), name))
+    else if (!record->unknown_member.p && !str_list_has(SLICE_LITERAL("timestamp_type,producer_id"), name))
         record->unknown_member = name;
 }
 
@@ -190,7 +205,7 @@ const char *record_input_parse(struct slice json, int64_t now_ms, struct arena *
 {
     struct input_parser p = {.arena = arena};
     struct slice members[PART_SIDES][PART_MEMBERS] = {0}, name, value;
-    *record = (struct input_record){.partition = -1, .timestamp = -1};
+    *record = (struct input_record){.partition = -1, .offset = -1, .timestamp = -1};
     if (json.p[0] != '{') return "it is no JSON object";
     for (struct json_items items = json_items_of(json); json_items_next(&items, &name, &value);) {
         name = json_text_unescaped(arena, name);

@@ -10,15 +10,17 @@ struct input_part {
     struct slice bytes;
     struct slice json;                       /* what a decoder has made of the bytes, or what the user has put in their place */
     bool is_decoded;                         /* `json` stands where the result of a decoder stood */
+    bool is_unchanged;                       /* `json` still has the checksum that the line gives for it */
+    bool is_downloaded;                      /* as in the older download, the bytes stand under the part's own name */
     bool has_editable_bytes;                 /* the line has the bytes as text, so the user may have corrected those instead */
     int32_t schema_id, version;              /* -1 if the line does not say */
     const char *subject, *message, *decoder; /* NULL if it does not */
 };
 
 struct input_record {
-    const char *topic; /* NULL: none */
-    int32_t partition; /* -1: none */
-    int64_t timestamp; /* -1: none */
+    const char *topic;         /* NULL: none */
+    int32_t partition;         /* -1: none */
+    int64_t offset, timestamp; /* -1: none */
     struct record_header *headers;
     size_t header_count;
     struct input_part parts[PART_SIDES];

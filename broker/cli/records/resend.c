@@ -45,6 +45,8 @@ static bool resend_record(struct resend *resend, struct slice json, const struct
     resend->markers += input.is_marker;
     resend->uncommitted += input.is_uncommitted && !input.is_marker;
     if (input.is_marker || input.is_uncommitted) return true;
+    struct copy_progress *progress = resend->checks->lines->sender.copy;
+    if (!copy_progress_next(progress, input.topic, input.partition, input.offset, resend->first_line)) return true;
     if (input.is_truncated) return send_checks_refuse(resend->checks, "the console has truncated it; skiff consume --json prints it whole");
     if (input.unknown_member.p && !resend->has_noted_member) {
         resend->has_noted_member = true;

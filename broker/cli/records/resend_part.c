@@ -8,8 +8,6 @@
 #include "common/json.h"
 #include "common/map.h"
 
-#define ID_PREFIX_SIZE 5u
-
 struct part_task {
     struct resend *resend;
     struct send_checks *checks;
@@ -26,6 +24,14 @@ struct part_task {
     struct value_error error;
 };
 
+/* What the line's JSON is to its bytes. */
+struct comparison {
+    struct slice original; /* what the bytes decode to; null if that is not known, and the JSON then counts as changed */
+    bool is_changed;
+    bool is_misfit;       /* the bytes are JSON that breaks its schema */
+    const char *omission; /* see value_omission() */
+};
+
 static void set_part_bytes(const struct part_task *task, struct slice bytes)
 {
     *(task->side == PART_KEY ? &task->record->plain.key : &task->record->plain.value) = bytes;
@@ -36,30 +42,51 @@ static bool is_json_null(struct slice json) { return slice_equal_str(json, "null
 /* `why` says why the bytes cannot be compared with the JSON. */
 static bool refuse_uncompared(const struct part_task *task, const char *why)
 {
+    bool is_of_file = task->part->decoder && !task->part->subject;
+    const char *option = !is_of_file ? task->encode_option : task->side == PART_KEY ? "--key-subject" : "--subject";
     return send_checks_refuse(task->checks,
-                              "its %s may have been corrected, and cannot be compared with its bytes: %s. Give %s to encode it by the "
-                              "topic's schema, or --keep-bytes to send the bytes",
-                              task->name, why, task->encode_option);
+                              "its %s may have been corrected, and cannot be compared with its bytes: %s. Give %s to encode it by %s, or "
+                              "--keep-bytes to send the bytes",
+                              task->name, is_of_file ? "they were read by a schema file" : why, option,
+                              is_of_file ? "a registered schema" : "the topic's schema");
 }
 
-/* False if the line is refused. */
-static bool accept_edit(const struct part_task *task, const struct json_edit *edit)
+static struct comparison compare_with_original(const struct part_task *task, struct slice original)
 {
-    if (edit->is_changed && task->part->has_editable_bytes)
+    return (struct comparison){original, .is_changed = !original.p || json_edit_differs(original, task->part->json, task->arena)};
+}
+
+/* Refuses JSON that is about to be encoded, if that may lose what the user has not touched. */
+static bool check_nothing_is_lost(const struct part_task *task, struct comparison comparison)
+{
+    const char *name = task->name, *bytes_member = task->part->is_downloaded ? name : ARENA_TEXT(task->arena, "%s_base64", name);
+    if (comparison.is_changed && task->part->has_editable_bytes)
         return send_checks_refuse(task->checks, "its members \"%s\" and \"decoded_%s\" differ: remove the one that you have not corrected",
-                                  task->name, task->name);
-    if (edit->is_ambiguous)
-        return send_checks_refuse(
-            task->checks,
-            "its %s has %.*s, which may be any of several of its numbers as jq and JavaScript round them: correct the line in an editor",
-            task->name, QUOTE_ARG(edit->rounded));
-    if (!edit->rounded.p || task->resend->has_noted_rounding) return true;
-    task->resend->has_noted_rounding = true;
-    send_checks_note(
-        task->checks,
-        "its %s has %.*s, as jq and JavaScript round %.*s. Such numbers keep their digits, unless you remove %s_base64 from the line",
-        task->name, QUOTE_ARG(edit->rounded), QUOTE_ARG(edit->exact), task->name);
-    return true;
+                                  name, name);
+    if (comparison.omission)
+        return send_checks_refuse(task->checks, "its %s would lose %s. To send it anyway, remove the member \"%s\" from the line", name,
+                                  comparison.omission, bytes_member);
+    if (!comparison.is_changed || !comparison.original.p) return true;
+    struct json_rounding number = json_edit_find_rounding(comparison.original, task->part->json, task->arena);
+    return !number.exact.p ||
+           send_checks_refuse(task->checks,
+                              "its %s had %.*s and now has %.*s, as JavaScript and jq before 1.7 round it. Use an editor or a newer jq, "
+                              "or if you mean that number, remove the member \"%s\" from the line",
+                              name, QUOTE_ARG(number.exact), QUOTE_ARG(number.rounded), bytes_member);
+}
+
+/* Sends bytes whose schema, if they name one, is not known as it was meant. `json` is what they meant; null if the line does not say. */
+static bool resend_bytes(const struct part_task *task, struct slice json)
+{
+    set_part_bytes(task, task->part->bytes);
+    if (!task->has_frame || task->resend->keeps_bytes) return true;
+    const struct record_part *seen = send_checks_read(task->checks, &task->record->plain, task->side);
+    if (!seen->is_json || seen->mark || (json.p && !json_edit_differs(seen->text, json, task->arena))) return true;
+    return send_checks_refuse(task->checks,
+                              "its %s would be read as %.*s in topic %s, and the line does not show that its schema id meant the same. "
+                              "Consume it with %s registry, or give --keep-bytes to send the bytes",
+                              task->name, QUOTE_ARG(seen->text), task->checks->access->topic,
+                              task->side == PART_KEY ? "--key-decoder" : "--decoder");
 }
 
 /* ---- finding the schema ---- */
@@ -152,20 +179,6 @@ static struct slice encode_task_json(struct part_task *task, const struct record
     return bytes.p ? arena_copy(task->arena, bytes) : SLICE_NULL;
 }
 
-/* The record goes on naming its schema as it did: in a header, or by a GUID in front. */
-static struct slice frame_like_original(const struct part_task *task, const struct record_schema *schema, struct slice encoded)
-{
-    struct reader in = reader_make(slice_make(encoded.p + ID_PREFIX_SIZE, encoded.n - ID_PREFIX_SIZE));
-    int32_t indexes = task->id_header.p && schema->type == SCHEMA_PROTOBUF ? reader_varint32(&in) : 0;
-    while (indexes-- > 0) (void)reader_varint32(&in);
-    if (task->id_header.p) return slice_make(in.p, in.left);
-    if (!task->frame.guid.p) return encoded;
-    size_t size = 1 + VALUE_GUID_SIZE;
-    uint8_t *bytes = memcpy(arena_alloc(task->arena, size + in.left), task->part->bytes.p, size);
-    memcpy(bytes + size, in.p, in.left);
-    return slice_make(bytes, size + in.left);
-}
-
 /* A header with the former id would overrule the one in front. */
 static void set_bytes_of_new_schema(const struct part_task *task, struct slice bytes)
 {
@@ -173,8 +186,7 @@ static void set_bytes_of_new_schema(const struct part_task *task, struct slice b
     struct record_header *kept = arena_calloc(task->arena, record->header_count, sizeof *kept);
     size_t count = 0;
     for (size_t i = 0; i < record->header_count; i++)
-        if (!slice_equal_str(record->headers[i].key, task->side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER))
-            kept[count++] = record->headers[i];
+        if (!value_is_id_header(record->headers[i].key, task->side == PART_KEY)) kept[count++] = record->headers[i];
     record->headers = kept;
     record->header_count = count;
     set_part_bytes(task, bytes);
@@ -212,21 +224,25 @@ static bool check_meaning_in_topic(struct part_task *task, const struct record_s
 static bool encode_by_former_schema(struct part_task *task, const struct record_schema *schema, struct slice json)
 {
     struct slice bytes = encode_task_json(task, schema, json);
-    return bytes.p && check_meaning_in_topic(task, schema, frame_like_original(task, schema, bytes), SLICE_NULL);
+    return bytes.p && check_meaning_in_topic(task, schema, value_frame_like(schema->values, bytes, &task->frame, task->arena), SLICE_NULL);
 }
 
-/* `original` is set to what the bytes decode to, or to null. A line may have Protobuf's defaults, or not. */
-static struct json_edit compare_with_bytes(struct part_task *task, const struct record_schema *schema, struct slice *original)
+/* A line may have Protobuf's defaults, or not. `schema` may be NULL. */
+static struct comparison compare_with_bytes(struct part_task *task, const struct record_schema *schema)
 {
-    struct slice given = task->part->json;
-    *original = schema ? value_decode(schema->values, &task->frame, &task->error) : SLICE_NULL;
-    if (!original->p) return (struct json_edit){.is_changed = true, .json = given};
-    *original = slice_equal(*original, given) ? given : arena_copy(task->arena, *original);
-    struct json_edit edit = json_edit_find(*original, given, task->arena);
-    struct slice full = edit.is_changed && schema->type == SCHEMA_PROTOBUF
-                            ? value_decode_with_defaults(schema->values, &task->frame, &task->error)
-                            : SLICE_NULL;
-    return full.p ? json_edit_find(arena_copy(task->arena, full), given, task->arena) : edit;
+    struct slice given = task->part->json, json = schema ? value_decode(schema->values, &task->frame, &task->error) : SLICE_NULL;
+    bool is_misfit = !json.p && schema && schema->type == SCHEMA_JSON && json_text_is_value(json_text_trim(task->frame.data));
+    if (is_misfit) json = json_text_trim(task->frame.data);
+    struct comparison comparison = compare_with_original(task, !json.p                    ? json
+                                                               : slice_equal(json, given) ? given
+                                                                                          : arena_copy(task->arena, json));
+    comparison.is_misfit = is_misfit;
+    if (!json.p || schema->type != SCHEMA_PROTOBUF) return comparison;
+    const char *omission = value_omission(schema->values);
+    if (omission) comparison.omission = arena_text(task->arena, slice_str(omission));
+    struct slice full = comparison.is_changed ? value_decode_with_defaults(schema->values, &task->frame, &task->error) : SLICE_NULL;
+    if (full.p) comparison.is_changed = json_edit_differs(full, given, task->arena);
+    return comparison;
 }
 
 static bool resend_decoded_bytes(struct part_task *task)
@@ -236,15 +252,15 @@ static bool resend_decoded_bytes(struct part_task *task)
                                   "its %s has the schema id %d, but its bytes have %d: give %s to encode it by another schema", task->name,
                                   task->part->schema_id, task->frame.id, task->encode_option);
     struct schema_match match = find_former_schema(task);
-    struct slice original;
-    struct json_edit edit = compare_with_bytes(task, match.schema, &original);
-    if (edit.is_changed && is_json_null(task->part->json)) return true;
-    if (edit.is_changed && !is_schema_of_line(task, match)) return refuse_uncompared(task, explain_other_schema(task, match));
-    if (!original.p)
+    struct comparison comparison = compare_with_bytes(task, match.schema);
+    if (!comparison.is_changed)
+        return comparison.is_misfit ? resend_bytes(task, task->part->json)
+                                    : check_meaning_in_topic(task, match.schema, task->part->bytes, comparison.original);
+    if (is_json_null(task->part->json)) return true;
+    if (!is_schema_of_line(task, match)) return refuse_uncompared(task, explain_other_schema(task, match));
+    if (!comparison.original.p)
         return refuse_uncompared(task, ARENA_TEXT(task->arena, "they do not fit their schema in this registry (%s)", task->error.message));
-    if (!accept_edit(task, &edit)) return false;
-    return edit.is_changed ? encode_by_former_schema(task, match.schema, edit.json)
-                           : check_meaning_in_topic(task, match.schema, task->part->bytes, original);
+    return check_nothing_is_lost(task, comparison) && encode_by_former_schema(task, match.schema, task->part->json);
 }
 
 /* JSON without bytes. In place of bytes that were not decoded, it gets the topic's format unless their id is one of the topic's. */
@@ -294,11 +310,11 @@ static struct slice show_by_decoder(struct part_task *task)
 static bool resend_by_decoder(struct part_task *task)
 {
     const struct input_part *part = task->part;
-    struct slice original = part->bytes.p ? show_by_decoder(task) : SLICE_NULL;
-    struct json_edit edit = original.p ? json_edit_find(original, part->json, task->arena) : (struct json_edit){true, .json = part->json};
-    if (edit.is_changed && is_json_null(part->json)) return true;
-    if (!accept_edit(task, &edit)) return false;
-    struct slice bytes = edit.is_changed ? plain_encode(task->decoder, edit.json, task->arena) : part->bytes;
+    struct comparison comparison = compare_with_original(task, part->bytes.p ? show_by_decoder(task) : SLICE_NULL);
+    if (!comparison.is_changed) return resend_bytes(task, SLICE_NULL);
+    if (is_json_null(part->json)) return true;
+    if (!check_nothing_is_lost(task, comparison)) return false;
+    struct slice bytes = plain_encode(task->decoder, part->json, task->arena);
     set_part_bytes(task, bytes);
     return bytes.p || send_checks_refuse(task->checks, "its %s was corrected, but cannot be written as the decoder %s reads it", task->name,
                                          part->decoder);
@@ -319,13 +335,18 @@ static struct slice encode_raw_text(struct part_task *task, struct record_encode
     return bytes;
 }
 
-/* Only to restore digits. The bytes may come from another registry, which has the chosen schema under another id. */
-static struct json_edit compare_by_any_means(struct part_task *task, const struct record_schema *chosen)
+/* Only to notice a loss. The bytes may come from another registry, which has the chosen schema under another id, or have no id. */
+static struct comparison compare_by_any_means(struct part_task *task, const struct record_schema *chosen)
 {
-    struct slice original = task->decoder ? show_by_decoder(task) : SLICE_NULL;
-    if (original.p) return json_edit_find(original, task->part->json, task->arena);
-    struct json_edit edit = compare_with_bytes(task, find_former_schema(task).schema, &original);
-    return original.p || !task->has_frame ? edit : compare_with_bytes(task, chosen, &original);
+    if (task->decoder) return compare_with_original(task, show_by_decoder(task));
+    struct schema_match former = find_former_schema(task);
+    struct comparison comparison = compare_with_bytes(task, is_schema_of_line(task, former) ? former.schema : NULL);
+    if (comparison.original.p) return comparison;
+    if (task->has_frame) return compare_with_bytes(task, chosen);
+    struct slice indexes = value_message_indexes(chosen->values, slice_str(task->part->message), &task->error);
+    if (!indexes.p) return comparison;
+    task->frame = (struct value_frame){.id = -1, .indexes = arena_copy(task->arena, indexes), .data = task->part->bytes};
+    return compare_with_bytes(task, chosen);
 }
 
 static bool encode_by_option(struct part_task *task, struct record_encoder *encoder)
@@ -334,11 +355,9 @@ static bool encode_by_option(struct part_task *task, struct record_encoder *enco
     const struct record_schema *schema = record_encoder_schema(encoder);
     const char *given = task->side == PART_VALUE ? task->resend->message : NULL;
     struct slice message = slice_str(given ? given : schema->type == SCHEMA_PROTOBUF ? part->message : NULL);
-    struct json_edit edit = {.json = part->json};
-    if (part->json.p && part->bytes.p) edit = compare_by_any_means(task, schema);
-    if (is_json_null(edit.json)) return true;
-    if (!accept_edit(task, &edit)) return false;
-    struct slice bytes = part->json.p ? record_encode(encoder, message, edit.json, &task->error) : encode_raw_text(task, encoder, message);
+    if (is_json_null(part->json)) return true;
+    if (part->json.p && part->bytes.p && !check_nothing_is_lost(task, compare_by_any_means(task, schema))) return false;
+    struct slice bytes = part->json.p ? record_encode(encoder, message, part->json, &task->error) : encode_raw_text(task, encoder, message);
     if (!bytes.p && !part->json.p && task->has_frame)
         return send_checks_refuse(task->checks, "its %s was not decoded, so %s has no JSON to encode", task->name, task->encode_option);
     if (!bytes.p) return refuse_misfit(task, schema);
@@ -351,10 +370,7 @@ static bool encode_by_option(struct part_task *task, struct record_encoder *enco
 
 static void read_task_frame(struct part_task *task)
 {
-    const struct plain_record *record = &task->record->plain;
-    for (size_t i = 0; i < record->header_count; i++)
-        if (slice_equal_str(record->headers[i].key, task->side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER))
-            task->id_header = record->headers[i].value;
+    task->id_header = plain_record_id_header(&task->record->plain, task->side);
     if (task->part->bytes.p || task->id_header.p) {
         task->has_frame = value_read_frame(task->part->bytes, task->id_header, &task->frame, &task->error);
     } else {
@@ -377,13 +393,10 @@ bool resend_part(struct resend *resend, const struct input_record *input, enum p
                              .record = record};
     enum decoder_kind kind;
     if (!part->bytes.p && !part->json.p) return true;
-    if (!resend->encoders[side] && part->bytes.p && (!part->json.p || resend->keeps_bytes)) {
-        set_part_bytes(&task, part->bytes);
-        return true;
-    }
     read_task_frame(&task);
     if (decoder_parse(slice_str(part->decoder), &kind) && kind >= DECODER_JSON && kind <= DECODER_INTERNAL) task.decoder = kind;
     if (resend->encoders[side]) return encode_by_option(&task, resend->encoders[side]);
+    if (part->bytes.p && (!part->json.p || resend->keeps_bytes || part->is_unchanged)) return resend_bytes(&task, part->json);
     if (task.decoder) return resend_by_decoder(&task);
     return part->bytes.p ? resend_decoded_bytes(&task) : resend_bare_json(&task);
 }

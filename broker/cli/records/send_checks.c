@@ -49,6 +49,13 @@ static int64_t topic_limit(const struct send_checks *checks, const char *name)
     return str_parse_i64(slice_str(topic_setting(checks, name)), &limit) && limit >= 0 ? limit : INT64_MAX;
 }
 
+static enum schema_check_level topic_check_level(const struct send_checks *checks, const char *own, const char *confluents)
+{
+    const char *level = topic_setting(checks, own);
+    if (strcmp(level, "content") == 0) return CHECKS_CONTENT;
+    return strcmp(level, "id") == 0 || strcmp(topic_setting(checks, confluents), "true") == 0 ? CHECKS_ID : CHECKS_NOTHING;
+}
+
 static void load_topic_settings(struct send_checks *checks)
 {
     if (checks->has_settings) return;
@@ -59,6 +66,19 @@ static void load_topic_settings(struct send_checks *checks)
     checks->before_max_ms = is_replaced ? INT64_MAX : topic_limit(checks, BEFORE_MAX_SETTING);
     checks->after_max_ms = is_replaced ? INT64_MAX : topic_limit(checks, AFTER_MAX_SETTING);
     checks->retention_ms = strstr(topic_setting(checks, "cleanup.policy"), "delete") ? topic_limit(checks, "retention.ms") : INT64_MAX;
+    checks->is_compacted = strstr(topic_setting(checks, "cleanup.policy"), "compact") != NULL;
+    checks->levels[PART_KEY] = topic_check_level(checks, "schema.check.keys", "confluent.key.schema.validation");
+    checks->levels[PART_VALUE] = topic_check_level(checks, "schema.check", "confluent.value.schema.validation");
+}
+
+void send_checks_allow_topic_size(struct send_checks *checks)
+{
+    struct pairs *settings = &console_of(checks)->settings;
+    load_topic_settings(checks);
+    const char *limit = topic_setting(checks, "max.message.bytes");
+    const char *compression = pairs_get(settings, "compression.type", pairs_get(settings, "compression.codec", "none"));
+    if (*limit && strcmp(compression, "none") == 0 && !pairs_get(settings, "message.max.bytes", NULL))
+        pairs_default(settings, "max.request.size", limit);
 }
 
 /* ---- timestamps ---- */
@@ -77,7 +97,8 @@ static bool refuse_timestamp(const struct send_checks *checks, int64_t timestamp
 static bool check_timestamp(struct send_checks *checks, int64_t timestamp)
 {
     struct console *console = console_of(checks);
-    bool is_first = !checks->has_settings;
+    bool is_first = !checks->has_seen_timestamp;
+    checks->has_seen_timestamp = true;
     load_topic_settings(checks);
     if (is_first && strcmp(topic_setting(checks, "message.timestamp.type"), "LogAppendTime") == 0) {
         cli_note(console->command, "topic %s has message.timestamp.type=LogAppendTime, so it replaces the timestamps",
@@ -140,18 +161,25 @@ void send_checks_note_format(struct send_checks *checks, enum part_side side, co
                      is_plain ? CONSOLE_TEXT(console_of(checks), "; %s encodes JSON by the topic's schema", option) : "");
 }
 
-/* Returns whether the bytes name a schema. */
+/* A copy stops before a record for which the broker would refuse the whole batch. */
 static bool check_part_format(struct send_checks *checks, const struct produced_record *record, enum part_side side)
 {
     const struct plain_record *plain = &record->plain;
     struct slice bytes = side == PART_KEY ? plain->key : plain->value;
-    bool has_id = !bytes.p || (bytes.n > 0 && bytes.p[0] <= 1);
-    for (size_t i = 0; i < plain->header_count; i++)
-        has_id |= slice_equal_str(plain->headers[i].key, side == PART_KEY ? VALUE_KEY_HEADER : VALUE_VALUE_HEADER);
-    if (!bytes.p || record->is_judged[side] || checks->is_done_with_format[side]) return has_id;
+    if (!bytes.p) return true;
+    bool has_id = (bytes.n > 0 && bytes.p[0] <= 1) || plain_record_id_header(plain, side).p;
+    enum schema_check_level level = checks->has_copies ? checks->levels[side] : CHECKS_NOTHING;
+    checks->has_lacked_id[side] |= !has_id;
+    if (level && !has_id)
+        return send_checks_refuse(checks, "its %s has no schema id, which the schema check of topic %s demands", part_side_name(side),
+                                  checks->access->topic);
+    if (record->is_judged[side] || (checks->is_done_with_format[side] && !level)) return true;
     const struct record_part *part = send_checks_read(checks, plain, side);
+    if (part->mark == MARK_BAD && level >= (part->schema_type ? CHECKS_CONTENT : CHECKS_ID))
+        return send_checks_refuse(checks, "its %s would fail the schema check of topic %s: %s", part_side_name(side), checks->access->topic,
+                                  part->reason);
     if (part->mark == MARK_BAD || (part->mark && has_id && checks->has_copies)) send_checks_note_format(checks, side, part);
-    return has_id;
+    return true;
 }
 
 /* ---- the interface ---- */
@@ -166,6 +194,20 @@ static rd_kafka_headers_t *make_sent_headers(const struct rdkafka *rd, const str
     return headers;
 }
 
+/* A broker refuses the batches behind one that is missing, except behind a producer's first. So a copy waits for the first record of each
+ * partition. Records without a key go where sender.c's `run` points. */
+static bool begins_copy_partition(struct send_checks *checks, const struct plain_record *record)
+{
+    const struct sender *sender = &checks->lines->sender;
+    int32_t count = checks->access->partition_count, partition = record->partition;
+    if (partition < 0 && record->key.p && !sender->ignores_keys) partition = partitioner_choose(sender->partitioner, record->key, count);
+    if (partition < 0) partition = (int32_t)(sender->run % (uint32_t)count);
+    if (!checks->has_begun) checks->has_begun = arena_calloc(&sender->console->arena, (size_t)count, sizeof *checks->has_begun);
+    bool is_first = !checks->has_begun[partition];
+    checks->has_begun[partition] = true;
+    return is_first;
+}
+
 bool send_checks_send(struct send_checks *checks, const struct produced_record *record)
 {
     const struct plain_record *plain = &record->plain;
@@ -174,32 +216,29 @@ bool send_checks_send(struct send_checks *checks, const struct produced_record *
     if (plain->key.p && plain->partition < 0 && !sender->ignores_keys && !checks->is_done_with_keys)
         check_key_partition(checks, plain->key, record->former_partition);
     checks->has_lacked_key |= !plain->key.p;
-    checks->has_lacked_key_id |= !check_part_format(checks, record, PART_KEY);
-    checks->has_lacked_value_id |= !check_part_format(checks, record, PART_VALUE);
+    if (!plain->key.p && checks->has_copies && checks->is_compacted)
+        return send_checks_refuse(checks, "it has no key, which the compacted topic %s demands", checks->access->topic);
+    if (!check_part_format(checks, record, PART_KEY) || !check_part_format(checks, record, PART_VALUE)) return false;
+    bool must_wait = checks->has_copies && begins_copy_partition(checks, plain);
     sender_send(sender, (struct outgoing_record){plain->key, plain->value, make_sent_headers(&sender->console->rd, plain), plain->timestamp,
                                                  plain->partition >= 0, plain->partition});
+    if (must_wait) sender_flush(sender);
     return true;
 }
 
 void send_checks_deinit(struct send_checks *checks) { record_reader_destroy(checks->reader); }
 
-static bool topic_checks(const struct send_checks *checks, const char *own, const char *confluents)
-{
-    const char *level = topic_setting(checks, own);
-    return (*level && strcmp(level, "none") != 0) || strcmp(topic_setting(checks, confluents), "true") == 0;
-}
-
 const char *send_checks_explain_invalid(struct send_checks *checks)
 {
     load_topic_settings(checks);
-    bool checks_values = topic_checks(checks, "schema.check", "confluent.value.schema.validation");
-    bool checks_keys = topic_checks(checks, "schema.check.keys", "confluent.key.schema.validation");
-    if (checks->has_lacked_key && strstr(topic_setting(checks, "cleanup.policy"), "compact"))
-        return "the topic is compacted, so each record needs a key";
-    if (checks->has_lacked_value_id && checks_values) return "the topic has schema.check, so values need a schema: --encode adds it";
-    if (checks->has_lacked_key_id && checks_keys) return "the topic has schema.check.keys, so keys need a schema: --encode-key adds it";
+    bool checks_values = checks->levels[PART_VALUE], checks_keys = checks->levels[PART_KEY];
+    if (checks->has_lacked_key && checks->is_compacted) return "the topic is compacted, so each record needs a key";
+    if (checks->has_lacked_id[PART_VALUE] && checks_values) return "the topic has schema.check, so values need a schema: --encode adds it";
+    if (checks->has_lacked_id[PART_KEY] && checks_keys)
+        return "the topic has schema.check.keys, so keys need a schema: --encode-key adds it";
     if (checks_values || checks_keys)
         return "the topic's schema check refuses a record of its batch, as it does if the schema is not in the topic's subject; the log of "
                "the partition's leader says which and why";
-    return checks->has_lacked_value_id ? NULL : "a compacted topic needs keys, and the log of the partition's leader has any other reason";
+    return checks->has_lacked_id[PART_VALUE] ? NULL
+                                             : "a compacted topic needs keys, and the log of the partition's leader has any other reason";
 }

@@ -24,10 +24,15 @@ struct send_checks {
     bool has_settings;
     struct describe_configs_response_results *settings; /* of the topic; NULL if the user may not read them */
     int64_t before_max_ms, after_max_ms, retention_ms;  /* INT64_MAX: no limit, or none that is known */
-    bool is_done_with_times, has_lacked_key, has_lacked_key_id, has_lacked_value_id;
+    enum schema_check_level { CHECKS_NOTHING, CHECKS_ID, CHECKS_CONTENT } levels[PART_SIDES];
+    bool is_compacted;
+    bool *has_begun; /* for each partition: a copy has sent a record there */
+    bool has_seen_timestamp, is_done_with_times, has_lacked_key, has_lacked_id[PART_SIDES];
 };
 
 void send_checks_deinit(struct send_checks *checks);
+/* Before sender_open(): unless the user has set a limit or compression, a record may be as large as the topic allows, and no larger. */
+void send_checks_allow_topic_size(struct send_checks *checks);
 /* Sends the next record, unless a check refuses it. */
 NODISCARD bool send_checks_send(struct send_checks *checks, const struct produced_record *record);
 

@@ -77,7 +77,9 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
     for (size_t i = 0; i < ARRAY_COUNT(SEND_FAILURES); i++)
         if (SEND_FAILURES[i].err == err) failure = SEND_FAILURES[i];
     sender->is_hopeless |= failure.is_hopeless;
-    if (++sender->failed > FAILURES_TOLD_MAX) return;
+    sender->failed++;
+    bool is_consequence = sender->copy && err == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
+    if (is_consequence || ++sender->told > (sender->copy ? 1 : FAILURES_TOLD_MAX)) return;
     const char *cause = err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ? explain_lacking_replicas(sender->console, sender->topic) : NULL;
     if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && sender->explain_invalid) cause = sender->explain_invalid(sender);
     if (cause) failure.cure = cause;
@@ -85,17 +87,24 @@ static void tell_send_failure(struct sender *sender, int64_t number, rd_kafka_re
              sender->console->rd.err2str(err), failure.cure);
 }
 
-static void on_record_outcome(rd_kafka_t *handle, const rd_kafka_message_t *message, void *user)
+static void settle_record(struct sender *sender, const rd_kafka_message_t *message, bool may_be_written)
 {
-    struct sender *sender = ((struct console *)user)->owner;
     struct ticket *ticket = message->_private;
-    (void)handle;
     if (message->err)
         tell_send_failure(sender, ticket->number, message->err);
     else
         progress_update(sender->progress, ++sender->written, 0);
+    if (sender->copy)
+        copy_progress_settle(sender->copy, ticket->place, !message->err ? COPY_WRITTEN : may_be_written ? COPY_UNANSWERED : COPY_FAILED);
     if (sender->on_outcome) sender->on_outcome(sender, ticket, message);
     mem_free(ticket);
+}
+
+static void on_record_outcome(rd_kafka_t *handle, const rd_kafka_message_t *message, void *user)
+{
+    const struct console *console = user;
+    (void)handle;
+    settle_record(console->owner, message, console->rd.message_status(message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED);
 }
 
 /* The Java client moves on after batch.size bytes (KIP-794), so a few typed lines keep their order. librdkafka would move on by time. */
@@ -140,6 +149,14 @@ static void set_java_producer_defaults(struct pairs *settings)
     if (!pairs_get(settings, "message.timeout.ms", NULL) && !pairs_get(settings, "transactional.id", NULL))
         pairs_default(settings, "delivery.timeout.ms", "120000");
     if (!pairs_get(settings, "queue.buffering.max.kbytes", NULL)) pairs_default(settings, "buffer.memory", "33554432");
+}
+
+/* Otherwise librdkafka goes on behind a batch that has failed. It would log the stop in its own words, at any log level. */
+static void stop_at_first_failure(const struct sender *sender, rd_kafka_conf_t *conf)
+{
+    struct pairs *settings = &sender->console->settings;
+    if (pairs_flag(settings, "enable.idempotence", false)) pairs_default(settings, "enable.gapless.guarantee", "true");
+    if (pairs_number(settings, "log_level", 1) == 0) sender->console->rd.conf_set_log_cb(conf, NULL);
 }
 
 /* The Java client splits a batch that is too large for the topic; librdkafka fails all its records. Without an answer nothing changes. */
@@ -190,6 +207,7 @@ bool sender_open(struct sender *sender)
     rd->topic_conf_set_opaque(topic_conf, sender);
     rd->conf_set_default_topic_conf(conf, topic_conf);
     rd->conf_set_dr_msg_cb(conf, on_record_outcome);
+    if (sender->copy) stop_at_first_failure(sender, conf);
     console->owner = sender;
     sender->handle = console_open(console, RD_KAFKA_PRODUCER, conf);
     if (!sender->handle) return false;
@@ -204,13 +222,18 @@ bool sender_open(struct sender *sender)
 }
 
 void sender_poll(struct sender *sender, int timeout_ms) { (void)sender->console->rd.poll(sender->handle, timeout_ms); }
-bool sender_may_go_on(const struct sender *sender) { return !console_signal() && !sender->is_hopeless && !sender->console->is_broken; }
+static bool is_worth_waiting(const struct sender *sender)
+{
+    return !console_signal() && !sender->is_hopeless && !sender->console->is_broken;
+}
+bool sender_may_go_on(const struct sender *sender) { return is_worth_waiting(sender) && !(sender->copy && sender->failed); }
 static int64_t pending_records(const struct sender *sender) { return sender->sent - sender->written - sender->failed; }
 
 static struct ticket *issue_ticket(struct sender *sender, size_t bytes)
 {
     struct ticket *ticket = mem_alloc(sizeof *ticket);
     *ticket = (struct ticket){.number = ++sender->sent + sender->skipped, .sent_us = console_now_us(), .run = sender->run};
+    if (sender->copy) ticket->place = copy_progress_send(sender->copy);
     sender->run_bytes += (int64_t)bytes + RECORD_OVERHEAD;
     if (sender->run_bytes >= sender->run_bytes_max) {
         sender->run++;
@@ -236,7 +259,7 @@ void sender_send(struct sender *sender, struct outgoing_record record)
     }
     if (err && record.headers) rd->headers_destroy(record.headers);
     rd_kafka_message_t refused = {.err = err, ._private = ticket};
-    if (err) on_record_outcome(sender->handle, &refused, sender->console);
+    if (err) settle_record(sender, &refused, false);
     sender_poll(sender, 0);
 }
 
@@ -244,7 +267,7 @@ void sender_flush(struct sender *sender)
 {
     const struct rdkafka *rd = &sender->console->rd;
     for (int64_t deadline_us = console_now_us() + LAST_FLUSH_US; pending_records(sender) > 0;) {
-        if (sender_may_go_on(sender)) deadline_us = console_now_us() + LAST_FLUSH_US;
+        if (is_worth_waiting(sender)) deadline_us = console_now_us() + LAST_FLUSH_US;
         if (console_now_us() > deadline_us)
             (void)rd->purge(sender->handle, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT | RD_KAFKA_PURGE_F_NON_BLOCKING);
         (void)rd->flush(sender->handle, CONSOLE_POLL_MS);
@@ -257,7 +280,7 @@ bool sender_finish(struct sender *sender)
     sender_flush(sender);
     progress_end(sender->progress);
     sender->progress = NULL;
-    if (sender->failed)
+    if (sender->failed && !sender->copy)
         cli_note(sender->console->command, "%lld of %lld %ss have failed%s", (long long)sender->failed, (long long)sender->sent,
                  sender->unit, sender->is_hopeless ? ", and no further one was tried" : "");
     return !sender->failed && !sender->console->is_broken;

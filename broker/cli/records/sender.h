@@ -4,6 +4,7 @@
 
 #include "broker/cli/command/progress.h"
 #include "broker/cli/records/console.h"
+#include "broker/cli/records/copy_progress.h"
 #include "broker/client/key_placement.h"
 
 /* Travels with a record until its outcome is known. */
@@ -11,6 +12,7 @@ struct ticket {
     int64_t number; /* from 1 */
     int64_t sent_us;
     uint32_t run; /* records without a key that have the same run share a partition */
+    struct copy_place place;
 };
 
 /* Set the first members, and leave the rest zero. librdkafka's threads read `console`, `partitioner` and `ignores_keys`. */
@@ -23,10 +25,12 @@ struct sender {
     bool is_transactional;     /* the owner uses send_transactions.h */
     enum partitioner partitioner;                          /* unless the client setting `partitioner` names one of librdkafka's */
     const char *(*explain_invalid)(struct sender *sender); /* optional: why the broker may call a record invalid; NULL if unknown */
+    struct copy_progress *copy;                            /* optional: the records are a copy, which stops at its first failure */
     int64_t skipped;           /* lines that have become no record; they count in the numbers of the tickets */
     rd_kafka_t *handle;
     rd_kafka_topic_t *topic_handle;
     int64_t sent, written, failed;
+    int64_t told;     /* of the failures */
     bool is_hopeless; /* further records would fail, too */
     bool ignores_keys;
     uint32_t run;

@@ -2,14 +2,18 @@
 
 import base64
 import json
+import os
+import re
 import struct
 import time
+from decimal import Decimal
 
 import secured_node
 from rig import finish, matches, same, write
 from secured_node import User
 
 node = secured_node.start()
+os.environ["TMPDIR"] = os.path.dirname(os.path.abspath(write("empty", "")))
 admin = User(node)
 KEYS = b"".join(b"key-%d:v\n" % number for number in range(40))
 
@@ -168,24 +172,17 @@ def test_bad_lines():
 def test_corrections():
     create("orders")
     id_ = register("orders-value", ORDER)
-    admin.lines("produce", "orders", "--encode", '{"id":9007199254740993,"note":"é","price":1.0}')
+    admin.lines("produce", "orders", "--encode", '{"id":9007199254740992,"note":"é","price":1.0}')
     line, original = saved("orders"), stored("orders", "value")[0]
     done = resend("orders", like_jq(line))
     same("a line that jq has only reformatted keeps its bytes", original, stored("orders", "value")[-1])
-    matches("and its rounded number is pointed out", "^0 .*round 9007199254740993", done.said)
+    same("without a note", [], warnings(done))
     done = resend("orders", like_jq(line.replace("é".encode(), b"new")))
-    same(
-        "a correction is encoded, and other numbers keep their digits",
-        {"id": 2**53 + 1, "note": "new", "price": 1},
-        last("orders")["value"],
-    )
+    same("a correction is encoded", {"id": 2**53, "note": "new", "price": 1}, last("orders")["value"])
     matches("which is said", f"encoded anew, by schema {id_} of orders-value", done.said)
-    resend("orders", line.replace(b"9007199254740993", b"9007199254740995"))
+    resend("orders", line.replace(b"9007199254740992", b"9007199254740995"))
     same("a corrected last digit counts", 9007199254740995, last("orders")["value"]["id"])
     record = json.loads(line)
-    elsewhere = base64.b64encode(b"\0\0\0\0\x63" + base64.b64decode(record["value_base64"])[5:]).decode()
-    resend("orders", like_jq(json.dumps(record | {"value_base64": elsewhere}).encode()), "--encode")
-    same("digits also survive jq on the way from another registry", original, stored("orders", "value")[-1])
     said = resend("orders", [record | {"value": {"id": "x", "note": "", "price": 0}}]).said
     matches("a wrong correction is refused", f"^1 Wrote 0 .*does not fit schema {id_}: field id", said)
     resend("orders", [record | {"value": None}])
@@ -201,14 +198,37 @@ def test_corrections():
         same(f"a bad record is repaired by {name}", (good, id_), (last("orders")["value"], last("orders")["value_schema_id"]))
 
 
-def test_moved_numbers():
+def without(line, member):
+    return re.sub(b',"%s":"[^"]*"' % member.encode(), b"", line)
+
+
+def test_long_numbers():
     create("ids")
-    register("ids-value", {"type": "array", "items": "long"})
-    admin.lines("produce", "ids", "--encode", "[1,1234567890123456789]", "[1,1234567890123456789,1234567890123456790]")
-    single, several = (like_jq(line.replace(b"[1,", b"[")) for line in saved("ids").splitlines())
-    resend("ids", single)
-    same("a number that has moved keeps its digits", [1234567890123456789], last("ids")["value"])
-    matches("unless it could be one of several", "^1 .*may be any of several", resend("ids", several).said)
+    register("ids-value", {"type": "array", "items": {"type": "bytes", "logicalType": "decimal", "precision": 38, "scale": 18}})
+    admin.lines("produce", "ids", "--encode", "[5,1.000000000000000001]")
+    line = saved("ids")
+    typed = line.replace(b"1.000000000000000001", b"1")
+    elsewhere = base64.b64encode(b"\0\0\0\0\x63" + base64.b64decode(json.loads(line)["value_base64"])[5:]).decode()
+    for name, text, options in (
+        ("that jq has rounded", like_jq(line), []),
+        ("that has also moved", like_jq(re.sub(rb"\[5[.0]*,", b"[", line)), []),
+        ("that the user may have typed", typed, []),
+        ("on the way from another registry", [json.loads(line) | {"value_base64": elsewhere}], ["--encode"]),
+    ):
+        words = r'^1 Wrote 0 .*had 1.000000000000000001 and now has 1\b.*remove the member "value_base64"'
+        matches(f"a number {name} is refused", words, resend("ids", text, *options).said)
+    resend("ids", without(typed, "value_base64"))
+    same("without the bytes, the typed number is stored", [5, 1], json.loads(saved("ids").splitlines()[1], parse_float=Decimal)["value"])
+    resend("ids", re.sub(rb"\[5[.0]*,", b"[1,", line))
+    value = json.loads(saved("ids").splitlines()[2], parse_float=Decimal)["value"]
+    same("a typed number never gets the digits of another", [1, Decimal("1.000000000000000001")], value)
+
+    create("vectors")
+    register("vectors-value", {"type": "array", "items": "double"})
+    numbers = [1 / number for number in range(3, 40000)]
+    admin.run("produce", "vectors", "--encode", data=json.dumps(numbers).encode())
+    resend("vectors", [last("vectors") | {"value": numbers[1:]}])
+    same("doubles do not count as rounded", True, last("vectors")["value"] == numbers[1:])
 
 
 def test_older_lines():
@@ -228,10 +248,20 @@ def test_protobuf():
     create("events")
     id_ = register("events-value", 'syntax = "proto3"; message A { string s = 1; } message B { int32 n = 1; string s = 2; }', "proto")
     header = {"key": "__value_schema_id", "value": binary(struct.pack(">bi", 0, id_) + b"\2\2")}
-    resend("events", [{"value": "\x12\1x\x78\7", "headers": [header]}])
+    resend("events", [{"value": "\x12\1x\x78\7", "headers": [header]}], "--keep-bytes")
     resend("events", saved("events", "--defaults"))
     same("unknown fields stay, also in a line with defaults", [["\x12\1x\x78\7"]] * 2, stored("events", "value"))
-    resend("events", [read("events")[0] | {"value": {"s": "y"}}])
+    corrected = read("events")[0] | {"value": {"s": "y"}}
+    words = '^1 Wrote 0 .*would lose the field with the number 15, which its schema lacks.*remove the member "value_base64"'
+    matches("a correction would drop them, and is refused", words, resend("events", [corrected]).said)
+    matches("so is --encode", words, resend("events", saved("events"), "--encode").said)
+    create("nested")
+    nested = register("nested-value", 'syntax = "proto2"; message N { optional N n = 1; optional string s = 2; }', "proto")
+    for data, words in ((b"\x0a\2\x18\1", "3, which its schema lacks"), (b"\x12\1\xff", "2, whose bytes are not UTF-8")):
+        resend("nested", [{"value": binary(struct.pack(">bib", 0, nested, 0) + data)}], "--keep-bytes")
+        matches(f"and the loss of field {words}", f"^1 Wrote 0 .*{words}", resend("nested", [last("nested") | {"value": {}}]).said)
+    del corrected["value_base64"]
+    resend("events", [corrected])
     same("a correction keeps the message, and the id in its header", "\x12\1y", stored("events", "value")[-1][0])
     decoded = {"schema_id": id_, "json": '{"s":"x"}'}
     said = resend("events", [{"value": "\x12\1z", "decoded_value": decoded, "headers": [header]}]).said
@@ -250,6 +280,9 @@ def test_other_meanings():
     matches("an id that names another schema there", '^1 Wrote 0 .*would be read as {"age":3}', resend("people", line).said)
     matches("or none of the topic's", "^1 Wrote 0 .*means something else in topic orders", resend("orders", line).said)
     matches("a topic without a format gets a warning", "^0 Wrote 1 .*may not be in the format of topic backup", resend("backup", line).said)
+    for options in (["--raw"], ["--decoder", "hex"]):
+        words = '^1 Wrote 0 .*would be read as {"age":3}.*--decoder registry.*--keep-bytes'
+        matches(f"a line of {options[0]} cannot show its meaning", words, resend("people", saved("shop", *options)).said)
     foreign = json.loads(line) | {"value_base64": base64.b64encode(b"\0\0\0\0\x63\6").decode(), "value_schema_id": 99}
     matches("an id of another registry", "^1 Wrote 0 .*cannot be compared.*--encode.*--keep-bytes", resend("shop", [foreign]).said)
     resend("shop", [foreign], "--encode")
@@ -261,13 +294,98 @@ def test_decoders():
     create("numbers")
     resend("numbers", [{"key": binary(b"\xff\1"), "value": binary(struct.pack(">q", 2**60 + 1))}])
     line = saved("numbers", "--key-decoder", "hex", "--decoder", "long")
-    resend("numbers", like_jq(line) + line.replace(b"ff 01", b"ff 02").replace(b"%d" % (2**60 + 1), b"-2"))
+    resend("numbers", line + line.replace(b"ff 01", b"ff 02").replace(b"%d" % (2**60 + 1), b"-2"))
     records = stored("numbers", "key", "value")
     same("a decoder's text is kept, or written back", [records[0], [binary(b"\xff\2"), binary(struct.pack(">q", -2))]], records[1:])
 
 
-TESTS = (test_partitioners, test_timestamps, test_advice, test_exact_copy, test_bad_lines, test_corrections, test_older_lines)
-for test in (*TESTS, test_protobuf, test_other_meanings, test_decoders, test_moved_numbers, test_unchecked_parts):
+def test_plain_json():
+    create("plain")
+    admin.lines("produce", "plain", '{"id": 9007199254740993, "seats": -2}')
+    line = saved("plain", "--decoder", "json")
+    resend("plain", line + line.replace(b":-2", b":2"))
+    expected = [['{"id": 9007199254740993, "seats": -2}'], ['{"id":9007199254740993,"seats":2}']]
+    same("plain JSON keeps its bytes, or is corrected", expected, stored("plain", "value")[1:])
+    matches("but not rounded", "^1 Wrote 0 .*had 9007199254740993", resend("plain", like_jq(line)).said)
+
+
+def test_schema_file():
+    create("bare")
+    resend("bare", [{"value": binary(b"\2\6NEW" + struct.pack("<d", 0.5))}])
+    line = saved("bare", "--schema", write("bare.avsc", json.dumps(ORDER)))
+    done = resend("bare", json.dumps(json.loads(line), indent=2).encode())
+    same("a line of --schema keeps its bytes", ([], stored("bare", "value")[:1] * 2), (warnings(done), stored("bare", "value")))
+    corrected = line.replace(b"NEW", b"OLD")
+    matches("its correction needs a schema", "^1 Wrote 0 .*schema file. Give --subject", resend("bare", corrected).said)
+    resend("orders", corrected, "--subject", "orders-value")
+    same("and is encoded by that", "OLD", last("orders")["value"]["note"])
+
+
+def resume_file(done):
+    return re.findall(r"--resume (/\S+)", done.said)[0]
+
+
+def test_refused_before_sending():
+    create("strict", "schema.check=content", partitions=3)
+    create("lenient", "schema.check=id")
+    create("keyed", "cleanup.policy=compact")
+    own = struct.pack(">bi", 0, register("strict-value", '"long"'))
+    register("lenient-value", '"long"')
+    good = {"value": binary(own + b"\2")}
+    for topic, bad, words in (
+        ("strict", b"oops", "has no schema id"),
+        ("strict", own, "would fail the schema check"),
+        ("lenient", b"\0\0\0\0\x63\2", "would fail the schema check"),
+    ):
+        done = resend(topic, [good, good, {"value": binary(bad)}, good], "--keep-bytes")
+        matches(f"a copy to {topic} stops before {bad}", f"^1 Wrote 2 .*line 3: its value {words}.*up to line 2\n", done.said)
+    said = resend("lenient", [good, good, {"value": binary(own)}, good], "--keep-bytes", "--resume", resume_file(done)).said
+    matches("it goes on from there, with what the topic takes", "^0 Wrote 2 .*2 records were skipped", said)
+    done = resend("keyed", json.dumps([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}, {"value": "3"}]).encode())
+    matches("records of one line are counted", "^1 Wrote 2 .*it has no key.*up to record 2\n", done.said)
+    for path in (resume_file(done), write("garbled", "target strict\nthrough input\n")):
+        matches("another file is refused", "^1 .*not the file that a stopped copy", resend("strict", [good], "--resume", path).said)
+
+
+def test_large_records():
+    create("roomy", "max.message.bytes=3000000")
+    lines = [{"value": "x" * size} for size in (1, 2_000_000, 4_000_000, 1)]
+    matches("the topic's limit counts", "^1 Wrote 2 .*line 3 for topic roomy has failed.*up to line 2\n", resend("roomy", lines).said)
+
+
+def test_refused_by_the_broker():
+    """bob may not read the topic's settings, so only the broker finds the record without a key."""
+    bob = User(node, "bob", "bob-sesame", "SCRAM-SHA-512")
+    for bad in (0, 4, 1500):
+        topic = f"unseen-{bad}"
+        create(topic, "cleanup.policy=compact", partitions=3)
+        admin.lines("acls", "--add", "--allow-principal", "User:bob", "--topic", topic, "--operation", "Write")
+        lines = [{"topic": "t", "partition": n % 3, "offset": n // 3, "key": str(n), "value": str(n)} for n in range(6000)]
+        lines[bad]["key"] = None
+
+        def copy(lines, *options, topic=topic):
+            data = "".join(json.dumps(line) + "\n" for line in lines).encode()
+            return bob.run("produce", topic, "--records", "--keep-partitions", "-X", "batch.num.messages=50", *options, data=data)
+
+        done = copy(lines)
+        written = [int(value) for (value,) in stored(topic, "value")]
+        runs = [[number for number in written if number % 3 == partition] for partition in range(3)]
+        same("no partition has a hole", [list(range(p, 3 * len(run), 3)) for p, run in enumerate(runs)], runs)
+        matches("one failure is told", "^1 (?!.*(has failed.*has failed|Fatal|No broker)).*has failed", done.said)
+        resume = ["--resume", resume_file(done)] if written else []
+        if written:
+            with open(resume[1]) as file:
+                end, gaps = re.findall(r"up to line (\d+)(.*)", file.read())[0]
+            missing = {n for low, high in re.findall(r"(\d+)-?(\d*)", gaps) for n in range(int(low), int(high or low) + 1)}
+            same("the lines that are named are those written", True, set(range(1, int(end) + 1)) - missing == {n + 1 for n in written})
+        lines[bad]["key"] = "found"
+        for _ in range(2 if resume else 1):
+            copy(sorted(lines, key=lambda line: -line["partition"]), *resume)
+        values = [int(value) for (value,) in stored(topic, "value")]
+        same("--resume completes the copy, in any mix of partitions", True, values == sorted(range(6000), key=lambda n: n % 3))
+
+
+for test in [function for name, function in globals().items() if name.startswith("test_")]:
     test()
 node.stop()
 finish()
