@@ -4,6 +4,8 @@
 #include "common/io/io.h"
 #include "tests/support/suite.h"
 
+#include <stdio.h>
+
 #define FAILED_LOGINS 10
 
 static struct site_limits limits;
@@ -22,7 +24,8 @@ static size_t take_places(struct place *places, size_t count, enum place_kind ki
 {
     size_t taken = 0;
     for (size_t i = 0; i < count; i++) {
-        places[i] = (struct place){.kind = kind, .party = party};
+        places[i] = (struct place){.kind = kind};
+        (void)snprintf(places[i].party, sizeof places[i].party, "%s", party);
         taken += site_limits_take_place(&limits, &places[i], 0);
     }
     return taken;
