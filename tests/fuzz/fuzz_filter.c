@@ -11,16 +11,16 @@
 
 static const struct filter_clock CLOCK = {units_parse_time, INT64_C(1800000000000), 0};
 
-static struct schema_match find_no_format(void *user, const char *subject)
+static struct schema_match find_no_format(void *user, const char *subject, bool is_needed)
 {
-    (void)user, (void)subject;
-    return (struct schema_match){RELATION_MISSING, NULL, "missing"};
+    (void)user, (void)subject, (void)is_needed;
+    return (struct schema_match){RELATION_MISSING, .reason = "missing"};
 }
 
 static struct schema_match find_no_schema(void *user, const char *subject, const struct value_frame *frame)
 {
     (void)frame;
-    return find_no_format(user, subject);
+    return find_no_format(user, subject, true);
 }
 
 /* 1 for a match, 0 for none, and -1 for an error or a record that cannot be checked. */

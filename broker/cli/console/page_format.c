@@ -24,7 +24,8 @@ static void put_part_format(struct page_job *job, enum part_side side)
     struct json *json = &job->json;
     struct schema_supplier supplier = record_codec_supplier(page_codec(job));
     const char *subject = page_part_parameter(job, side, "subject");
-    struct schema_match match = subject ? supplier.latest(supplier.user, subject) : record_reader_format(job->reader, job->topic, side);
+    struct schema_match match =
+        subject ? supplier.latest(supplier.user, subject, true) : record_reader_format(job->reader, job->topic, side);
     json_begin_object(json, part_side_name(side));
     json_put_text(json, "subject", slice_str(match.schema ? match.schema->subject : NULL));
     if (match.relation == RELATION_UNKNOWN || (subject && !match.schema)) json_put_text(json, "warning", slice_str(match.reason));

@@ -6,7 +6,6 @@
 
 #define RECORD_BYTES_MAX                                                                                                                   \
     ((size_t)1200 << 10) /* above the default of max.message.bytes; fits an answer even if every byte needs an escape */
-#define TIMES_MAX         1000 /* of one key or value; each repeats its path */
 #define HEADERS_MAX       1000
 #define DECODED_BYTES_MAX ((size_t)1 << 20)
 
@@ -31,13 +30,7 @@ static void put_record_bytes(struct json *json, const char *key, struct slice by
     struct slice shown = slice_make(bytes.p, min_size(bytes.n, room->bytes));
     room->bytes -= shown.n;
     room->is_truncated |= shown.n < bytes.n;
-    if (is_record_text(bytes)) {
-        json_put_text(json, key, shown);
-        return;
-    }
-    json_begin_object(json, key);
-    json_put_base64(json, "base64", shown);
-    json_end(json);
+    json_line_put_bytes(json, key, shown, is_record_text(bytes));
 }
 
 static void put_key_and_value(struct json *json, struct slice key, struct slice value, struct record_room *room)
@@ -64,16 +57,16 @@ static void put_decoded_part(struct json *json, const char *key, const struct re
     put_part_schema(json, part);
     json_put_text(json, "decoder", decoder_name(part->decoder));
     if (part->mark != MARK_NONE) json_put_text(json, "mark", slice_str(MARKS[part->mark]));
-    if (part->mark != MARK_NONE) json_put_text(json, part->mark == MARK_UNSURE ? "warning" : "error", slice_str(part->reason));
-    if (part->is_json && part->text.n > DECODED_BYTES_MAX) {
-        json_put_text(json, "error", SLICE_LITERAL("its JSON has more than 1 MiB"));
-    } else if (part->is_json && !page_has_room()) {
-        json_put_text(json, "error", SLICE_LITERAL("the response has no room for its JSON: ask for fewer records"));
-    } else if (part->is_json) {
+    const char *lack = !part->is_json                     ? NULL
+                       : part->text.n > DECODED_BYTES_MAX ? "its JSON has more than 1 MiB"
+                       : !page_has_room()                 ? "the response has no room for its JSON: ask for fewer records"
+                                                          : NULL;
+    const char *error = part->mark > MARK_UNSURE ? part->reason : lack;
+    if (part->mark == MARK_UNSURE) json_put_text(json, "warning", slice_str(part->reason));
+    if (error) json_put_text(json, "error", slice_str(error));
+    if (part->is_json && !lack) {
         json_put_text(json, "json", part->text);
-        struct record_part dated = *part;
-        dated.time_count = min_size(dated.time_count, TIMES_MAX);
-        if (dated.time_count > 0) record_part_put_times(&dated, json, "times");
+        record_part_put_times(part, json, "times");
     }
     json_end(json);
 }

@@ -2,9 +2,9 @@
 #include "broker/cli/reader/filter_internal.h"
 #include "broker/cli/reader/json_text.h"
 #include "common/array.h"
-#include "common/str.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #define NOT_COMPARABLE 2 /* beside -1, 0 and 1 */
 
@@ -83,33 +83,40 @@ static bool test_field_bytes(const struct field_test *test, struct slice bytes)
 
 /* ---- JSON ---- */
 
-static bool is_part_of_type(const struct record_part *part, enum schema_type type)
+/* What the schema says about this byte of the part's text, or NULL. */
+static const struct value_note *find_part_note(const struct record_part *part, const uint8_t *place)
 {
-    return part->is_json && part->schema_type == schema_type_name(type);
+    for (size_t low = 0, high = part->notes.count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        const uint8_t *noted = part->text.p + part->notes.at[middle].at;
+        if (noted == place) return &part->notes.at[middle];
+        if (noted < place)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
 }
 
 /* Avro wraps a member of a union of several types, as in {"long":1}. */
-static struct slice unwrap_avro_union(struct slice json)
+static struct slice unwrap_avro_union(const struct record_part *part, struct slice json)
 {
+    const struct value_note *note = find_part_note(part, json.p);
     struct json_items items = json_items_of(json);
     struct slice name, value;
-    bool is_wrapper = json_items_next(&items, &name, &value) && items.at + 1 == items.end &&
-                      str_list_has(SLICE_LITERAL("boolean,int,long,float,double,bytes,string"), name);
-    return is_wrapper ? value : json;
+    return note && note->kind == VALUE_UNION && json_items_next(&items, &name, &value) ? value : json;
 }
 
 static void find_time_of_field(const struct record_part *part, struct field_value *value)
 {
-    for (size_t i = 0; i < part->time_count; i++) {
-        if (part->text.p + part->times[i].at != value->text.p) continue;
-        value->is_time = true;
-        value->time_ms = part->times[i].ms;
-    }
+    const struct value_note *note = find_part_note(part, value->text.p);
+    value->is_time = note && value_note_is_time(note);
+    if (value->is_time) value->time_ms = note->ms;
 }
 
 static bool test_json_value(const struct field_test *test, struct slice json)
 {
-    if (json.p[0] == '{' && is_part_of_type(test->part, SCHEMA_AVRO)) json = unwrap_avro_union(json);
+    if (json.p[0] == '{') json = unwrap_avro_union(test->part, json);
     struct field_value value = {FIELD_NUMBER, .text = json};
     uint8_t first = json.p[0];
     if (first == '"')
@@ -124,8 +131,9 @@ static bool test_json_value(const struct field_test *test, struct slice json)
 /* Protobuf's fields may also be named as in the schema. */
 static bool is_name_of_step(const struct field_test *test, struct slice name, const struct filter_step *step)
 {
+    const struct value_note *note = test->part->message ? find_part_note(test->part, name.p + name.n + 1) : NULL;
     if (name.n > step->name.n) name = without_escapes(test->filter, 0, name);
-    return slice_equal(name, step->name) || (test->part->message && slice_equal(name, step->json_name));
+    return slice_equal(name, step->name) || (note && note->kind == VALUE_FIELD_NAME && slice_equal(note->name, step->name));
 }
 
 /* The last member with that name counts. Null if there is none, or if `object` is not one JSON object. */
@@ -175,18 +183,26 @@ static bool test_part_field(const struct field_test *test)
     const struct record_part *part = test->part;
     if (part->is_json) return test_json_path(test, part->text, 0);
     if (test->node->step_count == 0) return part->text.p ? test_field_bytes(test, part->text) : test_missing_field(test);
-    struct slice json = json_text_trim(part->text);
+    struct slice json = json_text_trim(part->data);
     bool is_json = json.n > 0 && (test->node->steps[0].name.p || json_text_is_value(json));
     return is_json ? test_json_path(test, json, 0) : test_missing_field(test);
+}
+
+/* Binary keys such as UUIDs begin like a schema id now and then, which must not spoil each search. */
+const char *filter_doubt_of_part(const struct record_part *part, bool reads_fields)
+{
+    if (reads_fields && part->notes.is_cut) return "it has more than a million timestamps, unions and Protobuf fields";
+    return part->mark == MARK_UNDECODED && (reads_fields || !part->may_be_plain) ? part->reason : NULL;
 }
 
 static enum filter_truth test_record_part(struct field_test *test, struct record_reader *reader, const char **reason)
 {
     enum filter_operator op = test->node->op;
     const struct record_part *part = test->part = record_reader_part(reader, (enum part_side)test->node->root, op != OP_UNDECODABLE);
-    bool is_unknown = part->mark == MARK_UNDECODED || (op == OP_UNDECODABLE && part->mark == MARK_UNSURE && !part->is_json);
-    if (is_unknown && !(op == OP_CONTAINS && test_part_field(test))) {
-        *reason = part->reason;
+    bool is_unchecked = op == OP_UNDECODABLE && part->mark == MARK_UNSURE && !part->is_json;
+    const char *doubt = is_unchecked ? part->reason : filter_doubt_of_part(part, test->node->step_count > 0);
+    if (doubt && !(op == OP_CONTAINS && test_part_field(test))) {
+        *reason = doubt;
         return TRUTH_UNKNOWN;
     }
     test->node->was_sought = true;

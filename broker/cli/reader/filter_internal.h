@@ -16,7 +16,6 @@ enum filter_root { ROOT_KEY, ROOT_VALUE, ROOT_HEADER, ROOT_TOPIC, ROOT_PARTITION
 
 struct filter_step {
     struct slice name;      /* null: an index */
-    struct slice json_name; /* as Protobuf's JSON has it */
     int64_t index;          /* or ALL_ELEMENTS */
 };
 
@@ -56,6 +55,7 @@ struct record_filter {
     struct filter_node *made; /* all nodes, the newest first */
     struct writer scratch[2];
     struct member_index members;
+    bool needs_formats; /* it asks whether records can be decoded */
     int64_t unchecked_count;
     const char *unchecked_reason;
 };
@@ -65,6 +65,9 @@ static inline struct writer *filter_scratch(struct record_filter *filter, size_t
     if (filter->scratch[which].buf) filter->scratch[which].buf->size = 0;
     return &filter->scratch[which];
 }
+
+/* Why a search that has found nothing in this part says nothing about it, or NULL. */
+const char *filter_doubt_of_part(const struct record_part *part, bool reads_fields);
 
 /* Whether the text begins like 2026-12-27. */
 bool filter_looks_like_date(struct slice text);

@@ -124,17 +124,6 @@ static struct filter_node *make_filter_node(struct filter_parser *parser, enum f
     return parser->filter->made = node;
 }
 
-static struct slice protobuf_json_name(struct arena *arena, struct slice name)
-{
-    uint8_t *camel = arena_alloc(arena, name.n);
-    size_t size = 0;
-    for (size_t i = 0; i < name.n; i++) {
-        bool is_capital = i > 0 && name.p[i - 1] == '_' && name.p[i] >= 'a' && name.p[i] <= 'z';
-        if (name.p[i] != '_') camel[size++] = is_capital ? name.p[i] ^ 0x20 : name.p[i];
-    }
-    return slice_make(camel, size);
-}
-
 static void parse_bracket_step(struct filter_parser *parser, struct filter_step *step)
 {
     size_t at = skip_filter_blanks(parser);
@@ -164,7 +153,6 @@ static bool parse_filter_step(struct filter_parser *parser, const char *signs, s
     } else {
         return false;
     }
-    step->json_name = protobuf_json_name(&parser->filter->arena, step->name);
     return !parser->has_failed;
 }
 
@@ -263,10 +251,11 @@ static void parse_contained_literal(struct filter_parser *parser, struct filter_
 static bool take_undecodable_words(struct filter_parser *parser)
 {
     size_t at = skip_filter_blanks(parser);
-    if (take_filter_keyword(parser, "undecodable")) return true;
-    if (!take_filter_keyword(parser, "cannot")) return false;
-    if (!take_filter_keyword(parser, "be") || !take_filter_keyword(parser, "decoded"))
+    bool is_one_word = take_filter_keyword(parser, "undecodable");
+    if (!is_one_word && !take_filter_keyword(parser, "cannot")) return false;
+    if (!is_one_word && (!take_filter_keyword(parser, "be") || !take_filter_keyword(parser, "decoded")))
         fail_filter_at(parser, at, "write 'cannot be decoded'");
+    parser->filter->needs_formats = true;
     return true;
 }
 

@@ -3,14 +3,16 @@
 #include "broker/cli/reader/json_text.h"
 #include "common/crc32c.h"
 
+#define LISTED_TIMES_MAX 1000 /* of one key or value; each repeats its path */
+
 /* The name of a member that belongs to the key or the value. */
 #define MEMBER(side, ending) ((side) == PART_KEY ? "key" ending : "value" ending)
 
 static bool is_utf8_text(struct slice bytes) { return decoder_utf8_prefix(bytes) == bytes.n; }
 
-static void put_text_or_base64(struct json *json, const char *name, struct slice bytes)
+void json_line_put_bytes(struct json *json, const char *name, struct slice bytes, bool is_text)
 {
-    if (is_utf8_text(bytes)) {
+    if (is_text) {
         json_put_text(json, name, bytes);
         return;
     }
@@ -27,7 +29,7 @@ static void put_line_headers(struct json *json, const struct plain_record *recor
         json_begin_object(json, NULL);
         json_put_text(json, "key", header->key);
         if (!is_utf8_text(header->key)) json_put_base64(json, "key_base64", header->key);
-        put_text_or_base64(json, "value", header->value);
+        json_line_put_bytes(json, "value", header->value, is_utf8_text(header->value));
         json_end(json);
     }
     json_end(json);
@@ -48,10 +50,11 @@ static void put_shown_part(struct json *json, enum part_side side, const struct 
         json_put_members(json, slice_str(side == PART_KEY ? "\"key\":" : "\"value\":"));
         writer_bytes(json->buffer, part->text);
     } else {
-        put_text_or_base64(json, MEMBER(side, ""), part->text);
+        json_line_put_bytes(json, MEMBER(side, ""), part->text, is_utf8_text(part->text));
     }
     if (part->mark || part->decoder != DECODER_RAW) put_line_schema(json, side, part);
-    if (part->mark)
+    /* That the topic's format is not known says nothing about this record. */
+    if (part->mark && (part->mark != MARK_UNSURE || part->is_json))
         json_put_text(json, part->mark == MARK_UNSURE ? MEMBER(side, "_warning") : MEMBER(side, "_error"), slice_str(part->reason));
     if (part->mark == MARK_BAD) json_put_flag(json, MEMBER(side, "_bad"), true);
     if (part->decoder == DECODER_RAW) return;
@@ -87,7 +90,8 @@ struct time_path {
 struct time_walk {
     const struct record_part *part;
     struct json *json;
-    size_t next; /* of the part's times */
+    size_t next; /* of the part's notes */
+    size_t room; /* for times */
 };
 
 static void put_time_path(struct json *json, const struct time_path *path)
@@ -98,9 +102,11 @@ static void put_time_path(struct json *json, const struct time_path *path)
     if (!path->name.p) json_put_number(json, NULL, path->index);
 }
 
-static bool has_next_time(const struct time_walk *walk, struct slice value)
+static bool has_next_time(struct time_walk *walk, struct slice value)
 {
-    return walk->next < walk->part->time_count && walk->part->text.p + walk->part->times[walk->next].at < value.p + value.n;
+    const struct value_notes *notes = &walk->part->notes;
+    while (walk->next < notes->count && !value_note_is_time(&notes->at[walk->next])) walk->next++;
+    return walk->room > 0 && walk->next < notes->count && walk->part->text.p + notes->at[walk->next].at < value.p + value.n;
 }
 
 static void put_times_within(struct time_walk *walk, struct slice value, const struct time_path *path)
@@ -115,7 +121,8 @@ static void put_times_within(struct time_walk *walk, struct slice value, const s
             put_times_within(walk, inner, &step);
         return;
     }
-    const struct value_time *time = &walk->part->times[walk->next++];
+    const struct value_note *time = &walk->part->notes.at[walk->next++];
+    walk->room--;
     json_begin_object(walk->json, NULL);
     json_begin_array(walk->json, "path");
     put_time_path(walk->json, path);
@@ -127,7 +134,9 @@ static void put_times_within(struct time_walk *walk, struct slice value, const s
 
 void record_part_put_times(const struct record_part *part, struct json *json, const char *key)
 {
+    struct time_walk walk = {part, json, 0, LISTED_TIMES_MAX};
+    if (!has_next_time(&walk, part->text)) return;
     json_begin_array(json, key);
-    put_times_within(&(struct time_walk){part, json, 0}, part->text, NULL);
+    put_times_within(&walk, part->text, NULL);
     json_end(json);
 }

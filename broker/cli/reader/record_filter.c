@@ -113,8 +113,9 @@ static enum filter_truth judge_failed_search(struct record_reader *reader, unsig
     for (enum part_side side = PART_KEY; side < PART_SIDES; side++) {
         const struct record_part *part =
             places & (side == PART_KEY ? SEARCH_KEY : SEARCH_VALUE) ? record_reader_part(reader, side, true) : NULL;
-        if (!part || part->mark != MARK_UNDECODED) continue;
-        *reason = part->reason;
+        const char *doubt = part ? filter_doubt_of_part(part, part->is_json) : NULL;
+        if (!doubt) continue;
+        *reason = doubt;
         return TRUTH_UNKNOWN;
     }
     return TRUTH_NO;
@@ -138,6 +139,7 @@ bool record_filter_matches(struct record_filter *filter, struct record_reader *r
     const char *reason = NULL;
     bool is_unknown = false;
     filter->members.object = NULL;
+    if (filter->needs_formats) record_reader_insist_on_formats(reader);
     for (const struct filter_condition *condition = filter->conditions; condition; condition = condition->next) {
         enum filter_truth truth = test_filter_condition(filter, condition, reader, &reason);
         if (truth == TRUTH_NO) return false;

@@ -2,6 +2,7 @@
 
 #include "common/array.h"
 #include "common/limits.h"
+#include "common/map.h"
 
 #include <stdio.h>
 
@@ -18,13 +19,15 @@ struct record_reader {
     struct schema_supplier supplier;
     struct decoder decoders[PART_SIDES];
     char topic[TOPIC_NAME_MAX + 1], subjects[PART_SIDES][TOPIC_SUBJECT_SIZE];
-    bool is_internal_topic;
+    bool is_internal_topic, insists_on_formats;
     struct plain_record record;
     struct record_part parts[PART_SIDES][2]; /* by `with_defaults` */
     bool is_ready[PART_SIDES][2];
     struct arena arena; /* from `start` on, that of the current record */
     struct arena_mark start;
     struct writer scratch;
+    struct map proven_ids; /* a subject and an id, of each foreign schema that has fitted bytes that were no long */
+    struct arena lasting;
 };
 
 /* One key or value, while it is decoded. */
@@ -43,6 +46,12 @@ struct part_job {
 static const char *keep_for_record(struct record_reader *reader, const char *text)
 {
     return text ? arena_text(&reader->arena, slice_str(text)) : NULL;
+}
+
+static struct writer *empty_reader_scratch(struct record_reader *reader)
+{
+    if (reader->scratch.buf) reader->scratch.buf->size = 0;
+    return &reader->scratch;
 }
 
 static void mark_part(struct part_job *job, enum part_mark mark, const char *reason)
@@ -74,6 +83,16 @@ static void describe_part_schema(struct part_job *job, const struct record_schem
     part->version = schema->version;
 }
 
+/* The supplier may drop the schema before the next record. */
+static struct value_notes copy_value_notes(struct arena *arena, struct value_notes notes)
+{
+    if (notes.count == 0) return (struct value_notes){0};
+    notes.at = memcpy(arena_calloc(arena, notes.count, sizeof *notes.at), notes.at, notes.count * sizeof *notes.at);
+    for (size_t i = 0; i < notes.count; i++)
+        if (notes.at[i].kind == VALUE_FIELD_NAME) notes.at[i].name = arena_copy(arena, notes.at[i].name);
+    return notes;
+}
+
 /* If the bytes do not fit, job->error says why. */
 static bool decode_part_by(struct part_job *job, const struct record_schema *schema, const struct value_frame *frame)
 {
@@ -82,37 +101,65 @@ static bool decode_part_by(struct part_job *job, const struct record_schema *sch
     struct slice json = (job->with_defaults ? value_decode_with_defaults : value_decode)(schema->values, frame, &job->error);
     describe_part_schema(job, schema);
     if (slice_is_null(json)) return false;
-    part->text = arena_copy(arena, json);
+    part->text = part->data = arena_copy(arena, json);
     part->decoder = DECODER_REGISTRY;
     part->is_json = true;
     part->omission = keep_for_record(job->reader, value_omission(schema->values));
-    const struct value_time *times = value_times(schema->values, &part->time_count);
-    if (part->time_count)
-        part->times = memcpy(arena_calloc(arena, part->time_count, sizeof *times), times, part->time_count * sizeof *times);
+    part->notes = copy_value_notes(arena, value_notes(schema->values));
     if (schema->type == SCHEMA_PROTOBUF)
         part->message = arena_text(arena, value_type_name(schema->values, frame, &(uint64_t){UINT64_MAX}, &job->error));
     return true;
 }
 
-/* `doubt` is NULL if the schema is surely the record's. */
-static void decode_framed_part(struct part_job *job, const struct record_schema *schema, const char *doubt)
+/* JSON that breaks its schema keeps its fields, so that it can be found and corrected. */
+static void mark_misfit(struct part_job *job, const char *reason)
 {
-    if (!decode_part_by(job, schema, &job->frame))
-        mark_part(job, MARK_BAD, job->error.message);
-    else if (doubt)
-        mark_part(job, MARK_UNSURE, doubt);
+    struct record_part *part = job->part;
+    struct writer *out = empty_reader_scratch(job->reader);
+    mark_part(job, MARK_BAD, reason);
+    if (!job->has_frame || part->schema_type != schema_type_name(SCHEMA_JSON)) return;
+    if (!decode_without_schema(DECODER_JSON, job->frame.data, out, &job->error)) return;
+    part->text = part->data = arena_copy(&job->reader->arena, writer_slice(out));
+    part->decoder = DECODER_REGISTRY;
+    part->is_json = true;
 }
 
 /* ---- by the schema that the record names ---- */
+
+static bool is_of_subject(struct schema_match match) { return match.relation == RELATION_OWN || match.relation == RELATION_SHARED; }
 
 static struct schema_match find_part_schema(const struct part_job *job, const char *subject)
 {
     return job->reader->supplier.find(job->reader->supplier.user, subject, &job->frame);
 }
 
-static struct schema_match find_part_format(const struct part_job *job)
+static struct schema_match find_part_format(const struct part_job *job, bool is_needed)
 {
-    return job->reader->supplier.latest(job->reader->supplier.user, job->subject);
+    return job->reader->supplier.latest(job->reader->supplier.user, job->subject, is_needed);
+}
+
+/* If the bytes do not fit this schema either, the part and the error stay those of the first. */
+static bool decode_by_rival(struct part_job *job, const char *context)
+{
+    struct record_part part = *job->part;
+    struct value_error error = job->error;
+    struct schema_match rival = find_part_schema(job, keep_for_record(job->reader, context));
+    if (rival.schema && decode_part_by(job, rival.schema, &job->frame)) return true;
+    *job->part = part;
+    job->error = error;
+    return false;
+}
+
+/* `doubt` is NULL if the schema is surely the record's. The match is no longer valid afterwards. */
+static bool try_framed_part(struct part_job *job, struct schema_match match, const char *doubt)
+{
+    if (doubt) mark_part(job, MARK_UNSURE, doubt);
+    return decode_part_by(job, match.schema, &job->frame) || (match.rival && decode_by_rival(job, match.rival));
+}
+
+static void decode_framed_part(struct part_job *job, struct schema_match match, const char *doubt)
+{
+    if (!try_framed_part(job, match, doubt)) mark_misfit(job, job->error.message);
 }
 
 /* A dead letter has the schema of the topic that it comes from. */
@@ -120,17 +167,17 @@ static struct schema_match find_schema_of_origin(const struct part_job *job)
 {
     struct schema_match match = find_part_schema(job, job->subject);
     struct slice origin = SLICE_NULL;
-    for (size_t i = 0; match.relation != RELATION_OWN && !origin.p && i < ARRAY_COUNT(ORIGIN_HEADERS); i++)
+    for (size_t i = 0; !is_of_subject(match) && !origin.p && i < ARRAY_COUNT(ORIGIN_HEADERS); i++)
         origin = last_record_header(&job->reader->record, ORIGIN_HEADERS[i]);
     if (origin.n == 0 || origin.n > TOPIC_NAME_MAX) return match;
     match = find_part_schema(job, ARENA_TEXT(&job->reader->arena, "%.*s-%s", SLICE_ARG(origin), part_side_name(job->side)));
-    return match.relation == RELATION_OWN ? match : find_part_schema(job, job->subject);
+    return is_of_subject(match) ? match : find_part_schema(job, job->subject);
 }
 
 static void judge_frameless_part(struct part_job *job)
 {
     struct arena *arena = &job->reader->arena;
-    struct schema_match format = find_part_format(job);
+    struct schema_match format = find_part_format(job, job->reader->insists_on_formats);
     if (format.relation == RELATION_UNKNOWN)
         mark_part(job, MARK_UNSURE, ARENA_TEXT(arena, "the topic's format is not known: %s", format.reason));
     if (format.relation != RELATION_OWN) return;
@@ -138,29 +185,66 @@ static void judge_frameless_part(struct part_job *job)
               ARENA_TEXT(arena, NO_ID ", but %s has a schema (%s)", format.schema->subject, schema_type_name(format.schema->type)));
 }
 
-/* A long from 16,777,216 on begins like an id, and so may other bytes. An id in a header, or a GUID that exists, is no accident. */
+/* A long from 16,777,216 on begins like an id. */
+static bool may_be_long(const struct part_job *job) { return !job->id_header.p && job->part->bytes.n == LONG_SIZE; }
+
+/* Called for bytes that fit another topic's schema. Eight bytes are trusted once others have had the same id in this topic. */
+static bool prove_part_id(struct part_job *job)
+{
+    struct record_reader *reader = job->reader;
+    struct writer *key = empty_reader_scratch(reader);
+    writer_bytes(key, slice_str(job->subject));
+    writer_i32(key, job->frame.id);
+    if (map_get(&reader->proven_ids, writer_slice(key))) return true;
+    if (!may_be_long(job)) map_put(&reader->proven_ids, arena_copy(&reader->lasting, writer_slice(key)), reader);
+    return !may_be_long(job);
+}
+
+static void judge_missing_schema(struct part_job *job, const char *reason, enum schema_relation format)
+{
+    if (format == RELATION_MISSING && may_be_long(job)) return;
+    mark_part(job, format == RELATION_OWN ? MARK_BAD : MARK_UNDECODED, reason);
+    job->part->may_be_plain = format == RELATION_MISSING && !job->id_header.p;
+}
+
+/* The topic has no subject, or the schema belongs to no topic. An id in a header, or a GUID that exists, is no accident. */
+static void decode_by_other_schema(struct part_job *job, struct schema_match match, enum schema_relation format)
+{
+    struct record_part raw = *job->part;
+    bool has_guid = job->frame.guid.p != NULL;
+    bool may_be_accident =
+        format != RELATION_OWN && !has_guid && !job->id_header.p && (may_be_long(job) || match.relation == RELATION_FOREIGN);
+    bool fits = try_framed_part(job, match, has_guid && format == RELATION_MISSING ? NULL : match.reason);
+    if (fits && (match.relation == RELATION_LIKELY || prove_part_id(job))) return;
+    if (!fits && !may_be_accident) {
+        mark_misfit(job, job->error.message);
+        return;
+    }
+    raw.mark = MARK_UNDECODED;
+    raw.reason = ARENA_TEXT(&job->reader->arena, "%s, and %s", job->part->reason,
+                            fits ? "its eight bytes may be a number; " ASK_FOR_IT : "the bytes do not fit it");
+    raw.may_be_plain = !fits && format == RELATION_MISSING;
+    *job->part = raw;
+}
+
 static void judge_other_schema(struct part_job *job, struct schema_match match)
 {
-    struct arena *arena = &job->reader->arena;
-    enum schema_relation format = find_part_format(job).relation;
-    bool has_guid = job->frame.guid.p != NULL, may_be_long = !job->id_header.p && job->part->bytes.n == LONG_SIZE;
-    bool is_likely = match.relation == RELATION_LIKELY || (format != RELATION_OWN && match.schema && (has_guid || job->id_header.p));
-    if (is_likely && may_be_long)
-        mark_part(job, MARK_UNDECODED, ARENA_TEXT(arena, "%s, and its eight bytes may be a number; " ASK_FOR_IT, match.reason));
-    else if (is_likely)
-        decode_framed_part(job, match.schema, has_guid && format == RELATION_MISSING ? NULL : match.reason);
-    else if (format != RELATION_MISSING || match.relation != RELATION_MISSING || !may_be_long)
-        mark_part(job, format == RELATION_OWN ? MARK_BAD : MARK_UNDECODED,
-                  match.schema ? ARENA_TEXT(arena, "%s; " ASK_FOR_IT, match.reason) : match.reason);
+    enum schema_relation format = find_part_format(job, true).relation;
+    if (!match.schema)
+        judge_missing_schema(job, match.reason, format);
+    else if (format != RELATION_OWN || match.relation == RELATION_LIKELY)
+        decode_by_other_schema(job, match, format);
+    else
+        mark_part(job, MARK_BAD, match.rival ? match.reason : ARENA_TEXT(&job->reader->arena, "%s; " ASK_FOR_IT, match.reason));
 }
 
 /* The user has said that the bytes name their schema. */
 static void trust_other_schema(struct part_job *job, struct schema_match match)
 {
     if (match.schema)
-        decode_framed_part(job, match.schema, find_part_format(job).relation == RELATION_OWN ? match.reason : NULL);
+        decode_framed_part(job, match, match.rival || find_part_format(job, true).relation == RELATION_OWN ? match.reason : NULL);
     else
-        mark_part(job, match.relation == RELATION_MISSING ? MARK_BAD : MARK_UNDECODED, match.reason);
+        mark_part(job, MARK_BAD, match.reason);
 }
 
 static void decode_named_schema(struct part_job *job, bool trusts)
@@ -172,8 +256,8 @@ static void decode_named_schema(struct part_job *job, bool trusts)
     }
     struct schema_match match = find_schema_of_origin(job);
     job->part->schema_id = job->frame.id;
-    if (match.relation == RELATION_OWN)
-        decode_framed_part(job, match.schema, NULL);
+    if (is_of_subject(match))
+        decode_framed_part(job, match, match.reason);
     else if (match.relation == RELATION_UNKNOWN)
         mark_part(job, MARK_UNDECODED, match.reason);
     else
@@ -198,18 +282,18 @@ static void decode_with_or_without_id(struct part_job *job, const struct record_
     struct slice indexes = value_message_indexes(schema->values, slice_str(job->reader->decoders[job->side].message), &job->error);
     struct value_frame bare = {
         .id = -1, .indexes = indexes.n ? arena_copy(&job->reader->arena, indexes) : indexes, .data = job->part->bytes};
-    if (!indexes.p || !decode_part_by(job, schema, &bare)) mark_part(job, MARK_BAD, framed_reason ? framed_reason : job->error.message);
+    if (!indexes.p || !decode_part_by(job, schema, &bare)) mark_misfit(job, framed_reason ? framed_reason : job->error.message);
 }
 
 static void decode_by_subject(struct part_job *job)
 {
     struct schema_match match = job->has_frame ? find_part_schema(job, job->subject) : (struct schema_match){.relation = RELATION_MISSING};
-    if (match.relation == RELATION_OWN) {
+    if (is_of_subject(match)) {
         job->part->schema_id = job->frame.id;
-        decode_framed_part(job, match.schema, NULL);
+        decode_framed_part(job, match, match.reason);
         return;
     }
-    struct schema_match latest = match.relation == RELATION_UNKNOWN ? match : find_part_format(job);
+    struct schema_match latest = match.relation == RELATION_UNKNOWN ? match : find_part_format(job, true);
     if (latest.relation == RELATION_OWN)
         decode_with_or_without_id(job, latest.schema, "its schema id is none of that subject, so the latest version is used");
     else
@@ -225,6 +309,7 @@ static void decode_schema_part(struct part_job *job, const struct decoder *decod
     /* Most plain text ends here, without the cost of an error message. No schema has the id 0, which is how small numbers begin. */
     bool may_have_frame = job->id_header.p || (job->part->bytes.n > 0 && job->part->bytes.p[0] <= 1);
     job->has_frame = may_have_frame && value_read_frame(job->part->bytes, job->id_header, &job->frame, &job->error) && job->frame.id != 0;
+    if (job->has_frame) job->part->data = job->frame.data;
     if (decoder->kind != DECODER_SCHEMA)
         decode_named_schema(job, decoder->kind == DECODER_REGISTRY);
     else if (decoder->schema)
@@ -238,14 +323,13 @@ static void decode_schemaless_part(struct part_job *job, enum decoder_kind kind)
 {
     const struct plain_record *record = &job->reader->record;
     struct record_part *part = job->part;
-    struct writer *out = &job->reader->scratch;
-    if (out->buf) out->buf->size = 0;
+    struct writer *out = empty_reader_scratch(job->reader);
     if (kind == DECODER_INTERNAL
             ? !decode_internal_record(record->topic, record->key, job->side == PART_KEY ? SLICE_NULL : record->value, out, &job->error)
             : !decode_without_schema(kind, part->bytes, out, &job->error)) {
         mark_part(job, MARK_BAD, job->error.message);
     } else if (kind != DECODER_TEXT) {
-        part->text = arena_copy(&job->reader->arena, writer_slice(out));
+        part->text = part->data = arena_copy(&job->reader->arena, writer_slice(out));
         part->decoder = kind;
         part->is_json = kind != DECODER_HEX;
     }
@@ -268,7 +352,7 @@ const struct record_part *record_reader_part(struct record_reader *reader, enum 
     if (reader->is_ready[side][with_defaults]) return part;
     if (reader->is_ready[side][!with_defaults] && !other->message) return other;
     struct slice bytes = side == PART_KEY ? reader->record.key : reader->record.value;
-    *part = (struct record_part){.bytes = bytes, .text = bytes, .decoder = DECODER_RAW, .schema_id = -1, .version = -1};
+    *part = (struct record_part){.bytes = bytes, .text = bytes, .data = bytes, .decoder = DECODER_RAW, .schema_id = -1, .version = -1};
     if (!slice_is_null(bytes) && reader->decoders[side].kind != DECODER_RAW) decode_record_part(reader, side, with_defaults, part);
     reader->is_ready[side][with_defaults] = true;
     return part;
@@ -304,12 +388,13 @@ void record_reader_take_stored(struct record_reader *reader, const char *topic, 
 }
 
 const struct plain_record *record_reader_record(const struct record_reader *reader) { return &reader->record; }
+void record_reader_insist_on_formats(struct record_reader *reader) { reader->insists_on_formats = true; }
 
 struct schema_match record_reader_format(struct record_reader *reader, const char *topic, enum part_side side)
 {
     char subject[TOPIC_SUBJECT_SIZE];
     write_topic_subject(topic, side, subject);
-    return reader->supplier.latest(reader->supplier.user, subject);
+    return reader->supplier.latest(reader->supplier.user, subject, true);
 }
 
 struct record_reader *record_reader_create(struct schema_supplier supplier, const struct decoder *decoders)
@@ -317,6 +402,8 @@ struct record_reader *record_reader_create(struct schema_supplier supplier, cons
     struct record_reader *reader = mem_alloc(sizeof *reader);
     reader->supplier = supplier;
     if (decoders) memcpy(reader->decoders, decoders, sizeof reader->decoders);
+    map_init(&reader->proven_ids, 0);
+    arena_init(&reader->lasting, SIZE_MAX);
     arena_init(&reader->arena, SIZE_MAX);
     (void)arena_alloc(&reader->arena, 1); /* so that the first chunk stays, and most records allocate nothing */
     reader->start = arena_mark(&reader->arena);
@@ -327,6 +414,8 @@ void record_reader_destroy(struct record_reader *reader)
 {
     if (!reader) return;
     writer_deinit(&reader->scratch);
+    map_deinit(&reader->proven_ids);
+    arena_deinit(&reader->lasting);
     arena_deinit(&reader->arena);
     mem_free(reader);
 }

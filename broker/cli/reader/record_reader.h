@@ -43,17 +43,18 @@ enum part_mark {
 struct record_part {
     struct slice bytes;        /* as stored */
     struct slice text;         /* as shown */
+    struct slice data;         /* `text`, but without a schema id in front */
     enum decoder_kind decoder; /* that has made `text`: DECODER_RAW if it is the bytes, and DECODER_REGISTRY for DECODER_AUTO */
     bool is_json;              /* `text` is one line of JSON, without blanks */
-    enum part_mark mark;
+    enum part_mark mark;       /* JSON that breaks its JSON Schema is MARK_BAD and `is_json` */
+    bool may_be_plain;         /* of MARK_UNDECODED: the topic has no subject, and the bytes are no value of any schema */
     const char *reason; /* of the mark, as the end of a sentence; otherwise NULL */
     /* Of the schema, also if the bytes do not fit it. -1 or NULL for what is not known. */
     int32_t schema_id, version;
     const char *schema_type, *subject;
     const char *message;            /* Protobuf: its full name */
     const char *omission;           /* see value_omission() */
-    const struct value_time *times; /* the values in `text` that the schema calls timestamps or dates */
-    size_t time_count;
+    struct value_notes notes;       /* on `text` */
 };
 
 struct record_reader;
@@ -70,6 +71,8 @@ void record_reader_take_stored(struct record_reader *reader, const char *topic, 
 const struct plain_record *record_reader_record(const struct record_reader *reader);
 /* Valid until the next record. `with_defaults`: Protobuf's fields that have their default are shown, too. */
 const struct record_part *record_reader_part(struct record_reader *reader, enum part_side side, bool with_defaults);
+/* From now on, a key or value without a schema id waits for its topic's format even if the registry is slow. */
+void record_reader_insist_on_formats(struct record_reader *reader);
 
 /* The latest schema of the subject that the topic's keys or values are expected to have. Valid until the next call with the reader. */
 struct schema_match record_reader_format(struct record_reader *reader, const char *topic, enum part_side side);

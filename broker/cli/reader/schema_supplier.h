@@ -15,8 +15,10 @@ struct record_schema {
 /* What a schema has to do with the subject that was asked for. */
 enum schema_relation {
     RELATION_OWN,     /* it is a version of that subject, or of one that TopicRecordNameStrategy gives its topic */
-    RELATION_LIKELY,  /* it belongs to no topic, as with RecordNameStrategy, or to the topic that this one is named after */
-    RELATION_FOREIGN, /* it belongs to another topic or context. `schema` is NULL if several contexts have the id. */
+    RELATION_SHARED,  /* the same, but the record may also mean another context's schema with that id */
+    RELATION_LIKELY,  /* it belongs to no topic, as with RecordNameStrategy */
+    RELATION_SOURCE,  /* it belongs to the topic that this one is named after */
+    RELATION_FOREIGN, /* it belongs to another topic or context */
     RELATION_MISSING, /* there is no such schema */
     RELATION_UNKNOWN, /* the registry has failed, or the schema cannot be read */
 };
@@ -26,13 +28,15 @@ struct schema_match {
     enum schema_relation relation;
     const struct record_schema *schema;
     const char *reason; /* unless it is RELATION_OWN */
+    const char *rival;  /* a context, such as ":.:", whose schema with that id may be meant instead; or NULL */
 };
 
 struct schema_supplier {
     /* The schema that a record names. */
     struct schema_match (*find)(void *user, const char *subject, const struct value_frame *frame);
-    /* The subject's latest schema: RELATION_OWN, RELATION_MISSING or RELATION_UNKNOWN. */
-    struct schema_match (*latest)(void *user, const char *subject);
+    /* The subject's latest schema: RELATION_OWN, RELATION_MISSING or RELATION_UNKNOWN. Unless it `is_needed`, a slow registry counts as
+     * failed. */
+    struct schema_match (*latest)(void *user, const char *subject, bool is_needed);
     void *user;
 };
 

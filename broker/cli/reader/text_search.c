@@ -224,8 +224,10 @@ static bool is_in_record_part(struct record_filter *filter, const struct text_se
 {
     const struct record_part *part = record_reader_part(reader, side, true);
     if (!part->is_json) return is_in_plain_bytes(filter, search, part->text);
-    for (size_t i = 0; i < part->time_count; i++)
-        if (is_time_in_span(&search->span, part->times[i].ms, part->times[i].kind == VALUE_TIME_INSTANT)) return true;
+    for (size_t i = 0; search->span.size_ms > 0 && i < part->notes.count; i++) {
+        const struct value_note *note = &part->notes.at[i];
+        if (value_note_is_time(note) && is_time_in_span(&search->span, note->ms, note->kind == VALUE_TIME_INSTANT)) return true;
+    }
     if (is_in_decoded_json(search, part->text) || (part->decoder == DECODER_JSON && find_bytes_in(part->bytes, search->text))) return true;
     return part->message && search->may_span_members &&
            (has_members_of_form(part->text, search->outside) || has_members_of_form(part->text, search->inside)) &&

@@ -40,19 +40,25 @@ static bool wants_more_records(const struct consume_run *run)
 
 /* ---- how far a search got ---- */
 
+/* `ending` follows the offsets. The list names only the first ranges, and *count counts all. */
+static void add_unsearched(struct names *parts, size_t *count, const char *name, int64_t from, int64_t to, const char *ending)
+{
+    if (from < to && (*count)++ < NAMED_RANGES_MAX)
+        NAMES_ADD(parts, "%s from offset %lld to %lld%s", name, (long long)from, (long long)(to - 1), ending);
+}
+
 /* NULL if all that was asked for has been read. */
 static const char *describe_unsearched(struct consume_run *run, const struct range_reader *reader)
 {
     struct names parts = {.arena = &run->console.arena};
     size_t count = 0;
     for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++) {
-        int64_t left = range_reader_offsets_left(range);
-        if ((!left && !range->is_leaderless) || count++ >= NAMED_RANGES_MAX) continue;
-        if (left)
-            NAMES_ADD(&parts, "%s from offset %lld to %lld", range_reader_name(reader, range), (long long)range->from,
-                      (long long)(range->from + left - 1));
-        else
-            names_add(&parts, range_reader_name(reader, range));
+        const char *name = range_reader_name(reader, range);
+        if (range->is_leaderless && count++ < NAMED_RANGES_MAX) names_add(&parts, name);
+        add_unsearched(&parts, &count, name, range->from, range->from + range_reader_offsets_left(range), "");
+        if (range->to >= range->end && !range->late_bytes)
+            add_unsearched(&parts, &count, name, max_i64(range->from, range->end), range->high_watermark,
+                           " (behind an open transaction; --uncommitted reads it)");
     }
     if (count > NAMED_RANGES_MAX) NAMES_ADD(&parts, "and parts of %zu more", count - NAMED_RANGES_MAX);
     return count ? names_join(&parts, ", ") : reader->has_failed ? "the records that are named above" : NULL;
@@ -146,7 +152,14 @@ static bool read_consumed_ranges(struct consume_run *run, struct range_reader *r
 
 static bool consume_without_group(struct consume_run *run)
 {
-    struct range_reader reader = {.console = &run->console, .access = &run->access, .list = &run->topics, .timeout_ms = run->timeout_ms};
+    struct range_reader reader = {.console = &run->console,
+                                  .access = &run->access,
+                                  .list = &run->topics,
+                                  .timeout_ms = run->timeout_ms,
+                                  .from_ms = run->from_ms,
+                                  .until_ms = run->until_ms == NOT_GIVEN ? INT64_MAX : run->until_ms,
+                                  .reads_ahead = run->until_ms != NOT_GIVEN && !run->last,
+                                  .asks_watermarks = run->is_filtered};
     bool is_read = range_reader_open(&reader) && choose_consumed_ranges(run, &reader) && read_consumed_ranges(run, &reader);
     return range_reader_close(&reader) && is_read;
 }
@@ -156,13 +169,10 @@ static bool consume_without_group(struct consume_run *run)
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
-    struct receiver receiver = {&run->console,
-                                run->topics.pattern ? NULL : run->access.topic,
-                                run->topics.pattern,
-                                .partition = RECEIVER_ALL_PARTITIONS,
-                                .group = run->group,
-                                .stops_at_end = cli_has(run->console.command, "--exit-at-end"),
-                                .from_ms = run->from_ms == NOT_GIVEN ? 0 : max_i64(run->from_ms, 1)};
+    struct receiver receiver = {&run->console,           run->topics.pattern ? NULL : run->access.topic,
+                                run->topics.pattern,     .partition = RECEIVER_ALL_PARTITIONS,
+                                .group = run->group,     .stops_at_end = cli_has(run->console.command, "--exit-at-end"),
+                                .skips_forbidden = true, .from_ms = run->from_ms == NOT_GIVEN ? 0 : max_i64(run->from_ms, 1)};
     if (!run->topics.is_regex && run->topics.pattern) pairs_set(&run->console.settings, "exclude.internal.topics", "false");
     pairs_default(&run->console.settings, "auto.offset.reset", cli_has(run->console.command, "--from-end") ? "latest" : "earliest");
     run->lines.follows = !receiver.stops_at_end;
@@ -174,7 +184,7 @@ static bool consume_with_group(struct consume_run *run)
         if (console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
-    bool is_cut_short = receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count);
+    bool is_cut_short = receiver.has_skipped || (receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count));
     bool is_decided = report_search(run, is_cut_short ? "the records behind the group's offsets" : NULL);
     return receiver_close(&receiver) && is_decided;
 }

@@ -15,6 +15,8 @@
 #define FULL_QUEUE_BYTES   (16 << 20)               /* less than its queue holds by default, with RECORD_BYTES for each record */
 #define RECORD_BYTES       256
 #define WAKE_TIMEOUT_MS    20
+#define READ_AHEAD_BYTES   (1 << 20) /* librdkafka has mostly fetched as much already */
+#define DISORDER_MS        60000     /* a timestamp that falls by more is not explained by several producers' clocks */
 #define LEADER_WAIT_MS     5000 /* longer than a failover takes */
 
 struct read_topic {
@@ -74,15 +76,20 @@ static void skip_leaderless_range(struct range_reader *reader, struct read_range
     reader->has_failed = true;
 }
 
+static bool reads_committed(const struct range_reader *reader)
+{
+    return strcasecmp(pairs_get(&reader->console->settings, "isolation.level", "read_committed"), "read_committed") == 0;
+}
+
 /* ListOffsets for the partitions that are read. One without a response is skipped from now on. NULL: all have failed. */
-static int64_t *ask_range_offsets(struct range_reader *reader, int64_t timestamp)
+static int64_t *ask_range_offsets(struct range_reader *reader, int64_t timestamp, bool is_read_committed)
 {
     struct client *client = reader->access->client;
-    const char *isolation = pairs_get(&reader->console->settings, "isolation.level", "read_committed");
-    struct group_rows rows = {.arena = &reader->console->arena, .is_read_committed = strcasecmp(isolation, "read_committed") == 0};
+    struct group_rows rows = {.arena = &reader->console->arena, .is_read_committed = is_read_committed};
     int64_t *offsets = arena_calloc(rows.arena, (size_t)reader->count, sizeof *offsets);
     for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++)
         if (!range->is_skipped) (void)group_rows_add(&rows, slice_str(range->topic->name), range->partition);
+    group_rows_sort(&rows);
     client_set_timeout(client, min_i64(reader->timeout_ms, LEADER_WAIT_MS));
     int16_t error = group_find_leaders(client, &rows);
     if (error) {
@@ -101,19 +108,25 @@ static int64_t *ask_range_offsets(struct range_reader *reader, int64_t timestamp
 
 const int64_t *range_reader_find_time(struct range_reader *reader, int64_t time_ms)
 {
-    int64_t *offsets = ask_range_offsets(reader, max_i64(time_ms, 0));
+    int64_t *offsets = ask_range_offsets(reader, max_i64(time_ms, 0), reads_committed(reader));
     for (int32_t p = 0; offsets && p < reader->count; p++) offsets[p] = min_i64(offsets[p], reader->ranges[p].end);
     return offsets;
 }
 
+/* The high watermarks come before the ends, so that records which arrive in between do not look like an open transaction. */
 static bool measure_ranges(struct range_reader *reader)
 {
-    const int64_t *starts = ask_range_offsets(reader, OFFSETS_EARLIEST), *ends = starts ? ask_range_offsets(reader, OFFSETS_LATEST) : NULL;
+    bool is_read_committed = reads_committed(reader);
+    const int64_t *starts = ask_range_offsets(reader, OFFSETS_EARLIEST, is_read_committed);
+    const int64_t *watermarks =
+        starts && is_read_committed && reader->asks_watermarks ? ask_range_offsets(reader, OFFSETS_LATEST, false) : NULL;
+    const int64_t *ends = starts ? ask_range_offsets(reader, OFFSETS_LATEST, is_read_committed) : NULL;
     for (int32_t i = 0; ends && i < reader->count; i++) {
         struct read_range *range = &reader->ranges[i];
         if (range->is_skipped) continue;
         range->start = range->from = starts[i];
         range->end = range->to = ends[i];
+        if (watermarks) range->high_watermark = watermarks[i];
     }
     return ends != NULL;
 }
@@ -147,6 +160,7 @@ static void start_read_range(struct range_reader *reader, struct read_range *ran
     struct read_topic *topic = range->topic;
     if (reader->follows) range->to = RANGE_WITHOUT_END;
     if (range->is_skipped || range->from >= range->to) return;
+    range->newest_ms = 0;
     if (!topic->handle) topic->handle = rd->topic_new(reader->handle, topic->name, NULL);
     range->is_reading = topic->handle && rd->consume_start_queue(topic->handle, range->partition, range->from, reader->queue) == 0;
     reader->reading_count += range->is_reading;
@@ -196,17 +210,67 @@ static void give_up_stalled_ranges(struct range_reader *reader)
     reader->has_failed = true;
 }
 
+static void skip_forbidden_topic(struct range_reader *reader, const rd_kafka_message_t *message)
+{
+    const struct read_range *refused = &reader->ranges[range_reader_index_of(reader, message)];
+    const struct read_topic *topic = refused->topic;
+    if (refused->is_skipped) return;
+    cli_note(reader->console->command, "topic %s is not read, so its records are missing: %s", topic->name,
+             kafka_error_message(KAFKA_TOPIC_AUTHORIZATION_FAILED));
+    for (int32_t partition = 0; partition < topic->count; partition++) {
+        struct read_range *range = &reader->ranges[topic->range_indexes[partition]];
+        if (range->is_reading) stop_read_range(reader, range);
+        range->is_skipped = true;
+    }
+    reader->has_failed = true;
+}
+
+static void take_range_error(struct range_reader *reader, const rd_kafka_message_t *message)
+{
+    struct console *console = reader->console;
+    if (message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED && message->rkt && message->partition >= 0) {
+        skip_forbidden_topic(reader, message);
+        return;
+    }
+    console->is_broken |= receiver_is_lasting_error(message->err);
+    if (console->is_broken)
+        cli_note(console->command, "cannot continue reading: %s", console->rd.message_errstr(message));
+    else
+        console_warn(console, console->rd.message_errstr(message));
+}
+
+static void note_disorder(struct range_reader *reader, const struct read_range *range)
+{
+    if (reader->has_noted_disorder) return;
+    reader->has_noted_disorder = true;
+    cli_note(reader->console->command, "the timestamps of %s are not in order, so %s", range_reader_name(reader, range),
+             reader->reads_ahead ? "it is read to its end" : "records before --until may be missing; --where 'time < TIME' finds them all");
+}
+
+/* A broker names only the first offset from a time on, and records of the span may follow that of its end. So the range grows while such
+ * records come, and to the end of the log once the timestamps have fallen far. Returns whether the record is in the span. */
+static bool follow_time_span(struct range_reader *reader, struct read_range *range, const rd_kafka_message_t *message)
+{
+    int64_t timestamp = -1;
+    if (reader->from_ms == INT64_MIN && reader->until_ms == INT64_MAX) return true;
+    (void)timestamp_of_message(&reader->console->rd, message, &timestamp);
+    if (timestamp < 0) return range->late_bytes == 0;
+    bool has_fallen = reader->until_ms != INT64_MAX && range->newest_ms - timestamp > DISORDER_MS;
+    range->newest_ms = max_i64(range->newest_ms, timestamp);
+    range->late_bytes = timestamp < reader->until_ms ? 0 : range->late_bytes + message->len + RECORD_BYTES;
+    if (has_fallen && (!reader->reads_ahead || range->to < range->end)) note_disorder(reader, range);
+    if (reader->reads_ahead && (has_fallen || range->late_bytes < READ_AHEAD_BYTES))
+        range->to = has_fallen ? range->end : max_i64(range->to, min_i64(message->offset + 2, range->end));
+    return timestamp >= reader->from_ms && timestamp < reader->until_ms;
+}
+
 /* The last offsets of a range may be markers or gaps. So it ends with a record behind it, or when the broker has no more. */
 static bool take_range_message(struct range_reader *reader, const rd_kafka_message_t *message)
 {
     struct console *console = reader->console;
     bool is_at_end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
     if (message->err && !is_at_end) {
-        console->is_broken |= receiver_is_lasting_error(message->err);
-        if (console->is_broken)
-            cli_note(console->command, "cannot continue reading: %s", console->rd.message_errstr(message));
-        else
-            console_warn(console, console->rd.message_errstr(message));
+        take_range_error(reader, message);
         return false;
     }
     struct read_range *range = &reader->ranges[range_reader_index_of(reader, message)];
@@ -219,11 +283,12 @@ static bool take_range_message(struct range_reader *reader, const rd_kafka_messa
         return false;
     }
     if (is_at_end && !reader->follows && message->offset < range->to) return false; /* a new leader's high watermark may lag */
+    bool is_in_span = !is_at_end && follow_time_span(reader, range, message);
     bool is_wanted = !is_at_end && message->offset < range->to;
     range->from = is_wanted ? message->offset + 1 : max_i64(range->from, min_i64(message->offset, range->to));
     if (!reader->follows && (!is_wanted || range->from == range->to)) stop_read_range(reader, range);
     reader->progress_us = 0;
-    return is_wanted;
+    return is_wanted && is_in_span;
 }
 
 /* Once its queue was full, an older librdkafka fetches again only after a second, or when it has another request for that broker. That

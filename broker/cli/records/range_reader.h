@@ -12,8 +12,11 @@ struct read_range {
     int32_t partition;
     int64_t start, end; /* of the log at the opening; start == end if the partition is not read */
     int64_t from, to;   /* what range_reader_start() reads; `from` follows the records */
+    int64_t high_watermark; /* above `end` if a transaction is open; 0 until range_reader_open() has asked for it */
+    int64_t newest_ms;      /* of the timestamps that were read since the start */
+    size_t late_bytes;      /* of the records in a row that were too late for the span */
     bool is_reading;
-    bool is_skipped; /* it is not wanted, or has no leader */
+    bool is_skipped; /* it is not wanted, has no leader, or may not be read */
     bool is_leaderless;
 };
 
@@ -23,6 +26,9 @@ struct range_reader {
     const struct topic_access *access;
     const struct topic_list *list;
     int64_t timeout_ms; /* for which a range with an end may make no progress */
+    int64_t from_ms, until_ms; /* records outside this span are left out; INT64_MIN and INT64_MAX for none */
+    bool reads_ahead;          /* behind `to`, for records of the span whose timestamps are not in order */
+    bool asks_watermarks;
     rd_kafka_t *handle;
     struct map topics; /* name -> struct read_topic */
     struct read_topic *last_topic;
@@ -32,6 +38,7 @@ struct range_reader {
     bool follows; /* the ranges have no end, and new partitions and topics are read, too */
     int64_t progress_us, refresh_at_us;
     size_t taken_bytes; /* since librdkafka's fetchers were last woken */
+    bool has_noted_disorder;
     bool has_failed;    /* some records are missing */
 };
 

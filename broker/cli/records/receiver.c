@@ -308,6 +308,16 @@ bool receiver_is_lasting_error(rd_kafka_resp_err_t err)
     return false;
 }
 
+static void skip_forbidden_partition(struct receiver *receiver, const rd_kafka_message_t *message)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    const char *topic = rd->topic_name(message->rkt);
+    cli_note(receiver->console->command, "partition %d of %s is not read, so its records are missing: %s", message->partition, topic,
+             rd->err2str(message->err));
+    note_partition_end(receiver, topic, message->partition, true);
+    receiver->has_skipped = true;
+}
+
 rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
 {
     const struct rdkafka *rd = &receiver->console->rd;
@@ -318,6 +328,8 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
     if (!message || !message->err) return message;
     if (receiver->stops_at_end && message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)
         note_partition_end(receiver, rd->topic_name(message->rkt), message->partition, true);
+    else if (receiver->skips_forbidden && receiver->pattern && message->rkt && message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        skip_forbidden_partition(receiver, message);
     else if (receiver_is_lasting_error(message->err))
         fail_receiver(receiver, "cannot continue reading", rd->message_errstr(message));
     else
@@ -373,5 +385,5 @@ bool receiver_close(struct receiver *receiver)
     rd->queue_destroy(receiver->queue);
     rd->destroy(receiver->scout);
     if (receiver->pattern) regfree(&receiver->expression);
-    return !receiver->console->is_broken;
+    return !receiver->console->is_broken && !receiver->has_skipped;
 }

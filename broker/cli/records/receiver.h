@@ -25,6 +25,8 @@ struct receiver {
     int64_t offset;    /* where the scout begins; may be RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END */
     const char *group; /* NULL: the scout reads */
     bool stops_at_end; /* of the partitions that the group assigns */
+    bool skips_forbidden; /* a topic that may not be read does not stop the others */
+    bool has_skipped;
     struct names unfinished;
     rd_kafka_t *scout, *member;
     rd_kafka_queue_t *queue; /* of the scout's records */

@@ -105,7 +105,7 @@ static bool check_chosen_schema(const struct cli_command *command, const struct 
 {
     struct schema_match match = {.schema = decoder->schema};
     struct value_error error;
-    if (decoder->subject && *subject_without_context(decoder->subject)) match = supplier.latest(supplier.user, decoder->subject);
+    if (decoder->subject && *subject_without_context(decoder->subject)) match = supplier.latest(supplier.user, decoder->subject, true);
     if (match.reason) return !cli_failed(command, "the schema of %s is needed: %s", decoder->subject, match.reason);
     if (!decoder->message || !match.schema) return true;
     if (match.schema->type != SCHEMA_PROTOBUF) return !cli_failed(command, "only a Protobuf schema has messages to choose from");

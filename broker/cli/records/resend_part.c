@@ -105,7 +105,7 @@ static const char *subject_of_topic(const struct part_task *task, const char *to
 /* The schema that the record names, as it was meant where the record comes from. */
 static struct schema_match find_former_schema(const struct part_task *task)
 {
-    if (!task->has_frame) return (struct schema_match){RELATION_MISSING, NULL, "they name no schema"};
+    if (!task->has_frame) return (struct schema_match){RELATION_MISSING, .reason = "they name no schema"};
     if (task->part->subject) return find_task_schema(task, task->part->subject);
     const char *own = subject_of_topic(task, task->checks->access->topic);
     const char *former = task->input->topic ? subject_of_topic(task, task->input->topic) : own;

@@ -5,6 +5,7 @@
 #include "common/str.h"
 
 #include <ctype.h>
+#include <time.h>
 
 #define CONTEXTS_MAX    100
 #define DEFAULT_CONTEXT ":.:"
@@ -22,11 +23,12 @@ struct candidate {
 };
 
 struct candidate_search {
-    const struct schema_search *asked;
+    struct schema_search *asked;
     struct schema_fetch *fetch;
     const char *name;       /* of the schema, for a sentence: its id or GUID */
     const json_t *document; /* what a deserializer would get; NULL if it would get none */
-    const char *format;
+    const char *format;     /* the topic's subject, as the registry resolves it; NULL if there is none, or it was not asked for */
+    bool is_format_unknown;
     struct candidate candidates[CONTEXTS_MAX];
     size_t count;
 };
@@ -53,6 +55,8 @@ static bool is_named_after_topic(struct slice topic, struct slice source)
     return false;
 }
 
+static bool is_in_default_context(const char *subject) { return subject_context(subject).n == 0; }
+
 static enum use_rank rank_schema_use(const struct candidate_search *search, const char *subject)
 {
     const char *asked = subject_without_context(search->asked->subject);
@@ -60,6 +64,7 @@ static enum use_rank rank_schema_use(const struct candidate_search *search, cons
     struct slice topic = subject_topic(asked), owner = topic_in_subject(subject, &names_record);
     if (!*asked || strcmp(subject_without_context(subject), asked) == 0 || (names_record && slice_equal(owner, topic))) return USE_OWN;
     if (search->format && strcmp(subject, search->format) == 0) return USE_OWN;
+    if (!owner.p && is_in_default_context(subject)) return USE_NO_TOPIC;
     if (search->format && !slice_equal(subject_context(subject), subject_context(search->format))) return USE_OTHER_CONTEXT;
     if (!owner.p) return USE_NO_TOPIC;
     return !search->format && is_named_after_topic(topic, owner) ? USE_SOURCE_TOPIC : USE_OTHER_TOPIC;
@@ -106,11 +111,22 @@ static const char *context_of_candidate(struct candidate_search *search, const s
 }
 
 /* A registry without contexts refuses the request for their list. */
+static const json_t *list_known_contexts(struct candidate_search *search)
+{
+    struct known_contexts *known = search->asked->contexts;
+    if (time(NULL) < known->expires_s) return known->names;
+    json_t *names = schema_fetch_document(search->fetch, "/contexts");
+    if (!names && search->fetch->failure == FETCH_OUTAGE) return known->names;
+    if (known->names) doc_unref(known->names);
+    *known = (struct known_contexts){json_incref(names), time(NULL) + SCHEMA_RECHECK_AFTER_S};
+    return names;
+}
+
 static void add_other_contexts(struct candidate_search *search)
 {
     if (subject_context(search->asked->subject).n > 0 || registry_names_context(search->fetch->registry)) return;
     const char *known = search->count ? context_of_candidate(search, search->candidates) : DEFAULT_CONTEXT;
-    const json_t *contexts = schema_fetch_document(search->fetch, "/contexts");
+    const json_t *contexts = list_known_contexts(search);
     for (size_t i = 0; i < doc_size(contexts) && i < CONTEXTS_MAX; i++) {
         const char *context = context_as_subject(search, jansson()->json_string_value(doc_at(contexts, i)));
         if (strcmp(context, known) != 0 && !add_candidate(search, search->asked->frame->id, context)) return;
@@ -143,12 +159,48 @@ static bool have_same_schema(struct candidate_search *search, const struct candi
     return second && doc_equal(doc_get(first, "schema"), doc_get(second, "schema")) && doc_size(doc_get(first, "references")) == 0;
 }
 
-/* Another context whose schema may as well be the record's. A schema of no topic says nothing about its context. */
+static void look_up_format(struct candidate_search *search)
+{
+    const struct schema_search *asked = search->asked;
+    struct schema_match latest = asked->supplier.latest(asked->supplier.user, asked->subject, true);
+    search->format = latest.schema ? latest.schema->subject : NULL;
+    search->is_format_unknown = latest.relation == RELATION_UNKNOWN;
+}
+
+/* A topic's context is that of its subject, or else the default one. NULL if that does not have the id. */
+static const struct candidate *find_home_candidate(const struct candidate_search *search)
+{
+    struct slice home = subject_context(search->format ? search->format : "");
+    for (const struct candidate *candidate = search->candidates; candidate < search->candidates + search->count; candidate++)
+        if (slice_equal(subject_context(candidate->subject), home)) return candidate;
+    return NULL;
+}
+
+/* An id means first what it means in the topic's context, even if another context has it under a subject of the same name. */
+static const struct candidate *choose_candidate(struct candidate_search *search)
+{
+    const struct candidate *best = rank_candidates(search);
+    if (best->rank != USE_OWN || (search->count > 1 && !is_in_default_context(best->subject))) look_up_format(search);
+    if (search->format) best = rank_candidates(search);
+    const struct candidate *home = search->asked->frame->guid.p ? NULL : find_home_candidate(search);
+    if (!home || home == best) return best;
+    if (home->rank == best->rank) return home;
+    if (!search->format) return best->rank >= USE_SOURCE_TOPIC ? best : home;
+    return best->rank == USE_OWN && !have_same_schema(search, best, home) ? home : best;
+}
+
+/* Most clients know only the default context, and any topic may have its subjects of no topic. */
+static bool may_be_rival(const struct candidate_search *search, const struct candidate *best, const struct candidate *other)
+{
+    if (best->rank != USE_OWN) return !search->format || other->rank >= USE_NO_TOPIC;
+    return other->rank == USE_OWN || (is_in_default_context(other->subject) && (other->rank >= USE_NO_TOPIC || search->is_format_unknown));
+}
+
+/* Another context whose schema may as well be the record's. */
 static const struct candidate *find_rival_candidate(struct candidate_search *search, const struct candidate *best)
 {
-    enum use_rank least = best->rank == USE_NO_TOPIC ? USE_OTHER_TOPIC : best->rank;
     for (const struct candidate *rival = search->candidates; rival < search->candidates + search->count; rival++)
-        if (rival != best && rival->rank >= least && !have_same_schema(search, best, rival)) return rival;
+        if (rival != best && may_be_rival(search, best, rival) && !have_same_schema(search, best, rival)) return rival;
     return NULL;
 }
 
@@ -157,29 +209,27 @@ static enum schema_relation relation_of_failure(const struct schema_fetch *fetch
     return fetch->failure == FETCH_MISSING ? RELATION_MISSING : RELATION_UNKNOWN;
 }
 
-/* Of several contexts that have the id under the topic's subject, deserializers take the first. */
 static enum schema_relation load_best_candidate(struct candidate_search *search, struct loaded_schema *loaded)
 {
+    static const enum schema_relation RELATIONS[] = {[USE_OTHER_CONTEXT] = RELATION_FOREIGN,
+                                                     [USE_OTHER_TOPIC] = RELATION_FOREIGN,
+                                                     [USE_NO_TOPIC] = RELATION_LIKELY,
+                                                     [USE_SOURCE_TOPIC] = RELATION_SOURCE,
+                                                     [USE_OWN] = RELATION_OWN};
     struct schema_fetch *fetch = search->fetch;
-    const struct candidate *best = rank_candidates(search);
-    if (best->rank != USE_OWN) search->format = search->asked->find_format(search->asked->user, search->asked->subject);
-    if (search->format) best = rank_candidates(search);
+    const struct candidate *best = choose_candidate(search);
     const struct candidate *rival = search->asked->frame->guid.p ? NULL : find_rival_candidate(search, best);
-    if (!rival || best->rank == USE_OWN) {
-        const json_t *document = fetch_candidate(search, best);
-        if (!document || !schema_fetch_load(fetch, document, best->subject, loaded)) return relation_of_failure(fetch);
-        loaded->schema.id = best->id;
-        loaded->schema.version = best->version;
-    }
-    if (rival) {
-        fetch->reason =
-            ARENA_TEXT(&fetch->arena, "schema %s may be that of %s or that of %s; choose the subject, or a context such as '%s'",
-                       search->name, best->subject, rival->subject, context_of_candidate(search, best));
-        return best->rank == USE_OWN ? RELATION_LIKELY : RELATION_FOREIGN;
-    }
-    fetch->reason = ARENA_TEXT(&fetch->arena, "schema %s is registered under %s, not under %s", search->name, best->subject,
-                               search->format ? search->format : search->asked->subject);
-    return best->rank == USE_OWN ? RELATION_OWN : best->rank >= USE_NO_TOPIC ? RELATION_LIKELY : RELATION_FOREIGN;
+    const json_t *document = fetch_candidate(search, best);
+    if (!document || !schema_fetch_load(fetch, document, best->subject, loaded)) return relation_of_failure(fetch);
+    loaded->schema.id = best->id;
+    loaded->schema.version = best->version;
+    search->asked->rival = rival ? context_of_candidate(search, rival) : NULL;
+    fetch->reason =
+        rival ? ARENA_TEXT(&fetch->arena, "schema %s may be that of %s or that of %s; choose the subject, or a context such as '%s'",
+                           search->name, best->subject, rival->subject, search->asked->rival)
+              : ARENA_TEXT(&fetch->arena, "schema %s is registered under %s, not under %s", search->name, best->subject,
+                           search->format ? search->format : search->asked->subject);
+    return rival && best->rank == USE_OWN ? RELATION_SHARED : RELATIONS[best->rank];
 }
 
 /* A registry may know an id while it cannot list subjects, as Skiff's does while its topic is unavailable. */
@@ -203,7 +253,7 @@ static const char *name_schema_of_frame(struct arena *arena, const struct value_
     return text;
 }
 
-enum schema_relation schema_search_run(const struct schema_search *asked, struct loaded_schema *loaded)
+enum schema_relation schema_search_run(struct schema_search *asked, struct loaded_schema *loaded)
 {
     struct schema_fetch *fetch = asked->fetch;
     struct candidate_search search = {.asked = asked, .fetch = fetch, .name = name_schema_of_frame(&fetch->arena, asked->frame)};

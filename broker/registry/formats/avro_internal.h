@@ -69,7 +69,7 @@ struct slice avro_logical_type(struct work *work, const struct avro_type *type);
 struct avro_time {
     const char *name;
     enum avro_kind kind;
-    enum value_time_kind meaning;
+    enum value_note_kind meaning;
     int64_t units, ms;
 };
 /* NULL if the type is no timestamp or date. */

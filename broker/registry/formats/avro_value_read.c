@@ -247,6 +247,7 @@ static bool avro_read_branch(struct value_codec *codec, struct reader *in, const
     if (!branch) return false;
     if (!codec->prints || !avro_needs_wrapper(codec, in, type, branch)) return avro_read_datum(codec, in, branch);
     if (!value_enter(codec)) return false;
+    if (branch->kind != AVRO_RECORD && branch->kind != AVRO_MAP && branch->kind != AVRO_ARRAY) value_note_union(codec);
     value_put_word(codec, "{");
     value_put_name(codec, branch->name);
     bool fits = avro_read_datum(codec, in, branch);

@@ -334,7 +334,7 @@ static bool pb_print_fields(struct value_codec *codec, const struct pb_plan *pla
         bool has_default = field->is_repeated || (!field->has_presence && field->type != 0);
         if (run.count == 0 && !(codec->prints_defaults && has_default)) continue;
         value_at_name(codec, field->name);
-        if (!is_bare) value_put_name(codec, field->json_name);
+        if (!is_bare) value_put_field_name(codec, field->json_name, field->name);
         if (!pb_read_run(codec, field, run)) return false;
         if (is_bare) break;
     }

@@ -81,7 +81,7 @@ void value_codec_destroy(struct value_codec *codec)
     mem_free(codec->pb_values);
     work_deinit(&codec->lasting);
     writer_deinit(&codec->out);
-    mem_free(codec->times);
+    mem_free(codec->notes.at);
     mem_free(codec);
 }
 
@@ -94,6 +94,11 @@ static void begin_value_call(struct value_codec *codec, size_t input_size, bool 
     codec->prints = prints;
     codec->error = error;
     if (writer_size(&codec->out) > OUTPUT_KEPT_MAX) writer_deinit(&codec->out);
+    if (codec->note_capacity > STACK_KEPT_MAX) {
+        mem_free(codec->notes.at);
+        codec->notes = (struct value_notes){0};
+        codec->note_capacity = 0;
+    }
     value_truncate(codec, 0);
 }
 

@@ -79,16 +79,31 @@ struct slice value_decode_with_defaults(struct value_codec *codec, const struct 
  * which its schema lacks. NULL if there is nothing. Only Protobuf has such parts. Valid until the next call with this codec. */
 const char *value_omission(const struct value_codec *codec);
 
-/* A value that its schema calls a time: one of Avro's timestamps or dates, or Protobuf's Timestamp. */
-enum value_time_kind { VALUE_TIME_INSTANT, VALUE_TIME_LOCAL, VALUE_TIME_DATE };
-struct value_time {
-    size_t at;  /* where its number or string begins in the text */
-    int64_t ms; /* since 1970, rounded down */
-    enum value_time_kind kind;
+/* What the schema says about a place in the decoded text, and the JSON does not show. */
+struct value_note {
+    uint32_t at;
+    enum value_note_kind {
+        VALUE_TIME_INSTANT, /* Avro's timestamps and dates, and Protobuf's Timestamp: at the start of the number or string */
+        VALUE_TIME_LOCAL,
+        VALUE_TIME_DATE,
+        VALUE_UNION,     /* at the brace of the object in which an Avro union wraps a value that has no members */
+        VALUE_FIELD_NAME /* at the colon of a Protobuf field that has another name in the schema */
+    } kind;
+    union {
+        int64_t ms;        /* since 1970, rounded down */
+        struct slice name; /* lives as long as the schema */
+    };
 };
-#define VALUE_TIMES_MAX 1000u
-/* The first times in the text that was just decoded, in its order. Valid until the next call with this codec. */
-const struct value_time *value_times(const struct value_codec *codec, size_t *count);
+static inline bool value_note_is_time(const struct value_note *note) { return note->kind <= VALUE_TIME_DATE; }
+
+#define VALUE_NOTES_MAX 1000000u
+struct value_notes {
+    struct value_note *at; /* in the order of the text */
+    size_t count;
+    bool is_cut; /* there would be more than VALUE_NOTES_MAX */
+};
+/* Those of the text that was just decoded. Valid until the next call with this codec. */
+struct value_notes value_notes(const struct value_codec *codec);
 
 /* The bytes of a key or value: the magic byte, `id`, Protobuf's message indexes and the data. Null if `json` does not fit the schema. The
  * bytes are valid until the next call with this codec.

@@ -35,8 +35,8 @@ struct value_codec {
     unsigned pb_replaced_depth; /* above 0 within a value that no longer counts */
     char pb_omission[80];       /* for value_omission() */
     struct writer out;
-    struct value_time *times; /* in `out` */
-    size_t time_count, time_capacity;
+    struct value_notes notes; /* on `out` */
+    size_t note_capacity;
     bool prints; /* false while a value is only checked */
     bool prints_defaults;
     unsigned example_values; /* that the current example has tried */
@@ -94,13 +94,17 @@ void value_put_base64(struct value_codec *codec, struct slice bytes);
 void value_put_comma(struct value_codec *codec);
 /* The comma, the name and the colon of a member. */
 void value_put_name(struct value_codec *codec, struct slice name);
+/* The same, for a field that may have another name in JSON. */
+void value_put_field_name(struct value_codec *codec, struct slice json_name, struct slice name);
 /* Before the comma of each entry of a map, and behind the last one. Of the entries with one key, only the last stays in the output. */
 void value_begin_entry(struct value_codec *codec, struct items *entries);
 void value_end_entries(struct value_codec *codec, struct items entries);
 void value_put_varint(struct value_codec *codec, uint64_t number);
 void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t size);
 /* The value that is printed next is this time. */
-void value_note_time(struct value_codec *codec, int64_t ms, enum value_time_kind kind);
+void value_note_time(struct value_codec *codec, int64_t ms, enum value_note_kind kind);
+/* The object that is printed next is a union's wrapper. */
+void value_note_union(struct value_codec *codec);
 /* Drops the output behind its first `size` bytes. */
 void value_truncate(struct value_codec *codec, size_t size);
 

@@ -205,20 +205,20 @@ static struct slice printed_key(const uint8_t *entry)
 static void drop_replaced_entries(struct value_codec *codec, struct items entries)
 {
     uint8_t *out = codec->out.buf->data;
-    size_t first = ((struct printed_entry *)entries.at[0])->start, size = first, time = 0;
-    while (time < codec->time_count && codec->times[time].at < first) time++;
-    size_t kept_times = time;
+    size_t first = ((struct printed_entry *)entries.at[0])->start, size = first, note = 0;
+    while (note < codec->notes.count && codec->notes.at[note].at < first) note++;
+    size_t kept_notes = note;
     ITEMS_FOR_EACH (&codec->work, entries, const struct printed_entry, entry) {
         size_t from = entry->start + (size == first && out[entry->start] == ',');
-        for (; time < codec->time_count && codec->times[time].at < entry->end; time++) {
-            codec->times[time].at -= from - size;
-            if (!entry->is_replaced) codec->times[kept_times++] = codec->times[time];
+        for (; note < codec->notes.count && codec->notes.at[note].at < entry->end; note++) {
+            codec->notes.at[note].at -= (uint32_t)(from - size);
+            if (!entry->is_replaced) codec->notes.at[kept_notes++] = codec->notes.at[note];
         }
         if (entry->is_replaced) continue;
         memmove(out + size, out + from, entry->end - from);
         size += entry->end - from;
     }
-    codec->time_count = kept_times;
+    codec->notes.count = kept_notes;
     value_truncate(codec, size);
 }
 
@@ -252,22 +252,38 @@ void value_put_little_endian(struct value_codec *codec, uint64_t bits, size_t si
     value_put(codec, slice_make(bytes, size));
 }
 
-void value_note_time(struct value_codec *codec, int64_t ms, enum value_time_kind kind)
+static void add_value_note(struct value_codec *codec, size_t at, struct value_note note)
 {
-    if (!codec->prints || codec->time_count == VALUE_TIMES_MAX) return;
-    ARRAY_GROW(codec->times, codec->time_count, codec->time_capacity, 4);
-    codec->times[codec->time_count++] = (struct value_time){writer_size(&codec->out), ms, kind};
+    struct value_notes *notes = &codec->notes;
+    notes->is_cut |= notes->count == VALUE_NOTES_MAX;
+    if (!codec->prints || codec->work.failed || notes->is_cut) return;
+    ARRAY_GROW(notes->at, notes->count, codec->note_capacity, 4);
+    note.at = (uint32_t)at;
+    notes->at[notes->count++] = note;
 }
 
-const struct value_time *value_times(const struct value_codec *codec, size_t *count)
+void value_note_time(struct value_codec *codec, int64_t ms, enum value_note_kind kind)
 {
-    *count = codec->time_count;
-    return codec->times;
+    add_value_note(codec, writer_size(&codec->out), (struct value_note){.kind = kind, .ms = ms});
 }
+
+void value_note_union(struct value_codec *codec)
+{
+    add_value_note(codec, writer_size(&codec->out), (struct value_note){.kind = VALUE_UNION});
+}
+
+void value_put_field_name(struct value_codec *codec, struct slice json_name, struct slice name)
+{
+    value_put_name(codec, json_name);
+    if (!slice_equal(json_name, name))
+        add_value_note(codec, writer_size(&codec->out) - 1, (struct value_note){.kind = VALUE_FIELD_NAME, .name = name});
+}
+
+struct value_notes value_notes(const struct value_codec *codec) { return codec->notes; }
 
 void value_truncate(struct value_codec *codec, size_t size)
 {
-    while (codec->time_count > 0 && codec->times[codec->time_count - 1].at >= size) codec->time_count--;
+    while (codec->notes.count > 0 && codec->notes.at[codec->notes.count - 1].at >= size) codec->notes.count--;
     if (codec->out.buf) codec->out.buf->size = size;
 }
 

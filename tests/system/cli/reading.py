@@ -6,6 +6,7 @@ import os
 import pty
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import threading
@@ -25,6 +26,7 @@ ADDRESS = node.address("PLAINTEXT")
 peer = Peer(ADDRESS)
 NOW_MS = int(time.time() * 1000)
 created = set()
+asked_paths = []
 
 
 def command(*words):
@@ -88,7 +90,8 @@ def test_contexts():
     same("the URL may name the context", '0 {"count":3}\n', read("orders", "--registry", f"{REGISTRY}/contexts/.shop").said)
     call("PUT", "/config/sales-value", {"alias": ":.shop:orders-value"})
     same("and so may an alias", '0 {"count":3}\n', read(send("sales", framed(1))).said)
-    matches("without a subject the id is not guessed", "^0 \0.*people-value or that of :.shop:orders", read(send("bytes", framed(1))).said)
+    said = read(send("bytes", framed(1))).said
+    matches("without a subject the default context is a guess", '^0 {"age":3}.*people-value or that of :.shop:orders', said)
     same("but its context can be chosen", '0 {"count":3}\n', read("bytes", "--subject", ":.shop:").said)
     same("also the default one", '0 {"age":3}\n', read("bytes", "--subject", ":.:").said)
     same("or its subject", '0 {"age":3}\n', read("bytes", "--subject", "people-value").said)
@@ -114,7 +117,7 @@ def test_other_subjects():
     register("filler-value", '"string"')  # from here on, only the default context has the ids
     paid, named = register("payments-value", record("Payment", cents="int")), register("com.acme.Note", record("Note", size="int"))
     stream = register("stream-com.acme.Seen", record("Seen", times="int"))
-    matches("another topic's schema is not used", "^0 \0.*under payments-value.*'registry'", read(send("blobs", framed(paid))).said)
+    matches("another topic's schema is unsure", '^0 {"cents":3}.*may not be theirs.*under payments-value', read(send("blobs", framed(paid))).said)
     same("unless the user asks for it", '0 {"cents":3}\n', read("blobs", "--decoder", "registry").said)
     same("TopicRecordNameStrategy is sure", '0 {"times":3}\n', read(send("stream", framed(stream))).said)
     said = read(send("notes", framed(named), framed(named))).said
@@ -130,6 +133,27 @@ def test_other_subjects():
     said = read(send("by-guid", b"\6", headers=[(b"__value_schema_id", b"\1" + guid.bytes)])).said
     same("a GUID needs no context", '0 {"count":3}\n', said)
     return paid, stream
+
+
+def import_schema(context, subject, schema_id, schema):
+    call("PUT", f"/mode/:.{context}:", {"mode": "IMPORT"})
+    register(f":.{context}:{subject}", schema, id=schema_id, version=1)
+
+
+def test_same_ids():
+    """Other contexts get the ids of the default one."""
+    event, user = register("com.acme.Event", record("Event", n="int")), register("users-value", record("User", age="int"))
+    register("carts-value", record("Cart", total="int"))
+    import_schema("a", "unrelated-value", event, record("Other", x="int"))
+    line = objects(send("events", framed(event)))[0]
+    same("an unrelated context does not hide a schema of no topic", ({"n": 3}, True), (line["value"], "value_warning" in line))
+    import_schema("b", "events-value", event, record("Event", a="int", b="int"))
+    lines = objects(send("events", framed(event, b"\2\4")))
+    wanted = [({"n": 3}, True), ({"a": 1, "b": 2}, True)]
+    same("nor does the topic's subject there, and both are unsure", wanted, [(each["value"], "value_warning" in each) for each in lines])
+    import_schema("c", "carts-value", user, record("Cart", pieces="int"))
+    same("a second subject of the topic does not excuse a stranger", True, objects(send("carts", framed(user)))[0].get("value_bad"))
+    same("unless its context is chosen", '0 {"pieces":3}\n', read("carts", "--subject", ":.c:").said)
 
 
 def test_marks(paid, other):
@@ -171,8 +195,11 @@ class OtherRegistry(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         url = urllib.parse.urlparse(self.path)
+        asked_paths.append(url.path)
         found = self.find(urllib.parse.parse_qs(url.query).get("subject", [""])[0])
         answers = {"/contexts": [".", ".shop"]}
+        if url.path.startswith("/many/schemas/"):
+            answers[url.path] = [{"subject": "many-value", "version": 1}] if url.path.endswith("versions") else {"schema": '"int"'}
         for subject, schema in found[:1]:
             answers["/schemas/ids/1"] = answers["/old/schemas/ids/1"] = {"schema": json.dumps(schema)}
             answers["/schemas/ids/1/versions"] = [{"subject": subject, "version": 1}]
@@ -190,9 +217,32 @@ def test_other_registry():
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         url = f"127.0.0.1:{server.server_port}"
         same("another registry is asked with the subject", '0 {"count":3}\n', read("orders", "--registry", url).said)
-        matches("and its fallback on the default context is not trusted", "^0 \0.*not decoded", read("bytes", "--registry", url).said)
+        matches("and its fallback on the default context is not trusted", '^0 {"age":3}.*may not be', read("bytes", "--registry", url).said)
         matches("one that names no subjects is unsure", '^0 {"count":3}.*does not say', read("orders", "--registry", url + "/old").said)
+        send("many", *[framed(schema_id) for schema_id in range(1, 1021)] * 2)
+        asked_paths.clear()
+        same("a topic may have more schemas than are kept", "0 " + "3\n" * 2040, read("many", "--registry", url + "/many").said)
+        check("most of them are fetched once", len(asked_paths) < 2 * 1020 + 400)
+        same("and so is the list of contexts", 1, asked_paths.count("/many/contexts"))
         server.shutdown()
+
+
+def test_hanging_registry():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        said = read("plain", "--json", "--registry", f"127.0.0.1:{silent.getsockname()[1]}").said
+    matches("a plain topic hardly waits, and has one note", r'^0 {.*"value":"text"}\n[^\n]*not checked.* after \d{3} milliseconds[^\n]*\n$', said)
+
+
+def test_unordered_times():
+    def span(topic, *more):
+        return run("consume", topic, "--from", "50m", "--until", "30m", *more).said
+
+    for topic, ages in (("copied", (60, 40, 20, 55, 35, 15)), ("jitter", (51, 49.6, 50.4, 29.6, 30.4, 29))):
+        for minutes in ages:
+            send(topic, b"%g" % minutes, timestamp=int((time.time() - minutes * 60) * 1000))
+    same("a span has its records, although clocks differ", "0 49.6\n30.4\n", span("jitter"))
+    matches("a copy is read to its end", "^0 40\n35\n.*not in order", span("copied"))
+    same("--from alone leaves older records out", "0 40\n20\n35\n15\n", read("copied", "--from", "50m").said)
 
 
 def test_filters():
@@ -260,6 +310,10 @@ def test_several_topics():
     said = run("consume", "log.b", "log.a", "--last", 2, "--print", "topic,value").said
     same("several topics are merged by time", "0 log.b\tb2\nlog.a\ta3\n", said)
     same("a pattern chooses them", [b"a1", b"a3", b"b2"], sorted(read("-r", r"log\..").stdout.split()))
+    names = [b"set-%d" % number for number in (7, 2, 9, 0, 5, 3, 8, 1)]
+    for name in names:
+        send(name.decode(), name)
+    same("in whatever order the broker lists them", sorted(names), sorted(read("-r", "set-.").stdout.split()))
     matches("and must match one", "^1 .*no topic matches log", read("-r", "log").said)
     grouped = ("log.a", "log.b", "-g", "logs", "--from", "5m")
     same("a new group begins at --from, and can stop at the end", [b"a3", b"b2"], sorted(read(*grouped).stdout.split()))
@@ -286,7 +340,9 @@ with begin_late_reader() as late_reader:
         test_contexts()
         test_references()
         test_marks(*test_other_subjects())
-        for test in (test_other_registry, test_filters, test_interrupted_search, test_decoders, test_formats, test_several_topics):
+        for test in (test_same_ids, test_other_registry, test_hanging_registry, test_unordered_times, test_filters):
+            test()
+        for test in (test_interrupted_search, test_decoders, test_formats, test_several_topics):
             test()
         end_late_reader(late_reader)
     finally:

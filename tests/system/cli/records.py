@@ -124,6 +124,8 @@ def test_transactions():
     send_in_transaction("paid", "third", ["open"] * 40, None)
     same("--last passes aborted and open transactions", ["kept"], admin.lines("consume", "paid", "--last", 1))
     same("unless they are wanted", ["open"], admin.lines("consume", "paid", "--last", 1, "--uncommitted"))
+    said = admin.run("consume", "paid", "-e", "--filter", "open").said
+    matches("a search names what an open one hides", "^0 .*not searched: partition 0 from offset 43 to 82 .behind an open transaction", said)
 
 
 def test_schemas():
@@ -176,6 +178,13 @@ def test_rights():
         "the registry has the user's rights", "^1 .*needs AlterConfigs", bob.run("schema", "config", "proto", "--mode", "READONLY").said
     )
     matches("so has the topic", "^1 Wrote 0 records.*needs Write", bob.run("produce", "orders", "a").said)
+    create("orders-secret", 2)
+    admin.lines("acls", "--add", "--allow-principal", "User:bob", "--topic", "orders-secret", "--operation", "Describe", "--group", "bobs")
+    admin.lines("acls", "--add", "--allow-principal", "User:bob", "--group", "bobs", "--operation", "Read")
+    send("orders-secret", 0, ["secret"])
+    for how in ([], ["--group", "bobs"]):
+        said = bob.run("consume", "--regex", "orders.*", "-e", "--raw", *how).said
+        matches(f"a pattern names a forbidden topic, and reads the others {how}", "^1 .*Oslo.*orders-secret is not read", said)
     dead = f"http://ann:sesame@127.0.0.1:{reserve_port()}"
     said = admin.run("consume", "orders", "-n", 2, "--registry", dead).said
     matches("without a registry, bytes and a note", r"^0 (?!.*sesame).*Oslo.*not decoded: no response from the schema registry", said)

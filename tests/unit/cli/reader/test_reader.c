@@ -8,7 +8,7 @@
 #define HOUR_MS    INT64_C(3600000)
 #define B(text)    {(const uint8_t *)(text), sizeof(text) - 1}
 
-enum { ORDER = 1, PERSON, NAMED, PAYMENT, EVENT, UNREADABLE, SCHEMA_COUNT };
+enum { ORDER = 1, PERSON, NAMED, PAYMENT, SUM, CHOICE, EVENT, UNREADABLE, SCHEMA_COUNT };
 
 static const struct {
     const char *subject;
@@ -20,7 +20,11 @@ static const struct {
     [NAMED] = {"Note", SCHEMA_AVRO, "[\"null\",\"string\",\"long\"]"},
     [PAYMENT] = {"payments-value", SCHEMA_PROTOBUF,
                  "syntax = \"proto3\"; message P { int64 order_id = 1; M method = 2; enum M { CARD = 0; CASH = 1; } } "
-                 "message Q { string s = 1; }"},
+                 "message Q { string s = 1; } message R { int32 n = 1 [json_name = \"count\"]; map<string, int32> by_name = 2; }"},
+    [SUM] = {"sums-value", SCHEMA_JSON, "{\"properties\":{\"total\":{\"minimum\":0}}}"},
+    [CHOICE] = {"choices-value", SCHEMA_AVRO,
+                "[\"null\",{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]},"
+                "{\"type\":\"map\",\"values\":\"string\"}]"},
     [EVENT] = {"events-value", SCHEMA_AVRO,
                "{\"type\":\"record\",\"name\":\"E\",\"fields\":[{\"name\":\"at\",\"type\":{\"type\":\"array\",\"items\":"
                "{\"type\":\"long\",\"logicalType\":\"timestamp-micros\"}}}]}"},
@@ -30,26 +34,29 @@ static struct schema *parsed[SCHEMA_COUNT];
 static struct record_schema schemas[SCHEMA_COUNT];
 static struct record_reader *reader;
 static bool is_down;
-static int lookup_count;
+static int lookup_count, needed_count;
 
 static struct schema_match find_test_schema(void *user, const char *subject, const struct value_frame *frame)
 {
     (void)user;
     lookup_count++;
-    if (is_down || frame->id == UNREADABLE) return (struct schema_match){RELATION_UNKNOWN, NULL, "down"};
-    if (frame->id < ORDER || frame->id > EVENT) return (struct schema_match){RELATION_MISSING, NULL, "missing"};
+    if (is_down || frame->id == UNREADABLE) return (struct schema_match){RELATION_UNKNOWN, .reason = "down"};
+    if (frame->id < ORDER || frame->id > EVENT) return (struct schema_match){RELATION_MISSING, .reason = "missing"};
     const struct record_schema *schema = &schemas[frame->id];
-    if (strcmp(schema->subject, subject) == 0) return (struct schema_match){RELATION_OWN, schema, NULL};
-    return (struct schema_match){frame->id == NAMED ? RELATION_LIKELY : RELATION_FOREIGN, schema, "other"};
+    if (strcmp(subject, "shared-value") == 0) return (struct schema_match){RELATION_SHARED, schema, "shared", ":.rival:"};
+    if (strcmp(subject, ":.rival:") == 0) return (struct schema_match){RELATION_OWN, .schema = &schemas[NAMED]};
+    if (strcmp(schema->subject, subject) == 0) return (struct schema_match){RELATION_OWN, .schema = schema};
+    return (struct schema_match){frame->id == NAMED ? RELATION_LIKELY : RELATION_FOREIGN, schema, "other", NULL};
 }
 
-static struct schema_match find_test_format(void *user, const char *subject)
+static struct schema_match find_test_format(void *user, const char *subject, bool is_needed)
 {
     (void)user;
     lookup_count++;
+    needed_count += is_needed;
     for (int id = ORDER; id <= EVENT && !is_down; id++)
-        if (strcmp(schemas[id].subject, subject) == 0) return (struct schema_match){RELATION_OWN, &schemas[id], NULL};
-    return (struct schema_match){is_down ? RELATION_UNKNOWN : RELATION_MISSING, NULL, is_down ? "down" : "missing"};
+        if (strcmp(schemas[id].subject, subject) == 0) return (struct schema_match){RELATION_OWN, .schema = &schemas[id]};
+    return (struct schema_match){is_down ? RELATION_UNKNOWN : RELATION_MISSING, .reason = is_down ? "down" : "missing"};
 }
 
 static void use_decoder(struct decoder decoder)
@@ -71,7 +78,7 @@ static void set_up(void)
     }
     arena_deinit(&arena);
     is_down = false;
-    lookup_count = 0;
+    lookup_count = needed_count = 0;
     use_decoder((struct decoder){0});
 }
 
@@ -120,11 +127,23 @@ START_TEST(the_subject_decides_on_the_schema_and_the_mark)
         {"orders", B("\0\0\0\0\1\6\6"), MARK_BAD, NULL},
         {"orders", B("\0\0\0\0\2\6"), MARK_BAD, NULL},
         {"orders", B("\0\0\0\0\x63\6"), MARK_BAD, NULL},
-        {"orders", B("\0\0\0\0\6\6"), MARK_UNDECODED, NULL},
-        {"orders", B("\0\0\0\0\3\2\2x"), MARK_UNDECODED, NULL},
+        {"orders", B("\0\0\0\0\x08\6"), MARK_UNDECODED, NULL},
+        {"orders", B("\0\0\0\0\3\2\2x"), MARK_UNSURE, "{\"string\":\"x\"}"},
+        {"other", B("\0\0\0\0\3\2\2x"), MARK_UNSURE, "{\"string\":\"x\"}"},
+        {"other", B("\0\0\0\0\3\x08\2x"), MARK_UNDECODED, NULL},
+        {"shared", B("\0\0\0\0\1\6"), MARK_UNSURE, "{\"count\":3}"},
+        {"shared", B("\0\0\0\0\1\4\6"), MARK_UNSURE, "{\"long\":3}"},
+        {"shared", B("\0\0\0\0\1\6\6"), MARK_BAD, NULL},
+        {"sums", B("\0\0\0\0\5{\"total\": -5}"), MARK_BAD, "{\"total\":-5}"},
+        {"sums", B("\0\0\0\0\5{\"total\""), MARK_BAD, NULL},
         {"other", B("\0\0\0\0\3\4\6"), MARK_UNSURE, "{\"long\":3}"},
         {"other", B("\0\0\0\0\3\x08\6"), MARK_BAD, NULL},
-        {"other", B("\0\0\0\0\2\6"), MARK_UNDECODED, NULL},
+        /* Eight bytes may be a long, until another record of the same topic has had that id. */
+        {"other", B("\0\0\0\0\2\x80\x80\1"), MARK_UNDECODED, NULL},
+        {"other", B("\0\0\0\0\2\6"), MARK_UNSURE, "{\"age\":3}"},
+        {"other", B("\0\0\0\0\2\x80\x80\1"), MARK_UNSURE, "{\"age\":8192}"},
+        {"third", B("\0\0\0\0\2\x80\x80\1"), MARK_UNDECODED, NULL},
+        {"other", B("\0\0\0\0\2\6\6"), MARK_UNDECODED, NULL},
         {"other", B("\0\0\0\0\x63\6"), MARK_UNDECODED, NULL},
         {"other", B("\0\0\0\0\x63\0\0\0"), MARK_NONE, NULL},
         {"other", B("\0\0\0\0\0\0\0\7"), MARK_NONE, NULL},
@@ -144,7 +163,7 @@ START_TEST(headers_name_the_schema_or_the_topic)
     record_reader_take(reader, &(struct plain_record){"dead", .value = B("\0\0\0\0\2\6"), .headers = &origin, .header_count = 1});
     check_part(MARK_NONE, "{\"age\":3}");
     record_reader_take(reader, &(struct plain_record){"dead", .value = B("\0\0\0\0\1\6"), .headers = &origin, .header_count = 1});
-    check_part(MARK_UNDECODED, NULL);
+    check_part(MARK_UNSURE, "{\"count\":3}");
     record_reader_take(reader, &(struct plain_record){"dead", .value = B("\6"), .headers = &id, .header_count = 1});
     check_part(MARK_UNSURE, "{\"age\":3}");
     record_reader_take(reader, &(struct plain_record){"orders", .value = B("\6"), .headers = &id, .header_count = 1});
@@ -159,6 +178,10 @@ START_TEST(nothing_is_bad_while_the_registry_is_down)
     check_part(MARK_UNDECODED, NULL);
     take("orders", SLICE_LITERAL("text"));
     check_part(MARK_UNSURE, NULL);
+    struct writer line = {0};
+    json_line_write(reader, false, &line);
+    ck_assert_ptr_null(memmem(writer_slice(&line).p, writer_size(&line), "warning", strlen("warning")));
+    writer_deinit(&line);
 }
 END_TEST
 
@@ -326,13 +349,75 @@ START_TEST(filters_know_the_forms_of_schemas)
     SEARCHES({"CARD", true}, {"\"method\": \"CARD\"", true}, {"{\"orderId\":\"9007199254740993\"}", true}, {"CASH", false});
     take("other", SLICE_LITERAL("\0\0\0\0\3\4\6"));
     EXPRESSIONS({"value == 3", true}, {"value.long == 3", true});
+    take("choices", SLICE_LITERAL("\0\0\0\0\6\2\0"));
+    EXPRESSIONS({"value == 'A'", true}, {"value.E == 'A'", true});
+    take("choices", SLICE_LITERAL("\0\0\0\0\6\4\2\x0cstring\2A\0"));
+    EXPRESSIONS({"value.map == 'A'", false}, {"value.map.string == 'A'", true});
+    take("payments", SLICE_LITERAL("\0\0\0\0\4\2\4\x08\5\x12\6\x0a\2aB\x10\1"));
+    EXPRESSIONS({"value.n == 5", true}, {"value.count == 5", true}, {"value.by_name.aB == 1", true}, {"value.byName.a_b exists", false});
+}
+END_TEST
+
+START_TEST(bad_json_keeps_its_fields)
+{
+    take("sums", SLICE_LITERAL("\0\0\0\0\5{\"id\":7,\"total\":-5}"));
+    EXPRESSIONS({"value.total < 0 and value.id == 7 and cannot be decoded", true});
+    take("orders", SLICE_LITERAL("\0\0\0\0\5{\"id\":7}"));
+    EXPRESSIONS({"value.id == 7 and cannot be decoded", true});
+}
+END_TEST
+
+START_TEST(binary_keys_are_tested_as_bytes)
+{
+    static const struct slice keys[] = {B("\0\x75\xa0\xfa\x5bmore of it."), B("\0\0\0\0\2\0\0\0")};
+    for (size_t i = 0; i < COUNT_OF(keys); i++) {
+        record_reader_take(reader, &(struct plain_record){"plain", .key = keys[i], .value = B("x")});
+        EXPRESSIONS({"not contains 'needle'", true}, {"not cannot be decoded", true}, {"key != 'a'", true}, {"not key.id == 1", false});
+    }
+}
+END_TEST
+
+START_TEST(only_a_search_for_bad_records_waits_for_the_format)
+{
+    take("plain", SLICE_LITERAL("text"));
+    EXPRESSIONS({"contains 'ex'", true});
+    ck_assert_int_eq(needed_count, 0);
+    take("plain", SLICE_LITERAL("text"));
+    EXPRESSIONS({"contains 'ex' and not cannot be decoded", true});
+    ck_assert_int_eq(needed_count, 2);
+}
+END_TEST
+
+/* Of `count` times, only the last is later than 1970. */
+static void take_many_times(struct writer *bytes, size_t count)
+{
+    writer_deinit(bytes);
+    writer_bytes(bytes, SLICE_LITERAL("\0\0\0\0\7"));
+    writer_uvarint(bytes, 2 * count);
+    for (size_t i = 1; i < count; i++) writer_u8(bytes, 0);
+    writer_bytes(bytes, SLICE_LITERAL("\xa0\x9a\xed\xb7\xc6\xe6\xb1\x06\0"));
+    take("events", writer_slice(bytes));
+}
+
+START_TEST(the_last_of_many_times_is_found_or_counted_as_not_tested)
+{
+    struct writer bytes = {0};
+    take_many_times(&bytes, 50000);
+    EXPRESSIONS({"value.at[*] > 2026-01-01", true});
+    SEARCHES({"2026-12-27", true});
+    take_many_times(&bytes, VALUE_NOTES_MAX + 1);
+    struct record_filter *filter = create_expression("value.at[*] > 2026-01-01");
+    ck_assert(!record_filter_matches(filter, reader));
+    ck_assert_int_eq(record_filter_doubts(filter).unchecked_count, 1);
+    record_filter_destroy(filter);
+    writer_deinit(&bytes);
 }
 END_TEST
 
 START_TEST(timestamps_are_found_as_dates)
 {
     struct writer times = {0};
-    take("events", SLICE_LITERAL("\0\0\0\0\5\4\0\xa0\x9a\xed\xb7\xc6\xe6\xb1\x06\0"));
+    take("events", SLICE_LITERAL("\0\0\0\0\7\4\0\xa0\x9a\xed\xb7\xc6\xe6\xb1\x06\0"));
     EXPRESSIONS({"value.at[1] > 2026-12-27", true}, {"value.at[*] > 2026-12-28", false}, {"value.at[0] == 0", true});
     SEARCHES({"2026-12-27 09:30:00Z", true}, {"2026-12-27T10:30:00.25+01:00", true}, {"2026-12-27 10:30", true}, {"2026-12-27", true},
              {"2026-12-27 09:30", false}, {"2026-12-27 09:30:00.3Z", false}, {"2026-12-28", false});
@@ -446,6 +531,10 @@ int main(void)
         TEST(the_rest_of_a_record_needs_no_decoding),
         TEST(contains_ignores_case_beyond_ascii),
         TEST(filters_know_the_forms_of_schemas),
+        TEST(bad_json_keeps_its_fields),
+        TEST(binary_keys_are_tested_as_bytes),
+        TEST(only_a_search_for_bad_records_waits_for_the_format),
+        TEST(the_last_of_many_times_is_found_or_counted_as_not_tested),
         TEST(timestamps_are_found_as_dates),
         TEST(what_cannot_be_checked_is_counted_and_never_matches),
         TEST(a_field_that_no_record_has_is_named),

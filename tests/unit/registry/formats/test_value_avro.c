@@ -100,16 +100,15 @@ START_TEST(a_union_takes_the_branch_that_keeps_the_digits)
 END_TEST
 
 /* The last time in a value. */
-static struct value_time time_in(enum schema_type type, const char *row, const char *hex, size_t count, const char *text)
+static struct value_note time_in(enum schema_type type, const char *row, const char *hex, size_t count, const char *text)
 {
     struct schema *schema = row_schema(type, row);
     struct value_codec *codec = value_codec_create(schema);
     struct value_error error;
     struct slice json = value_decode(codec, &(struct value_frame){.data = row_bytes(hex)}, &error);
-    size_t found = 0;
-    const struct value_time *times = value_times(codec, &found);
-    ck_assert_uint_eq(found, count);
-    struct value_time last = times[count - 1];
+    struct value_notes notes = value_notes(codec);
+    ck_assert_uint_eq(notes.count, count);
+    struct value_note last = notes.at[count - 1];
     ck_assert(slice_equal(slice_make(json.p + last.at, json.n - last.at), row_text(text)));
     value_codec_destroy(codec);
     schema_destroy(schema);
@@ -118,9 +117,9 @@ static struct value_time time_in(enum schema_type type, const char *row, const c
 
 START_TEST(times_are_found_in_the_decoded_text)
 {
-    struct value_time day = time_in(SCHEMA_AVRO, MAP("{`type`:`int`,`logicalType`:`date`}"), "06 0261 02 0262 04 0261 06 00", 2, "3}");
+    struct value_note day = time_in(SCHEMA_AVRO, MAP("{`type`:`int`,`logicalType`:`date`}"), "06 0261 02 0262 04 0261 06 00", 2, "3}");
     ck_assert(day.kind == VALUE_TIME_DATE && day.ms == INT64_C(3) * 86400000);
-    struct value_time local = time_in(SCHEMA_AVRO, "{`type`:`long`,`logicalType`:`local-timestamp-micros`}", "01", 1, "-1");
+    struct value_note local = time_in(SCHEMA_AVRO, "{`type`:`long`,`logicalType`:`local-timestamp-micros`}", "01", 1, "-1");
     ck_assert(local.kind == VALUE_TIME_LOCAL && local.ms == -1);
     const char *message = "syntax = `proto3`; message M { google.protobuf.Timestamp t = 1; }";
     ck_assert_int_eq(time_in(SCHEMA_PROTOBUF, message, "00 0a02 0802", 1, "`1970-01-01T00:00:02Z`}").ms, 2000);
