@@ -117,7 +117,8 @@ static struct schema_match find_former_schema(const struct part_task *task)
 static bool is_schema_of_line(const struct part_task *task, struct schema_match match)
 {
     const struct input_part *part = task->part;
-    return match.schema && (!part->subject || match.relation == RELATION_OWN) &&
+    bool is_named = match.relation == RELATION_SHARED && slice_equal(slice_str(match.schema->subject), slice_str(part->subject));
+    return match.schema && (!part->subject || match.relation == RELATION_OWN || is_named) &&
            (part->version < 0 || match.schema->version < 0 || part->version == match.schema->version);
 }
 

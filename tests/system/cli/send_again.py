@@ -309,6 +309,27 @@ def test_plain_json():
     matches("but not rounded", "^1 Wrote 0 .*had 9007199254740993", resend("plain", like_jq(line)).said)
 
 
+def test_json_that_breaks_its_schema():
+    create("priced")
+    id_ = register("priced-value", {"type": "object", "properties": {"total": {"minimum": 0}}}, "json")
+    resend("priced", [{"value": binary(struct.pack(">bi", 0, id_) + b'{"id": 7, "total": -5}')}])
+    line = saved("priced")
+    matches("it is sent with a warning", "^0 Wrote 1 .*is not in the format", resend("priced", like_jq(line)).said)
+    same("byte for byte", *stored("priced", "value"))
+    resend("priced", [last("priced") | {"value": last("priced")["value"] | {"total": 5}}])
+    same("or corrected", ({"id": 7, "total": 5}, False), (last("priced")["value"], "value_bad" in last("priced")))
+    matches("but only to what fits", "^1 Wrote 0 .*does not fit", resend("priced", line.replace(b":-5", b":-6")).said)
+    admin.lines("topic", "config", "priced", "schema.check=content")
+    matches("and a checked topic gets none", "^1 Wrote 0 .*would fail the schema check", resend("priced", line).said)
+
+
+def test_id_of_two_contexts():
+    same("another context has the first id, too", register("checked-value", '"string"'), register(":.twin:checked-value", '"bytes"'))
+    admin.run("produce", "checked", "--encode", '"a"')
+    resend("checked", [last("checked") | {"value": "b"}])
+    same("the line's subject says which schema encodes a correction", "b", last("checked")["value"])
+
+
 def test_schema_file():
     create("bare")
     resend("bare", [{"value": binary(b"\2\6NEW" + struct.pack("<d", 0.5))}])
