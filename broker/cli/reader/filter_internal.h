@@ -15,8 +15,8 @@ enum filter_operator { OP_EQ, OP_NE, OP_LT, OP_LE, OP_GT, OP_GE, OP_CONTAINS, OP
 enum filter_root { ROOT_KEY, ROOT_VALUE, ROOT_HEADER, ROOT_TOPIC, ROOT_PARTITION, ROOT_OFFSET, ROOT_TIME };
 
 struct filter_step {
-    struct slice name;      /* null: an index */
-    int64_t index;          /* or ALL_ELEMENTS */
+    struct slice name; /* null: an index */
+    int64_t index;     /* or ALL_ELEMENTS */
 };
 
 struct filter_literal {

@@ -48,13 +48,13 @@ struct record_part {
     bool is_json;              /* `text` is one line of JSON, without blanks */
     enum part_mark mark;       /* JSON that breaks its JSON Schema is MARK_BAD and `is_json` */
     bool may_be_plain;         /* of MARK_UNDECODED: the topic has no subject, and the bytes are no value of any schema */
-    const char *reason; /* of the mark, as the end of a sentence; otherwise NULL */
+    const char *reason;        /* of the mark, as the end of a sentence; otherwise NULL */
     /* Of the schema, also if the bytes do not fit it. -1 or NULL for what is not known. */
     int32_t schema_id, version;
     const char *schema_type, *subject;
-    const char *message;            /* Protobuf: its full name */
-    const char *omission;           /* see value_omission() */
-    struct value_notes notes;       /* on `text` */
+    const char *message;      /* Protobuf: its full name */
+    const char *omission;     /* see value_omission() */
+    struct value_notes notes; /* on `text` */
 };
 
 struct record_reader;

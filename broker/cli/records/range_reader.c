@@ -17,7 +17,7 @@
 #define WAKE_TIMEOUT_MS    20
 #define READ_AHEAD_BYTES   (1 << 20) /* librdkafka has mostly fetched as much already */
 #define DISORDER_MS        60000     /* a timestamp that falls by more is not explained by several producers' clocks */
-#define LEADER_WAIT_MS     5000 /* longer than a failover takes */
+#define LEADER_WAIT_MS     5000      /* longer than a failover takes */
 
 struct read_topic {
     const char *name;

@@ -10,8 +10,8 @@
 struct read_range {
     struct read_topic *topic;
     int32_t partition;
-    int64_t start, end; /* of the log at the opening; start == end if the partition is not read */
-    int64_t from, to;   /* what range_reader_start() reads; `from` follows the records */
+    int64_t start, end;     /* of the log at the opening; start == end if the partition is not read */
+    int64_t from, to;       /* what range_reader_start() reads; `from` follows the records */
     int64_t high_watermark; /* above `end` if a transaction is open; 0 until range_reader_open() has asked for it */
     int64_t newest_ms;      /* of the timestamps that were read since the start */
     size_t late_bytes;      /* of the records in a row that were too late for the span */
@@ -25,7 +25,7 @@ struct range_reader {
     struct console *console;
     const struct topic_access *access;
     const struct topic_list *list;
-    int64_t timeout_ms; /* for which a range with an end may make no progress */
+    int64_t timeout_ms;        /* for which a range with an end may make no progress */
     int64_t from_ms, until_ms; /* records outside this span are left out; INT64_MIN and INT64_MAX for none */
     bool reads_ahead;          /* behind `to`, for records of the span whose timestamps are not in order */
     bool asks_watermarks;
@@ -39,7 +39,7 @@ struct range_reader {
     int64_t progress_us, refresh_at_us;
     size_t taken_bytes; /* since librdkafka's fetchers were last woken */
     bool has_noted_disorder;
-    bool has_failed;    /* some records are missing */
+    bool has_failed; /* some records are missing */
 };
 
 /* Sets `start` and `end`, and `from` and `to` to the same offsets. */

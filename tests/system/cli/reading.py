@@ -117,7 +117,8 @@ def test_other_subjects():
     register("filler-value", '"string"')  # from here on, only the default context has the ids
     paid, named = register("payments-value", record("Payment", cents="int")), register("com.acme.Note", record("Note", size="int"))
     stream = register("stream-com.acme.Seen", record("Seen", times="int"))
-    matches("another topic's schema is unsure", '^0 {"cents":3}.*may not be theirs.*under payments-value', read(send("blobs", framed(paid))).said)
+    said = read(send("blobs", framed(paid))).said
+    matches("another topic's schema is unsure", '^0 {"cents":3}.*may not be theirs.*under payments-value', said)
     same("unless the user asks for it", '0 {"cents":3}\n', read("blobs", "--decoder", "registry").said)
     same("TopicRecordNameStrategy is sure", '0 {"times":3}\n', read(send("stream", framed(stream))).said)
     said = read(send("notes", framed(named), framed(named))).said
@@ -230,7 +231,17 @@ def test_other_registry():
 def test_hanging_registry():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         said = read("plain", "--json", "--registry", f"127.0.0.1:{silent.getsockname()[1]}").said
-    matches("a plain topic hardly waits, and has one note", r'^0 {.*"value":"text"}\n[^\n]*not checked.* after \d{3} milliseconds[^\n]*\n$', said)
+    matches("a plain topic hardly waits", r'^0 {.*"value":"text"}\n[^\n]*not checked.* after \d{3} milliseconds[^\n]*\n$', said)
+
+
+def test_without_registry():
+    bare = Node("bare", {"PLAINTEXT": "PLAINTEXT"}, {}).start()
+    at = ("-b", bare.address("PLAINTEXT"))
+    subprocess.run([SERVER, "topic", "create", "blobs", *at], capture_output=True, check=True)
+    subprocess.run([SERVER, "produce", "blobs", "--file", "-", *at], input=b"\0begins like an id", capture_output=True, check=True)
+    done = subprocess.run([SERVER, "consume", "blobs", "-e", "-w", "contains 'x'", *at], capture_output=True, check=False)
+    same("without a registry, binary data is searched as bytes", 0, done.returncode)
+    bare.stop()
 
 
 def test_unordered_times():
@@ -340,9 +351,9 @@ with begin_late_reader() as late_reader:
         test_contexts()
         test_references()
         test_marks(*test_other_subjects())
-        for test in (test_same_ids, test_other_registry, test_hanging_registry, test_unordered_times, test_filters):
+        for test in (test_same_ids, test_other_registry, test_hanging_registry, test_without_registry, test_unordered_times):
             test()
-        for test in (test_interrupted_search, test_decoders, test_formats, test_several_topics):
+        for test in (test_filters, test_interrupted_search, test_decoders, test_formats, test_several_topics):
             test()
         end_late_reader(late_reader)
     finally:

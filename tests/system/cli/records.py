@@ -125,7 +125,7 @@ def test_transactions():
     same("--last passes aborted and open transactions", ["kept"], admin.lines("consume", "paid", "--last", 1))
     same("unless they are wanted", ["open"], admin.lines("consume", "paid", "--last", 1, "--uncommitted"))
     said = admin.run("consume", "paid", "-e", "--filter", "open").said
-    matches("a search names what an open one hides", "^0 .*not searched: partition 0 from offset 43 to 82 .behind an open transaction", said)
+    matches("a search names what one hides", "^0 .*not searched: partition 0 from offset 43 to 82 .behind an open transaction", said)
 
 
 def test_schemas():
