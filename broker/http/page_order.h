@@ -74,10 +74,14 @@ struct page_order {
     bool has_client_config, is_client_config_wrong; /* admin.http.command.config */
 };
 
+/* What became of the record that the parameter "source" names, for the audit log. */
+enum page_source { PAGE_SOURCE_UNREAD, PAGE_SOURCE_READ, PAGE_SOURCE_DENIED };
+
 enum page_call_kind { PAGE_CALL_NODE, PAGE_CALL_REGISTRY, PAGE_CALL_DONE };
 struct page_call {
     enum page_call_kind kind;
     unsigned status; /* of HTTP, once the answer is whole */
+    enum page_source source; /* with the status */
     int64_t timeout_ms;
     uint16_t port; /* with `host`, the address of a node; also for its registry */
     char host[HOST_MAX + 1];

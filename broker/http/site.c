@@ -130,8 +130,10 @@ static void record_visit(struct visit *visit)
                                       .resource = slice_str(visit->resource ? visit->resource : ""),
                                       .status = status,
                                       .is_allowed = is_login ? status == HTTP_OK : !is_refused};
-    audit_http(&site->audit, admin_now_ms() * 1000, &line);
-    if (route->need != PAGE_NEEDS_WRITE || !visit->source) return;
+    bool is_source_denied = is_refused && visit->source && visit->source_outcome == PAGE_SOURCE_DENIED; /* so no write was tried */
+    if (!is_source_denied) audit_http(&site->audit, admin_now_ms() * 1000, &line);
+    if (route->need != PAGE_NEEDS_WRITE || !visit->source || visit->source_outcome == PAGE_SOURCE_UNREAD) return;
+    line.is_allowed = !is_source_denied;
     line.operation = OPERATIONS[PAGE_NEEDS_READ]; /* a record that is sent again is read first */
     line.resource = slice_make(visit->source, strcspn(visit->source, ":"));
     audit_http(&site->audit, admin_now_ms() * 1000, &line);

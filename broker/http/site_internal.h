@@ -55,6 +55,7 @@ struct visit {
     char session_id[SESSION_SECRET_CHARS + 1];
     struct visitor_address address;
     char *resource, *source; /* the parameters "name" and "source", for the audit log */
+    enum page_source source_outcome;
     bool is_recorded;
 };
 

@@ -38,7 +38,7 @@ static void run_visit_worker(struct visit *visit, struct worker *worker)
         !workers_spawn(&site->workers, worker, files))
         settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
     else
-        visit->status = worker_relay_run(relay, worker->socket);
+        visit->status = worker_relay_run(relay, worker->socket, &visit->source_outcome);
     if (!visit->status) settle_visit(visit, HTTP_TIMED_OUT, need == PAGE_NEEDS_WRITE ? PAGE_MAY_BE_WRITTEN : uncertain);
     worker_relay_destroy(relay);
     if (files[2] < 0) return;

@@ -377,13 +377,14 @@ void worker_relay_describe(struct worker_relay *relay, struct page_order *order)
     order->is_client_config_wrong = !relay->dialer.user && !worker_dialer_read_client_config(&relay->dialer);
 }
 
-unsigned worker_relay_run(struct worker_relay *relay, int socket)
+unsigned worker_relay_run(struct worker_relay *relay, int socket, enum page_source *source)
 {
     io_catch_up(relay->io);
     relay->socket = socket;
     relay->calls = io_adopt_socket(relay->io, socket, on_calls_event, relay);
     env_timer_set(relay->env, &relay->deadline, env_now_us(relay->env) + WORKER_US);
     io_run(relay->io);
+    *source = relay->status ? relay->call.source : PAGE_SOURCE_READ;
     return relay->status;
 }
 

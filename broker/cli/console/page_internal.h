@@ -27,6 +27,7 @@ struct page_job {
     struct slice body;
     struct json json;
     unsigned status;
+    enum page_source source;
     char error[1024];
     const char *wrong_parameter; /* that `error` is about, with the byte at which it goes wrong; may be NULL */
     size_t wrong_at;
@@ -66,7 +67,7 @@ bool page_has_room(void);
 
 /* Asks the node for a connection. */
 client_connector page_ask_for_socket;
-bool page_send_status(unsigned status);
+bool page_send_status(const struct page_job *job);
 
 /* ---- page_client.c: a function that returns false has failed the job ---- */
 
@@ -100,10 +101,16 @@ void page_read_pick(struct page_job *job, const struct scan_pick *pick);
 
 /* ---- page_lines.c ---- */
 
-/* Reads "PARTITION:OFFSET". */
-bool page_parse_place(struct slice text, int32_t *partition, int64_t *offset);
+struct record_place {
+    int32_t partition;
+    int64_t offset;
+    int64_t checksum; /* of the record that the user has seen there; -1: any will do */
+};
+
+/* Reads "PARTITION:OFFSET" or "PARTITION:OFFSET:CHECKSUM". */
+bool page_parse_place(struct slice text, struct record_place *place);
 /* Reads one record of measured rows into `picks`, which the caller frees in any case. Returns HTTP_OK, or a status with *why. */
-unsigned page_fetch_record(struct page_job *job, const struct group_rows *rows, int32_t partition, int64_t offset,
-                           struct record_picks *picks, const char **why);
+unsigned page_fetch_record(struct page_job *job, const struct group_rows *rows, struct record_place place, struct record_picks *picks,
+                           const char **why);
 
 #endif

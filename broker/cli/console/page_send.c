@@ -1,8 +1,10 @@
 /* POST /topics/NAME/records: writes one record (posted_record.h) with acks=all. The record is sent once and never again, because a second
  * try could write it twice. A failure says whether it may have been written. */
+#include "broker/cli/command/units.h"
 #include "broker/cli/console/posted_record.h"
 #include "broker/cli/schemas/record_codec.h"
 #include "broker/client/key_placement.h"
+#include "common/str.h"
 
 static size_t any_led_partition(const struct page_job *job, const struct group_rows *rows)
 {
@@ -42,12 +44,57 @@ static void warn_of_format(struct page_job *job, struct plain_record record, str
     }
 }
 
-static void warn_of_partition(struct page_job *job, const struct group_row *row, size_t count, struct slice key, struct writer *warnings)
+/* The sample has only the newest records, but the source shows where its own key lives, however old it is. */
+static struct key_home find_key_home(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted)
 {
-    if (!key.p || count == 1 || page_parameter(job, "partition").p) return;
-    struct key_home home = key_sample_find(key_sample_take(job->client, row->topic, (int32_t)count, key), key, row->partition);
+    struct slice key = posted->record.key;
+    const struct scan_pick *source = posted->source.count > 0 ? posted->source.at : NULL;
+    const struct group_row *former = source && source->record.key.p && slice_equal(source->record.key, key) ? source->range->row : NULL;
+    if (former && slice_equal(former->topic, row->topic) && former->partition != row->partition)
+        return (struct key_home){former->partition, true, PARTITIONER_COUNT};
+    return key_sample_find(key_sample_take(job->client, row->topic, (int32_t)count, key), key, row->partition);
+}
+
+static void warn_of_partition(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted,
+                              struct writer *warnings)
+{
+    if (!posted->record.key.p || count == 1 || page_parameter(job, "partition").p) return;
+    struct key_home home = find_key_home(job, row, count, posted);
     if (home.partition < 0) return;
-    writer_bytes(warnings, arena_printf(job->arena, "\nIt may be read out of order: %s.", key_home_text(job->arena, home, row->partition)));
+    writer_bytes(warnings, arena_printf(job->arena, "\nIt may %s: %s.", posted->record.value.p ? "be read out of order" : "delete nothing",
+                                        key_home_text(job->arena, home, row->partition)));
+}
+
+static void warn_of_transaction(struct page_job *job, const struct scan_pick *source, struct writer *warnings)
+{
+    if (!scan_pick_is_uncommitted(source)) return;
+    bool is_aborted = strcmp(source->transaction.state, "aborted") == 0;
+    writer_bytes(warnings, arena_printf(job->arena, "\nIts transaction %s, but the copy would count as committed.",
+                                        is_aborted ? "was aborted" : "may still be aborted"));
+}
+
+/* Null if it is not known. */
+static struct slice find_topic_setting(const struct describe_configs_response_results *settings, const char *name)
+{
+    for (int32_t i = 0; i < settings->configs_count; i++)
+        if (slice_equal_str(settings->configs[i].name, name)) return settings->configs[i].value;
+    return SLICE_NULL;
+}
+
+/* For a timestamp that is kept. A user who may not see the topic's settings gets no warning. */
+static void warn_of_timestamp(struct page_job *job, struct slice topic, int64_t timestamp, struct writer *warnings)
+{
+    struct describe_configs_response_results *settings = NULL;
+    int64_t retention_ms = -1;
+    if (admin_topic_configs(job->client, CLIENT_ANY_NODE, topic, &settings)) return;
+    bool expires = str_list_has(find_topic_setting(settings, "cleanup.policy"), SLICE_LITERAL("delete")) &&
+                   str_parse_i64(find_topic_setting(settings, "retention.ms"), &retention_ms) && retention_ms >= 0;
+    if (slice_equal_str(find_topic_setting(settings, "message.timestamp.type"), "LogAppendTime"))
+        writer_bytes(warnings, SLICE_LITERAL("\nIts timestamp would be replaced: the topic has message.timestamp.type=LogAppendTime."));
+    else if (expires && env_wall_ms(client_env(job->client)) - timestamp > retention_ms)
+        writer_bytes(warnings,
+                     arena_printf(job->arena, "\nIt may be deleted soon: its timestamp is %s, and the topic keeps records for %s.",
+                                  units_time_text(job->arena, timestamp), units_duration_text(job->arena, retention_ms)));
 }
 
 /* All warnings come at once, because a user who insists sends the record again without the check. */
@@ -61,7 +108,9 @@ static bool check_posted_record(struct page_job *job, const struct group_row *ro
     for (enum part_side side = PART_KEY; side < PART_SIDES; side++)
         if (posted->omissions[side])
             writer_bytes(&warnings, arena_printf(job->arena, "\nIts %s would lose %s.", part_side_name(side), posted->omissions[side]));
-    warn_of_partition(job, row, count, posted->record.key, &warnings);
+    warn_of_partition(job, row, count, posted, &warnings);
+    if (posted->source.count > 0) warn_of_transaction(job, posted->source.at, &warnings);
+    if (posted->keeps_time) warn_of_timestamp(job, row->topic, posted->record.timestamp, &warnings);
     if (writer_size(&warnings) > 0) page_fail(job, HTTP_CONFLICT, "the record was not written.%.*s", SLICE_ARG(writer_slice(&warnings)));
     writer_deinit(&warnings);
     return job->status == HTTP_OK;

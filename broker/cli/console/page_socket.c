@@ -7,7 +7,10 @@
 
 static bool send_page_call(const struct page_call *call) { return write(PAGE_NODE_FD, call, sizeof *call) == (ssize_t)sizeof *call; }
 
-bool page_send_status(unsigned status) { return send_page_call(&(struct page_call){.kind = PAGE_CALL_DONE, .status = status}); }
+bool page_send_status(const struct page_job *job)
+{
+    return send_page_call(&(struct page_call){.kind = PAGE_CALL_DONE, .status = job->status, .source = job->source});
+}
 
 /* The node keeps the time. Returns the socket that comes with the reply, or -1. */
 static int receive_page_reply(struct page_reply *reply)

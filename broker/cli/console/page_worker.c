@@ -144,7 +144,7 @@ static bool answer_page_order(struct page_job *job)
     record_codec_destroy(job->codec);
     registry_client_destroy(job->registry);
     if (job->client) client_destroy(job->client);
-    return fflush(stdout) == 0 && !ferror(stdout) && page_send_status(job->status);
+    return fflush(stdout) == 0 && !ferror(stdout) && page_send_status(job);
 }
 
 int page_worker_main(int (*run_verb)(int argc, char **argv))

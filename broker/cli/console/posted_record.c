@@ -1,9 +1,11 @@
 #include "broker/cli/console/posted_record.h"
 
 #include "broker/cli/schemas/record_codec.h"
+#include "common/array.h"
 #include "common/str.h"
 
-#define KEPT_PARTS "key,value,headers,timestamp"
+#define KEPT_PARTS  "key,value,headers,timestamp"
+#define NOT_WRITTEN "the record was not written: "
 
 static bool keeps_part(const struct page_job *job, const char *part)
 {
@@ -32,98 +34,170 @@ static bool check_kept_parts(struct page_job *job)
 static bool fetch_source_record(struct page_job *job, struct record_picks *source)
 {
     struct slice text = page_parameter(job, "source");
-    struct slice place = text;
+    struct slice rest = text;
     struct slice topic;
     struct group_rows rows;
-    int32_t partition = 0;
-    int64_t offset = 0;
+    struct record_place place;
     const char *why = NULL;
     if (!text.p) return true;
-    if (!str_split(&place, ':', &topic) || !page_parse_place(place, &partition, &offset))
+    if (!str_split(&rest, ':', &topic) || !page_parse_place(rest, &place))
         return page_fail(job, HTTP_BAD_REQUEST, "source must be TOPIC:PARTITION:OFFSET, not '%.*s'", SLICE_ARG(text));
-    if (!page_find_topic(job, topic, &rows)) return false;
+    if (!page_find_topic(job, topic, &rows)) {
+        if (job->status == HTTP_FORBIDDEN) job->source = PAGE_SOURCE_DENIED;
+        return false;
+    }
     group_measure_logs(job->client, &rows);
-    unsigned status = page_fetch_record(job, &rows, partition, offset, source, &why);
+    unsigned status = page_fetch_record(job, &rows, place, source, &why);
+    job->source = status == HTTP_FORBIDDEN ? PAGE_SOURCE_DENIED : source->count > 0 ? PAGE_SOURCE_READ : PAGE_SOURCE_UNREAD;
     if (status == HTTP_FORBIDDEN) return page_lacks_right(job, "Read the topic", topic);
-    return status == HTTP_OK || page_fail(job, status, "the record was not written: %.*s cannot be read: %s", SLICE_ARG(text), why);
+    return status == HTTP_OK || page_fail(job, status, NOT_WRITTEN "offset %lld of %.*s-%d cannot be read: %s", (long long)place.offset,
+                                          SLICE_ARG(topic), place.partition, why);
 }
 
-/* Turns JSON into the bytes of a schema of the part's subject, if one is given. */
-static bool encode_posted_part(struct page_job *job, enum part_side side, struct slice *bytes)
+/* ---- encoding ---- */
+
+/* A key or a value that is given as JSON. */
+struct posted_part {
+    const char *name, *subject, *version, *message;
+    const struct record_part *original; /* the source's, as the subject decodes it; NULL without a source */
+};
+
+static bool is_encoded_like_source(struct page_job *job, enum part_side side)
 {
-    const char *name = part_side_name(side);
-    const char *subject = page_part_parameter(job, side, "subject");
-    const char *version = page_part_parameter(job, side, "version");
-    const char *message = page_part_parameter(job, side, "message");
-    struct value_error error;
-    if (!subject && (version || message))
-        return page_fail(job, HTTP_BAD_REQUEST, "%s_version and %s_message need %s_subject", name, name, name);
-    if (!subject || !bytes->p) return true;
-    struct record_encoder *encoder = record_codec_encoder(page_codec(job), slice_str(subject), version);
-    if (!encoder) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: %s", record_codec_reason(job->codec));
-    struct slice encoded = record_encode(encoder, slice_str(message), *bytes, &error);
-    if (!encoded.p) return page_fail(job, HTTP_BAD_REQUEST, "the record was not written: its %s does not fit: %s", name, error.message);
+    return slice_equal_str(slice_str(page_part_parameter(job, side, "version")), "source");
+}
+
+static bool keep_encoded_part(struct page_job *job, const struct posted_part *part, struct slice encoded, const struct value_error *error,
+                              struct slice *bytes)
+{
+    if (!encoded.p) return page_fail(job, HTTP_BAD_REQUEST, NOT_WRITTEN "its %s does not fit: %s", part->name, error->message);
     *bytes = arena_copy(job->arena, encoded);
     return true;
 }
 
-/* The user has edited the JSON that the subject makes of the source's part. */
-static const char *find_source_omission(struct page_job *job, struct record source, enum part_side side)
+static bool encode_by_version(struct page_job *job, const struct posted_part *part, struct slice *bytes)
 {
+    struct value_error error;
+    struct record_encoder *encoder = record_codec_encoder(page_codec(job), slice_str(part->subject), part->version);
+    if (!encoder) return page_fail(job, HTTP_BAD_REQUEST, NOT_WRITTEN "%s", record_codec_reason(job->codec));
+    return keep_encoded_part(job, part, record_encode(encoder, slice_str(part->message), *bytes, &error), &error, bytes);
+}
+
+/* The one that has decoded the part. Its id also finds a version that is soft-deleted. */
+static struct schema_match find_original_schema(struct page_job *job, const struct record_part *original)
+{
+    struct schema_supplier supplier = record_codec_supplier(page_codec(job));
+    if (original->frame.id >= 0 || original->frame.guid.p) {
+        struct schema_match match = supplier.find(supplier.user, original->subject, &original->frame);
+        if (match.schema && slice_equal_str(slice_str(match.schema->subject), original->subject)) return match;
+    }
+    return supplier.latest(supplier.user, original->subject, true);
+}
+
+/* The topic's consumers expect the schema's id where it was: in front, in a header, or nowhere. */
+static bool encode_like_source(struct page_job *job, const struct posted_part *part, struct slice *bytes)
+{
+    const struct record_part *original = part->original;
+    struct value_error error;
+    if (!original) return page_fail(job, HTTP_BAD_REQUEST, "%s_version=source needs source=TOPIC:PARTITION:OFFSET", part->name);
+    struct schema_match match = {.reason = original->reason ? original->reason : "it is null"};
+    if (original->is_json) match = find_original_schema(job, original);
+    if (!match.schema)
+        return page_fail(job, HTTP_BAD_REQUEST, NOT_WRITTEN "%s does not decode the source's %s: %s", part->subject, part->name,
+                         match.reason);
+    struct value_codec *values = match.schema->values;
+    struct slice encoded =
+        value_encode(values, original->frame.id > 0 ? original->frame.id : 1, slice_str(original->message), *bytes, &error);
+    if (encoded.p) encoded = value_frame_like(values, encoded, &original->frame, job->arena);
+    return keep_encoded_part(job, part, encoded, &error, bytes);
+}
+
+/* Turns JSON into the bytes of a schema of the part's subject, if one is given. */
+static bool encode_posted_part(struct page_job *job, enum part_side side, struct posted_record *posted)
+{
+    struct slice *bytes = side == PART_KEY ? &posted->record.key : &posted->record.value;
+    struct posted_part part = {.name = part_side_name(side),
+                               .subject = page_part_parameter(job, side, "subject"),
+                               .version = page_part_parameter(job, side, "version"),
+                               .message = page_part_parameter(job, side, "message")};
+    if (!part.subject && (part.version || part.message))
+        return page_fail(job, HTTP_BAD_REQUEST, "%s_version and %s_message need %s_subject", part.name, part.name, part.name);
+    if (!part.subject || !bytes->p) return true;
     struct decoder decoders[PART_SIDES] = {0};
-    decoders[side] = (struct decoder){
-        .kind = DECODER_SCHEMA, .subject = page_part_parameter(job, side, "subject"), .message = page_part_parameter(job, side, "message")};
-    if (!decoders[side].subject) return NULL;
+    decoders[side] = (struct decoder){.kind = DECODER_SCHEMA, .subject = part.subject, .message = part.message};
     struct record_reader *reader = record_reader_create(record_codec_supplier(page_codec(job)), decoders);
-    record_reader_take_stored(reader, "", 0, NULL, source);
-    const char *omission = record_reader_part(reader, side, false)->omission;
-    if (omission) omission = arena_text(job->arena, slice_str(omission));
+    if (posted->source.count > 0) {
+        record_reader_take_stored(reader, "", 0, NULL, posted->source.at->record);
+        part.original = record_reader_part(reader, side, false);
+        if (part.original->omission) posted->omissions[side] = arena_text(job->arena, slice_str(part.original->omission));
+    }
+    bool is_encoded = (is_encoded_like_source(job, side) ? encode_like_source : encode_by_version)(job, &part, bytes);
     record_reader_destroy(reader);
-    return omission;
+    return is_encoded;
 }
 
 /* ---- headers ---- */
 
-/* A part that is encoded anew has its schema's id in front, and consumers would prefer the source's header to that. */
-static bool is_header_outdated(const struct page_job *job, struct record_header header)
+struct posted_headers {
+    struct record_header *at;
+    size_t count, capacity;
+};
+
+static void add_posted_header(struct page_job *job, struct posted_headers *headers, struct record_header header)
 {
-    return (value_is_id_header(header.key, true) && page_parameter(job, "key_subject").p) ||
-           (value_is_id_header(header.key, false) && page_parameter(job, "value_subject").p);
+    ARRAY_GROW_IN(job->arena, headers->at, headers->count, headers->capacity, 16);
+    headers->at[headers->count++] = header;
 }
 
-static bool find_source_header(struct page_job *job, struct record source, struct slice number, struct record_header *header)
+/* A part that is encoded by a version has that one's id in front, and consumers would prefer the source's header to it. */
+static bool is_header_outdated(struct page_job *job, struct record_header header)
 {
-    int64_t index = 0;
-    if (!str_parse_i64(number, &index) || index < 0 || index >= source.header_count)
+    enum part_side side = value_is_id_header(header.key, true) ? PART_KEY : PART_VALUE;
+    return value_is_id_header(header.key, side == PART_KEY) && page_part_parameter(job, side, "subject") &&
+           !is_encoded_like_source(job, side);
+}
+
+static void copy_source_headers(struct page_job *job, struct record source, int64_t first, int64_t last, struct posted_headers *headers)
+{
+    struct record_header header;
+    for (int64_t index = 0; index <= last && record_next_header(&source, &header); index++)
+        if (index >= first && !is_header_outdated(job, header)) add_posted_header(job, headers, header);
+}
+
+/* `text` is INDEX or FIRST-LAST. */
+static bool copy_chosen_headers(struct page_job *job, struct record source, struct slice text, struct posted_headers *headers)
+{
+    struct slice rest = text;
+    struct slice start;
+    int64_t first = 0;
+    int64_t last = 0;
+    if (!str_split(&rest, '-', &start) || !str_parse_i64(start, &first) || !str_parse_i64(rest.p ? rest : start, &last) || last < first ||
+        last >= source.header_count)
         return page_fail(job, HTTP_BAD_REQUEST, "source_header counts the source's %d headers from 0, so it cannot be '%.*s'",
-                         source.header_count, SLICE_ARG(number));
-    while (record_next_header(&source, header) && index > 0) index--;
+                         source.header_count, SLICE_ARG(text));
+    copy_source_headers(job, source, first, last, headers);
     return true;
 }
 
-static bool parse_posted_header(struct page_job *job, struct slice text, struct record_header *header)
+static bool add_given_header(struct page_job *job, struct slice text, struct posted_headers *headers)
 {
-    header->value = text;
-    if (str_split(&header->value, ':', &header->key) && !slice_is_null(header->value)) return true;
-    return page_fail(job, HTTP_BAD_REQUEST, "header must be NAME:VALUE, not '%.*s'", SLICE_ARG(text));
+    struct record_header header = {.value = text};
+    if (!str_split(&header.value, ':', &header.key) || slice_is_null(header.value))
+        return page_fail(job, HTTP_BAD_REQUEST, "header must be NAME:VALUE, not '%.*s'", SLICE_ARG(text));
+    add_posted_header(job, headers, header);
+    return true;
 }
 
 static bool read_posted_headers(struct page_job *job, struct record source, struct plain_record *record)
 {
-    bool keeps_all = keeps_part(job, "headers");
-    struct record_header *headers =
-        arena_calloc(job->arena, keeps_all ? (size_t)source.header_count : PAGE_PARAMETERS_MAX, sizeof *headers);
-    struct record_header header;
-    record->headers = headers;
-    while (keeps_all && record_next_header(&source, &header))
-        if (!is_header_outdated(job, header)) headers[record->header_count++] = header;
+    struct posted_headers headers = {0};
+    if (keeps_part(job, "headers")) copy_source_headers(job, source, 0, INT64_MAX, &headers);
     for (const struct page_parameter *each = job->parameters; each < job->parameters + job->order.parameter_count; each++) {
-        bool is_of_source = slice_equal_str(each->name, "source_header");
-        if (!is_of_source && !slice_equal_str(each->name, "header")) continue;
-        if (!(is_of_source ? find_source_header(job, source, each->value, &header) : parse_posted_header(job, each->value, &header)))
-            return false;
-        if (!is_of_source || !is_header_outdated(job, header)) headers[record->header_count++] = header;
+        if (slice_equal_str(each->name, "source_header") && !copy_chosen_headers(job, source, each->value, &headers)) return false;
+        if (slice_equal_str(each->name, "header") && !add_given_header(job, each->value, &headers)) return false;
     }
+    record->headers = headers.at;
+    record->header_count = headers.count;
     return true;
 }
 
@@ -138,12 +212,11 @@ bool posted_record_read(struct page_job *job, struct posted_record *posted)
     struct scan_pick source = posted->source.count > 0 ? *posted->source.at : (struct scan_pick){0};
     bool keeps_time = keeps_part(job, "timestamp") && source.record.timestamp >= 0;
     posted->compression = source.compression;
+    posted->keeps_time = keeps_time;
     record->timestamp = keeps_time ? source.record.timestamp : env_wall_ms(client_env(job->client));
     record->key = keeps_part(job, "key") ? source.record.key : page_parameter(job, "key");
     record->value = keeps_part(job, "value") ? source.record.value : job->body;
     if (is_tombstone) record->value = SLICE_NULL;
-    for (enum part_side side = PART_KEY; posted->source.count > 0 && side < PART_SIDES; side++)
-        posted->omissions[side] = find_source_omission(job, source.record, side);
-    return encode_posted_part(job, PART_KEY, &record->key) && encode_posted_part(job, PART_VALUE, &record->value) &&
+    return encode_posted_part(job, PART_KEY, posted) && encode_posted_part(job, PART_VALUE, posted) &&
            read_posted_headers(job, source.record, record);
 }

@@ -6,8 +6,9 @@
 #include "broker/cli/console/page_internal.h"
 
 struct posted_record {
-    struct plain_record record;        /* without a topic and a place */
-    enum compression compression;      /* that of the source, which may not fit into a topic without it */
+    struct plain_record record;   /* without a topic and a place */
+    enum compression compression; /* that of the source, which may not fit into a topic without it */
+    bool keeps_time;
     const char *omissions[PART_SIDES]; /* what a part of the source loses by being encoded anew, or NULL */
     struct record_picks source;        /* owns what was taken from there */
 };

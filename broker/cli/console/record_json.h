@@ -7,9 +7,11 @@
 struct record_form {
     bool is_decoded;   /* it also has what job->reader makes of its key and value */
     bool has_defaults; /* of Protobuf */
+    bool has_times;
 };
 
-/* Writes an element of an array. A very large record is cut, and has "truncated". */
-void page_put_record(struct page_job *job, const struct scan_pick *pick, struct record_form form);
+/* Writes the array "records". It first drops the picks for which the answer has no room. A very large record is cut, and has "truncated".
+ */
+void page_put_records(struct page_job *job, struct record_picks *picks, struct record_form form);
 
 #endif

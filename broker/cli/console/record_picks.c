@@ -1,5 +1,6 @@
 #include "broker/cli/console/record_picks.h"
 
+#include "common/crc32c.h"
 #include "common/mem.h"
 
 #define PICKED_BYTES_MAX  ((size_t)1 << 20) /* but always one record */
@@ -32,7 +33,7 @@ static void cut_range_at_pick(const struct record_picks *picks, const struct sca
     pick->range->records = pick->records_before;
 }
 
-static void drop_worst_pick(struct record_picks *picks)
+void record_picks_drop_worst(struct record_picks *picks)
 {
     picks->count--;
     picks->dropped = picks->at[picks->wants_newest ? 0 : picks->count];
@@ -62,7 +63,21 @@ void record_picks_offer(struct record_picks *picks, struct scan_pick pick)
     for (; at > 0 && is_pick_before(&pick, &picks->at[at - 1]); at--) picks->at[at] = picks->at[at - 1];
     picks->at[at] = pick;
     picks->bytes += pick_weight(&pick.record);
-    while (picks->count > picks->limit || (picks->count > 1 && picks->bytes > PICKED_BYTES_MAX)) drop_worst_pick(picks);
+    while (picks->count > picks->limit || (picks->count > 1 && picks->bytes > PICKED_BYTES_MAX)) record_picks_drop_worst(picks);
+}
+
+bool scan_pick_is_uncommitted(const struct scan_pick *pick)
+{
+    return pick->transaction.state && strcmp(pick->transaction.state, "committed") != 0;
+}
+
+uint32_t scan_pick_checksum(const struct scan_pick *pick)
+{
+    const struct record *record = &pick->record;
+    uint32_t sum = (uint32_t)record->timestamp;
+    const struct slice parts[] = {record->key, record->value, record->headers};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) sum = (sum * 31) + (parts[i].p ? crc32c(parts[i]) : 1);
+    return sum;
 }
 
 void record_picks_deinit(struct record_picks *picks)

@@ -14,10 +14,12 @@ struct scan_range {
     int64_t from, to;  /* before the scan: the offsets to read; afterwards: those that the picks cover */
     int64_t records;   /* afterwards: how many lie between them, without markers */
     char trouble[160]; /* why it was not read; empty: it was */
+    bool is_unread;    /* the trouble may pass, and the next request tries the same offsets again */
     /* Only for the scan: */
     int64_t at; /* the border between the offsets that are read and the others */
     int64_t rank, rank_max;
-    int64_t step; /* backward: how many offsets the next fetch begins before `at` */
+    int64_t step;                    /* backward: how many offsets the next fetch begins before `at` */
+    int64_t unused_end, unused_rank; /* backward: the end and the greatest timestamp of the last fetch that fell short */
 };
 
 struct scan_pick {
@@ -43,6 +45,13 @@ struct record_picks {
 void record_picks_offer(struct record_picks *picks, struct scan_pick pick);
 /* Whether a record with this range, rank and offset would be dropped at once. */
 bool record_picks_refuse(const struct record_picks *picks, const struct scan_pick *pick);
+/* There must be a pick. This cuts its range, too. */
+void record_picks_drop_worst(struct record_picks *picks);
 void record_picks_deinit(struct record_picks *picks);
+
+/* Whether its transaction is aborted, or not known to be over. */
+bool scan_pick_is_uncommitted(const struct scan_pick *pick);
+/* Tells a record from another at the same place, as in a topic that was deleted and created again. */
+uint32_t scan_pick_checksum(const struct scan_pick *pick);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/mem.h"
 
 #include <stdio.h>
 
@@ -11,6 +12,7 @@
 #define SHARE_BYTES_MAX   ((size_t)1 << 20)
 #define FETCH_RANGES_MAX  (FETCH_BYTES_MAX / SHARE_BYTES_MIN)
 #define STEP_GROWTH_MAX   4
+#define PIECE_RECORDS     64
 
 struct fetched_batch {
     struct record_batch batch;
@@ -19,6 +21,18 @@ struct fetched_batch {
 };
 struct fetched_batches {
     struct fetched_batch *at;
+    size_t count, capacity;
+};
+
+/* A batch is scanned in pieces, because testing all its records can take longer than a request may. */
+struct batch_piece {
+    struct record_iterator it; /* before its first record */
+    int64_t offset;            /* of that one */
+    int64_t rank;              /* the greatest timestamp before it */
+    int64_t count;
+};
+struct batch_pieces {
+    struct batch_piece *at;
     size_t count, capacity;
 };
 
@@ -32,37 +46,52 @@ static bool is_range_open(const struct record_scan *scan, struct scan_range *ran
     return has_offsets && !*range->trouble && !record_picks_refuse(&scan->picks, &next);
 }
 
+static bool is_scan_late(struct record_scan *scan)
+{
+    bool is_late = env_clock_ns(client_env(scan->client)) >= scan->until_ns;
+    scan->is_exhausted |= is_late;
+    return is_late;
+}
+
 /* The time counts only after the first batch, so that each request gets further than the one before. */
 static bool may_scan_on(struct record_scan *scan, struct scan_range *range)
 {
     if (!is_range_open(scan, range)) return false;
     scan->is_exhausted |= scan->scanned_bytes >= SCANNED_BYTES_MAX;
-    scan->is_exhausted |= scan->scanned_bytes > 0 && env_clock_ns(client_env(scan->client)) >= scan->until_ns;
-    return !scan->is_exhausted;
+    return !scan->is_exhausted && !(scan->scanned_bytes > 0 && is_scan_late(scan));
 }
 
 /* ---- one batch ---- */
 
-static int64_t count_records_between(struct record_iterator it, int64_t from, int64_t to)
+/* Of the records from `from` to before `to`. Returns false if the batch is damaged. */
+static bool list_batch_pieces(struct record_iterator it, int64_t rank, int64_t from, int64_t to, struct batch_pieces *pieces)
 {
-    int64_t count = 0;
-    for (struct record record; record_iterator_next(&it, &record);) count += record.offset >= from && record.offset < to;
-    return count;
+    struct record record;
+    for (struct record_iterator before = it; record_iterator_next(&it, &record); before = it) {
+        if (record.offset >= to) return true;
+        if (record.offset < from) continue;
+        if (pieces->count == 0 || pieces->at[pieces->count - 1].count == PIECE_RECORDS) {
+            ARRAY_GROW(pieces->at, pieces->count, pieces->capacity, 16);
+            pieces->at[pieces->count++] = (struct batch_piece){before, record.offset, rank, 0};
+        }
+        pieces->at[pieces->count - 1].count++;
+        rank = max_i64(rank, record.timestamp);
+    }
+    return record_iterator_is_whole(&it);
 }
 
-/* Offers the records from `from` to before `to`. Returns false if the batch is damaged. */
-static bool offer_batch_records(struct record_scan *scan, struct record_iterator *it, struct scan_pick pick, int64_t from, int64_t to)
+static void offer_piece_records(struct record_scan *scan, struct batch_piece piece, struct scan_pick pick)
 {
     struct scan_range *range = pick.range;
     bool is_backward = scan->picks.wants_newest;
-    int64_t count = pick.transaction.is_marker ? 0 : count_records_between(*it, from, to);
+    int64_t count = pick.transaction.is_marker ? 0 : piece.count;
     int64_t direction = count == 0 ? 0 : is_backward ? -1 : 1;
     int64_t rank_max = range->rank_max;
+    pick.rank = is_backward ? piece.rank : range->rank;
     pick.records_before = direction < 0 ? range->records + count : range->records - direction;
     range->records += count;
-    while (record_iterator_next(it, &pick.record)) {
-        if (pick.record.offset >= min_i64(to, range->to)) return true;
-        if (pick.record.offset < from) continue;
+    if (is_backward) range->rank = rank_max;
+    while (piece.count-- > 0 && record_iterator_next(&piece.it, &pick.record) && pick.record.offset < range->to) {
         pick.records_before += direction;
         pick.rank = min_i64(max_i64(pick.rank, pick.record.timestamp), rank_max);
         range->rank = is_backward ? min_i64(range->rank, pick.rank) : pick.rank;
@@ -71,33 +100,54 @@ static bool offer_batch_records(struct record_scan *scan, struct record_iterator
         if (is_backward) range->rank_max = min_i64(range->rank_max, pick.rank);
         record_picks_offer(&scan->picks, pick);
     }
-    return record_iterator_is_whole(it);
 }
 
-/* A batch that cannot be read is reported and stepped over, so that the next request gets past it. */
-static void scan_batch(struct record_scan *scan, struct scan_range *range, const struct fetched_batch *fetched, int64_t from, int64_t to)
+/* Returns false if the scan of the range ends between two pieces. */
+static bool offer_batch_pieces(struct record_scan *scan, struct batch_pieces pieces, struct scan_pick pick)
 {
-    const struct record_batch *batch = &fetched->batch;
-    struct record_iterator it;
-    size_t bytes_max = scan->memory_bytes / 4;
-    struct scan_pick pick = {.range = range,
-                             .rank = scan->picks.wants_newest ? fetched->rank : range->rank,
-                             .transaction = fetched->transaction,
-                             .compression = record_batch_compression(batch),
-                             .is_log_append_time = record_batch_is_log_append_time(batch)};
-    if (record_batch_is_control(batch) && !(fetched->transaction.is_marker && scan->wants_markers)) return;
-    if (scan->picks.wants_newest) range->rank = range->rank_max;
-    enum err err = record_iterator_init(&it, batch, bytes_max);
-    if (!record_batch_is_crc_valid(batch)) err = ERR_CORRUPT;
-    scan->scanned_bytes += it.decompressed ? it.decompressed->size : 0;
-    if (!err && !offer_batch_records(scan, &it, pick, from, to)) err = ERR_CORRUPT;
-    record_iterator_deinit(&it);
-    if (!err) return;
+    bool is_backward = scan->picks.wants_newest;
+    for (size_t done = 0; done < pieces.count; done++) {
+        size_t i = is_backward ? pieces.count - 1 - done : done;
+        if (done > 0) pick.range->at = pieces.at[i + is_backward].offset;
+        if (done > 0 && (!is_range_open(scan, pick.range) || is_scan_late(scan))) return false;
+        offer_piece_records(scan, pieces.at[i], pick);
+    }
+    return true;
+}
+
+static void report_unreadable_batch(struct scan_range *range, const struct record_batch *batch, enum err err, size_t bytes_max)
+{
     char too_large[64];
     (void)snprintf(too_large, sizeof too_large, "expand to more than %zu MiB", bytes_max >> 20);
     const char *why = err == ERR_NOT_FOUND ? "need libsnappy on this node" : "are damaged";
     (void)snprintf(range->trouble, sizeof range->trouble, "offsets %lld to %lld are left out: they %s", (long long)batch->base_offset,
                    (long long)record_batch_last_offset(batch), err == ERR_LIMIT ? too_large : why);
+}
+
+/* Offers the records from `from` to before `to`. Returns false if it has stopped within the batch, at range->at. A batch that cannot be
+ * read is reported and stepped over, so that the next request gets past it. */
+static bool scan_batch(struct record_scan *scan, struct scan_range *range, const struct fetched_batch *fetched, int64_t from, int64_t to)
+{
+    const struct record_batch *batch = &fetched->batch;
+    struct record_iterator it;
+    struct batch_pieces pieces = {0};
+    size_t bytes_max = scan->memory_bytes / 4;
+    struct scan_pick pick = {.range = range,
+                             .transaction = fetched->transaction,
+                             .compression = record_batch_compression(batch),
+                             .is_log_append_time = record_batch_is_log_append_time(batch)};
+    scan->scanned_bytes += record_batch_size(batch);
+    if (record_batch_is_control(batch) && !(fetched->transaction.is_marker && scan->wants_markers)) return true;
+    enum err err = record_iterator_init(&it, batch, bytes_max);
+    if (!record_batch_is_crc_valid(batch)) err = ERR_CORRUPT;
+    scan->scanned_bytes += it.decompressed ? it.decompressed->size : 0;
+    int64_t rank = max_i64(fetched->rank, batch->base_offset >= range->unused_end ? range->unused_rank : INT64_MIN);
+    if (!err && !list_batch_pieces(it, rank, from, to, &pieces)) err = ERR_CORRUPT;
+    if (err) report_unreadable_batch(range, batch, err, bytes_max);
+    bool is_done = err || offer_batch_pieces(scan, pieces, pick);
+    mem_free(pieces.at);
+    record_iterator_deinit(&it);
+    return is_done;
 }
 
 /* ---- one partition's part of a fetch ---- */
@@ -124,34 +174,39 @@ static int64_t next_fetch_offset(const struct record_scan *scan, const struct sc
 static void scan_forward(struct record_scan *scan, struct scan_range *range, struct fetched_batches batches)
 {
     for (size_t i = 0; i < batches.count && may_scan_on(scan, range); i++) {
-        scan_batch(scan, range, &batches.at[i], range->at, range->to);
-        scan->scanned_bytes += record_batch_size(&batches.at[i].batch);
+        if (!scan_batch(scan, range, &batches.at[i], range->at, range->to)) return;
         range->at = max_i64(range->at, record_batch_next_offset(&batches.at[i].batch));
     }
 }
 
 /* Kafka has no fetch that ends at an offset, so `step` is a guess. A fetch that does not reach the records that are read is not used, and
- * the step is halved. After any other, the step is fitted to `share` bytes; so it also grows to cross the gaps of a compacted log. */
+ * the step is halved. After any other, the step is fitted to `share` bytes; so it also grows to cross the gaps of a compacted log.
+ *
+ * A record with an old timestamp gets its rank from those before it. At the start of a fetch it would keep its own, and drag all older
+ * records down with it. So the first of several batches is left to the next fetch, and a fetch that is not used still gives its rank. */
 static void scan_backward(struct record_scan *scan, struct scan_range *range, struct fetched_batches batches, int64_t offset, size_t share)
 {
+    const struct fetched_batch *last = &batches.at[batches.count - 1];
     int64_t end = range->at;
-    int64_t missing = end - record_batch_next_offset(&batches.at[batches.count - 1].batch);
+    int64_t missing = end - record_batch_next_offset(&last->batch);
     int64_t lowest = scan->matches ? range->from : offset; /* a search takes all of a batch that it has decompressed */
+    bool leaves_first = offset > range->from && batches.count > 1 && batches.at[1].batch.base_offset < end;
     size_t bytes = 0;
     if (missing > 0) {
         range->step = max_i64(min_i64((end - offset) / 2, missing), 1);
+        range->unused_end = end - missing;
+        range->unused_rank = max_i64(last->rank, last->batch.max_timestamp);
         return;
     }
     for (size_t i = batches.count; i-- > 0;) {
         const struct record_batch *batch = &batches.at[i].batch;
         if (batch->base_offset >= range->at) continue;
-        if (!may_scan_on(scan, range)) return;
-        scan_batch(scan, range, &batches.at[i], lowest, range->at);
-        scan->scanned_bytes += record_batch_size(batch);
         bytes += record_batch_size(batch);
+        if (i == 0 && leaves_first) break;
+        if (!may_scan_on(scan, range) || !scan_batch(scan, range, &batches.at[i], lowest, range->at)) return;
         range->at = max_i64(batch->base_offset, lowest);
     }
-    range->at = min_i64(range->at, offset);
+    if (!leaves_first) range->at = min_i64(range->at, offset);
     double growth = (double)share * 3 / 4 / (double)(bytes + 1);
     double step = (double)(end - min_i64(batches.at->batch.base_offset, offset)) * (growth < STEP_GROWTH_MAX ? growth : STEP_GROWTH_MAX);
     range->step = step < (double)range->at ? (int64_t)step + 1 : range->at;
@@ -171,7 +226,8 @@ static void scan_fetched_range(struct record_scan *scan, struct scan_range *rang
         batches = list_fetched_batches(arena, &own);
     }
     scan->is_denied |= own.error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    if (batches.count == 0 || record_batch_next_offset(&batches.at[batches.count - 1].batch) <= offset)
+    range->is_unread = batches.count == 0 || record_batch_next_offset(&batches.at[batches.count - 1].batch) <= offset;
+    if (range->is_unread)
         (void)snprintf(range->trouble, sizeof range->trouble, "node %d sends no records at offset %lld: %s", range->row->leader,
                        (long long)offset, own.error_code ? kafka_error_message(own.error_code) : "try again");
     else if (scan->picks.wants_newest)
@@ -207,6 +263,7 @@ static void scan_ranges_in_one_fetch(struct record_scan *scan, struct scan_range
     int16_t error = KAFKA_NONE;
     if (count > 1) error = admin_fetch_several(scan->client, leader, fetches, (int32_t)count, &topic);
     for (size_t i = 0; i < count; i++) {
+        ranges[i]->is_unread = error != KAFKA_NONE;
         if (error)
             (void)snprintf(ranges[i]->trouble, sizeof ranges[i]->trouble, "node %d sends no records: %s", leader,
                            kafka_error_message(error));
@@ -260,6 +317,7 @@ void record_scan_run(struct record_scan *scan, int64_t time_ms)
         range->at = is_backward ? range->to : range->from;
         range->rank = is_backward ? INT64_MAX : INT64_MIN;
         range->rank_max = INT64_MAX;
+        range->unused_rank = INT64_MIN;
         range->step = (int64_t)scan->picks.limit + 1;
     }
     scan_rounds(scan);

@@ -1,7 +1,7 @@
 /* Picks the oldest or the newest records of several partitions, with the memory of one fetch and one answer.
  *
  * The partitions are read side by side, in rounds: each gets the same number of bytes, and those of one leader share a fetch. A scan for
- * the newest records goes backward, batch by batch. So a scan can end after any batch, and has then covered all partitions alike. */
+ * the newest records goes backward, batch by batch. So a scan can end at any time, and has then covered all partitions alike. */
 #ifndef SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
 #define SKIFF_BROKER_CLI_CONSOLE_RECORD_SCAN_H
 

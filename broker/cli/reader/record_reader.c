@@ -104,6 +104,7 @@ static bool decode_part_by(struct part_job *job, const struct record_schema *sch
     part->text = part->data = arena_copy(arena, json);
     part->decoder = DECODER_REGISTRY;
     part->is_json = true;
+    part->frame = *frame;
     part->omission = keep_for_record(job->reader, value_omission(schema->values));
     part->notes = copy_value_notes(arena, value_notes(schema->values));
     if (schema->type == SCHEMA_PROTOBUF)
@@ -120,6 +121,7 @@ static void mark_misfit(struct part_job *job, const char *reason)
     if (!job->has_frame || part->schema_type != schema_type_name(SCHEMA_JSON)) return;
     if (!decode_without_schema(DECODER_JSON, job->frame.data, out, &job->error)) return;
     part->text = part->data = arena_copy(&job->reader->arena, writer_slice(out));
+    part->frame = job->frame;
     part->decoder = DECODER_REGISTRY;
     part->is_json = true;
 }

@@ -54,6 +54,7 @@ struct record_part {
     const char *schema_type, *subject;
     const char *message;      /* Protobuf: its full name */
     const char *omission;     /* see value_omission() */
+    struct value_frame frame; /* as a schema has read it; it has neither an id nor a GUID if the bytes name none */
     struct value_notes notes; /* on `text` */
 };
 

@@ -4,9 +4,10 @@ import { ask } from './api.js';
 import { counted } from './format.js';
 import { toast } from './forms.js';
 import { el, set } from './parts.js';
+import { placeOf } from './record_parts.js';
 
 /** @typedef {import('./record_view.js').View} View */
-/** @typedef {{partition: number, offset: number, line?: string, error?: string}} Line */
+/** @typedef {{partition: number, offset: number, transaction?: string, line?: string, error?: string}} Line */
 
 const REQUEST_RECORDS = 100;
 
@@ -28,13 +29,13 @@ export async function copyText(text) {
 
 /**
  * The node reads the records again, since the page may have only their beginnings.
- * @type {(view: View, records: Line[]) => Promise<Line[]>}
+ * @type {(view: View, records: any[]) => Promise<Line[]>}
  */
 async function linesOf({ topic, decoders }, records) {
   /** @type {Line[]} */
   const lines = [];
   while (lines.length < records.length) {
-    const places = records.slice(lines.length, lines.length + REQUEST_RECORDS).map(({ partition, offset }) => `${partition}:${offset}`);
+    const places = records.slice(lines.length, lines.length + REQUEST_RECORDS).map(placeOf);
     lines.push(...(await ask(withQuery(topicPath(topic, 'lines'), { ...decoders, records: places.join(',') }))).records);
   }
   return lines;
@@ -43,30 +44,30 @@ async function linesOf({ topic, decoders }, records) {
 /** @type {(line: Line) => string} */
 const leftOut = ({ partition, offset, error }) => `Offset ${offset} of partition ${partition} is left out: ${error}.`;
 
-/** @type {(view: View, record: Line) => Promise<void>} */
+/** @type {(view: View, record: any) => Promise<void>} */
 export async function copyRecord(view, record) {
   const [answer] = await linesOf(view, [record]);
   return answer.line ? copyText(answer.line) : toast(leftOut(answer), 'critical');
 }
 
 /**
- * `records` come oldest first, so that `produce` keeps their order. Aborted ones stay out, because it would make them count.
- * Returns what the user must know of the file.
+ * `records` come oldest first, so that `produce` keeps their order. Those that are not committed by now stay out, as they do for
+ * `consume`. Returns what the user must know of the file.
  * @type {(view: View, records: any[]) => Promise<string[]>}
  */
 export async function download(view, records) {
   const real = records.filter((record) => !record.marker);
-  const wanted = real.filter((record) => record.transaction !== 'aborted');
-  const answers = await linesOf(view, wanted);
-  const lines = answers.flatMap(({ line }) => line ?? []);
+  const answers = await linesOf(view, real);
+  const committed = answers.filter(({ transaction }) => !transaction);
+  const lines = committed.flatMap(({ line }) => line ?? []);
   const href = URL.createObjectURL(new Blob(lines));
   if (lines.length > 0) set(el('a'), { href, download: `${view.topic}.jsonl` }).click();
   URL.revokeObjectURL(href);
   if (lines.length === real.length) return [];
-  const aborted = wanted.length < real.length ? ['Aborted records are left out.'] : [];
+  const uncommitted = committed.length < real.length ? ['Records of aborted and open transactions are left out.'] : [];
   return [
     `The download has ${lines.length} of ${counted(real.length, 'record')}.`,
-    ...aborted,
-    ...answers.filter((each) => each.error).map(leftOut),
+    ...uncommitted,
+    ...committed.filter((each) => each.error).map(leftOut),
   ];
 }

@@ -30,6 +30,12 @@ export function bytesOf(data, most = Infinity) {
   return Uint8Array.from(atob(data.base64.slice(0, 4 * most)), (c) => c.charCodeAt(0));
 }
 
+/**
+ * Names a record to the node, which refuses if another one has taken its place.
+ * @type {(record: {partition: number, offset: number, checksum: number}) => string}
+ */
+export const placeOf = ({ partition, offset, checksum }) => `${partition}:${offset}:${checksum}`;
+
 /** @type {(bytes: Uint8Array) => string} */
 export const hexOf = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(' ');
 

@@ -3,7 +3,7 @@ import { hrefOf } from './address.js';
 import { messageOf } from './api.js';
 import { indentJson, moment, sentence, size } from './format.js';
 import { toast } from './forms.js';
-import { pathText, valueAt } from './json_text.js';
+import { pathText, valuesAt } from './json_text.js';
 import { dateAt, jsonLine, jsonTree, longText } from './json_tree.js';
 import { anchor, badge, button, el, fill, notice, set } from './parts.js';
 import { copyRecord, copyText } from './record_export.js';
@@ -23,6 +23,7 @@ import { openEditDialog, openResendDialog } from './send.js';
 
 const PREVIEW_CHARACTERS = 240;
 const CELL_CHARACTERS = 80;
+const CELL_VALUES = 30; // more than a cell has room for
 const COLUMN_CHARACTERS = 29; // the most; as many as an exact time has
 /** @type {Record<string, [string, string]>} */
 const TRANSACTION_STATES = {
@@ -52,16 +53,23 @@ function preview({ kind, text }, characters) {
   return el(kind === 'hex' ? 'span.numeral' : 'span', start.slice(0, characters), start.length > characters && '…');
 }
 
-/** @type {(view: View, record: any, column: Path) => Child} */
-function columnCell(view, record, [root, ...path]) {
+/** Has an element for each value, since a filter looks at all. @type {(view: View, record: any, column: Path) => Child[]} */
+function columnValues(view, record, [root, ...path]) {
   if (root === 'header') {
-    const header = record.headers.findLast((/** @type {{key: Bytes}} */ each) => each.key === path.join('.'));
-    return header && preview(shownOf(header.value), CELL_CHARACTERS);
+    /** @type {{key: Bytes, value: Bytes}[]} */
+    const headers = record.headers.filter((/** @type {{key: Bytes}} */ each) => path.length === 0 || each.key === path.join('.'));
+    return headers.slice(0, CELL_VALUES).map(({ value }) => preview(shownOf(value), CELL_CHARACTERS));
   }
-  const part = partOf(view, record, /** @type {Side} */ (root));
-  if (part.kind !== 'json') return path.length === 0 && preview(part, CELL_CHARACTERS);
-  const value = valueAt(part.text(), path);
-  return dateAt(record[`decoded_${root}`]?.times ?? [], path) ?? (value && jsonLine(value, CELL_CHARACTERS));
+  const [part, { times = [], message } = {}] = [partOf(view, record, /** @type {Side} */ (root)), record[`decoded_${root}`]];
+  if (part.kind !== 'json') return path.length === 0 ? [preview(part, CELL_CHARACTERS)] : [];
+  const values = valuesAt(part.text(), path, Boolean(message)).slice(0, CELL_VALUES);
+  return values.map((value) => dateAt(times, value.path) ?? jsonLine(value.text, CELL_CHARACTERS));
+}
+
+/** @type {(view: View, record: any, column: Path) => Child} */
+function columnCell(view, record, column) {
+  const values = columnValues(view, record, column);
+  return values.length > 0 ? values.map((value, i) => [i > 0 && ', ', value]) : '–';
 }
 
 /** @type {(view: View, record: any) => Child} */
@@ -74,7 +82,7 @@ function lineCells(view, record) {
   ];
   if (record.marker) return [place, el('span.marker', state, el('em.soft', 'Marker: the end of a transaction. Consumers skip it.'))];
   /** @type {(column: Path) => HTMLElement} */
-  const cell = (column) => el('code.cell', el('span.narrow.soft', `${pathText(column)}: `), columnCell(view, record, column) || '–');
+  const cell = (column) => el('code.cell', el('span.narrow.soft', `${pathText(column)}: `), columnCell(view, record, column));
   const marks = SIDES.map((side) => markBadge(view, record, side, true));
   return [
     place,

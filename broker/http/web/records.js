@@ -12,12 +12,13 @@ import { fitColumns, listHead, recordView } from './record_view.js';
 /** @typedef {import('./address.js').Values} Values */
 /**
  * One query, from its first request until another replaces it. `searched` counts records; `covered` and `left` count offsets.
- * `unseenField` is null once some record has had the fields that the filter names.
+ * `unseenField` is null once some record has had the fields that the filter names. `unread` lists the partitions that the last request
+ * could not read, and `troubles` says why.
  * @typedef {{view: import('./record_view.js').View, filter: Values, isSearch: boolean, isBackward: boolean, isLive: boolean,
  *            cursor: string | null, found: number, searched: number, covered: number, left: number, skipped: number,
  *            rows: {record: any, element: HTMLElement, redraw: () => void}[], warnings: Set<string>, unseenField?: string | null,
- *            turn: number, form: HTMLElement, list: HTMLElement, status: HTMLElement, notes: HTMLElement, controls: HTMLElement,
- *            footer: HTMLElement}} Reading
+ *            unread: number[], troubles: string[], turn: number, form: HTMLElement, list: HTMLElement, status: HTMLElement,
+ *            notes: HTMLElement, controls: HTMLElement, footer: HTMLElement}} Reading
  */
 
 const PAGE_RECORDS = 25;
@@ -59,7 +60,10 @@ function takeAnswer(reading, answer) {
   reading.searched += answer.covered_records;
   if (answer.scanned > 0 && reading.unseenField !== null) reading.unseenField = answer.unseen_field ?? null;
   const unchecked = answer.unchecked ? [`some records could not be checked, so they may be missing here: ${answer.unchecked}`] : [];
-  for (const warning of [...answer.warnings, ...unchecked]) if (warnings.size < WARNINGS_MAX) warnings.add(sentence(warning));
+  /** @type {(warning: string) => boolean} */
+  const mayPass = (warning) => answer.unread.includes(Number(warning.match(/^partition (\d+):/)?.[1]));
+  set(reading, { unread: answer.unread, troubles: answer.warnings.filter(mayPass).slice(0, WARNINGS_MAX).map(sentence) });
+  for (const each of [...answer.warnings, ...unchecked]) if (!mayPass(each) && warnings.size < WARNINGS_MAX) warnings.add(sentence(each));
   for (const record of answer.records) {
     const row = { record, ...recordView(reading.view, record) };
     rows.push(row);
@@ -70,9 +74,11 @@ function takeAnswer(reading, answer) {
 }
 
 /** What is left is known only in offsets, and markers and compaction take some of those. @type {(reading: Reading) => string} */
-function searchWords({ found, searched, left, rows }) {
+function searchWords({ found, searched, left, rows, unread }) {
+  const partitions = unread.length > 0 && counted(unread.length, 'partition');
+  const rest = [left > 0 && `up to ${partitions ? counted(left, 'record') : count(left)}`, partitions].filter(Boolean).join(' and ');
   const shown = found > rows.length ? ` The last ${rows.length} are shown.` : '';
-  return `${counted(found, 'record')} found among ${count(searched)}${left > 0 ? `; up to ${count(left)} not searched yet` : ''}.${shown}`;
+  return `${counted(found, 'record')} found among ${count(searched)}${rest && `; ${rest} not searched yet`}.${shown}`;
 }
 
 /** @type {(reading: Reading, isRunning: boolean) => string} */
@@ -85,7 +91,8 @@ function statusWords(reading, isRunning) {
   if (isSearch && reading.left === Infinity) return isRunning ? 'Searching…' : 'Nothing is searched yet.';
   if (isSearch) return searchWords(reading);
   if (isRunning) return 'Reading…';
-  return rows.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : 'No records here.';
+  const none = reading.unread.length > 0 ? 'No records in the partitions that could be read.' : 'No records here.';
+  return rows.length > 0 ? `${found}, the ${isBackward ? 'newest' : 'oldest'} first.` : none;
 }
 
 /** @type {(reading: Reading) => HTMLElement} */
@@ -113,7 +120,7 @@ function showState(reading, isRunning, error) {
   const hadFocus = [controls, footer].some((part) => part.contains(document.activeElement));
   const stop = () => showState(set(reading, { turn: reading.turn + 1 }), false);
   const next = isLive ? 'Follow on' : isSearch ? 'Search on' : isBackward ? 'Older records' : 'Newer records';
-  const goOn = () => !isRunning && (left > 0 || isLive) && button(next, () => run(reading));
+  const goOn = () => !isRunning && (left > 0 || reading.unread.length > 0 || isLive) && button(next, () => run(reading));
   const progress = isRunning && isSearch && !isLive && set(el('progress'), covered > 0 && { max: covered + left, value: covered });
   const hasNumbers = isSearch && !isLive && covered > 0;
   fill(reading.status, el('p.soft', error && !hasNumbers ? 'Reading has stopped.' : statusWords(reading, isRunning), progress));
@@ -121,7 +128,7 @@ function showState(reading, isRunning, error) {
     reading.notes,
     Boolean(error) && notice('critical', messageOf(error)),
     !isRunning && unseenField && notice('plain', 'None of these records has ', el('code', unseenField), '. Is it spelled right?'),
-    [...reading.warnings].map((text) => notice('warning', text)),
+    [...reading.troubles, ...reading.warnings].map((text) => notice('warning', text)),
   );
   if (isRunning && controls.dataset.state === 'running') return; // the button to stop must not be replaced while it is pressed
   controls.dataset.state = isRunning ? 'running' : 'idle';
@@ -200,7 +207,8 @@ function beginReading(topic, form, place) {
   const view = { topic, decoders: decodersOf(values), columns: [], addColumn };
   const kind = { isSearch: Boolean(search), isLive: start === 'live', isBackward: cursor === null && start !== 'live' };
   const progress = { cursor, found: 0, searched: 0, covered: 0, left: search ? Infinity : 0, skipped: 0, warnings: new Set(), turn: 0 };
-  const reading = { view, filter: filterOf(values), ...kind, ...progress, rows: [], form, list, status, notes, controls, footer };
+  const elements = { form, list, status, notes, controls, footer };
+  const reading = { view, filter: filterOf(values), ...kind, ...progress, rows: [], unread: [], troubles: [], ...elements };
   const drawColumns = columnDrawer(reading, head);
   fill(place, el('div.heading.outcome', status, controls), notes, el('div.card.sheet.records', head, list), footer);
   drawColumns();

@@ -55,6 +55,7 @@ async function loadRights() {
   if (keys.length === 0) return;
   for (const key of keys) known.set(key, []);
   const answer = await ask(withQuery('rights', { topic: namesOf('topic:'), group: namesOf('group:')[0] })).catch(() => ({ denied: [] }));
+  known.set('cluster:', []); // each answer tells of the cluster, too
   for (const { resource, name, operations } of answer.denied) known.set(`${resource}:${name ?? ''}`, operations);
   document.querySelectorAll('button[data-demand]').forEach((element) => markButton(/** @type {HTMLElement} */ (element)));
 }
@@ -68,8 +69,12 @@ function askForRights({ need = 'change', rights = [] }) {
   }
 }
 
-/** Why the user may not do this, if the brokers tell. @type {(demand: Demand) => Promise<string | undefined>} */
+/**
+ * Why the user may not do this, if the brokers tell. A right may have been granted since they last denied it, so they are asked again.
+ * @type {(demand: Demand) => Promise<string | undefined>}
+ */
 export async function findRefusal(demand) {
+  for (const right of demand.rights?.filter(isDenied) ?? []) denied.delete(keyOf(right));
   askForRights(demand);
   await loading;
   return refusalOf(demand);
@@ -83,7 +88,15 @@ export const forgetRights = () => void (denied = new Map());
  * @type {(title: string, onclick: () => void, demand?: Demand, kind?: string) => HTMLElement}
  */
 export function actionButton(title, onclick, demand = {}, kind = 'plain') {
-  const element = button(title, () => (refusalOf(demand) ? openRefusal(title, refusalOf(demand) ?? '') : onclick()), kind);
+  async function press() {
+    if (element.ariaBusy) return;
+    element.ariaBusy = 'true';
+    const refusal = refusalOf(demand) && (await findRefusal(demand));
+    element.ariaBusy = null;
+    if (refusal) openRefusal(title, refusal);
+    else onclick();
+  }
+  const element = button(title, press, kind);
   element.dataset.demand = JSON.stringify(demand);
   askForRights(demand);
   markButton(element);

@@ -3,8 +3,8 @@ import { link, queryOf, topicPath } from './address.js';
 import { ask, session } from './api.js';
 import { moment, sentence } from './format.js';
 import { checkbox, field, input, linesOf, openDialog, select, textArea } from './forms.js';
-import { el, fill, notice, set } from './parts.js';
-import { shownOf, SIDES } from './record_parts.js';
+import { el, fill, set } from './parts.js';
+import { placeOf, shownOf, SIDES } from './record_parts.js';
 import { findRefusal, onTopic } from './rights.js';
 import { partEditor } from './send_part.js';
 
@@ -30,6 +30,22 @@ const fitsLine = ({ key, value }) =>
   typeof key === 'string' && typeof value === 'string' && /^[^:\s]([^:\r\n]*[^:\s])?$/.test(key) && /^(\S([^\r\n]*\S)?)?$/.test(value);
 
 /**
+ * A number is the index of one of the source's headers. Those in a row share a parameter, since a request has room for few.
+ * @type {(headers: (number | string)[]) => string[]}
+ */
+function headerQueries(headers) {
+  /** @type {string[]} */
+  const queries = [];
+  let first = 0;
+  headers.forEach((each, i) => {
+    if (typeof each === 'string') queries.push(`header=${encodeURIComponent(each.replace(/\s*:\s*/, ':'))}`);
+    else if (headers[i - 1] === each - 1) queries[queries.length - 1] = `source_header=${first}-${each}`;
+    else queries.push(`source_header=${(first = each)}`);
+  });
+  return queries;
+}
+
+/**
  * Headers that are no such lines can only be kept or left out.
  * @type {(headers: Header[]) => {element: Child, read: () => string[] | null}}
  */
@@ -46,8 +62,14 @@ function headersEditor(headers) {
   /** Each line takes the place of one that was there, so that the order stays. Null: nothing has changed. */
   function read() {
     if (headers.length > 0 && text.value === shown && lines.every((line, i) => line || isTicked(i))) return null;
-    const typed = linesOf(text.value).map((line) => `header=${encodeURIComponent(line.replace(/\s*:\s*/, ':'))}`);
-    return [...lines.flatMap((line, i) => (line ? (typed.shift() ?? []) : isTicked(i) ? `source_header=${i}` : [])), ...typed];
+    const unused = [...lines];
+    const typed = linesOf(text.value).map((line) => {
+      const index = unused.indexOf(line);
+      if (index < 0) return line;
+      unused[index] = null;
+      return index;
+    });
+    return headerQueries([...lines.flatMap((line, i) => (line ? (typed.shift() ?? []) : isTicked(i) ? i : [])), ...typed]);
   }
   return { element: [field('Headers', text, 'NAME: VALUE, one on each line.'), boxes], read };
 }
@@ -123,7 +145,7 @@ async function send(topic, record, { keep, values, queries = [], body }, form) {
   const target = form.topic?.trim() ?? topic;
   const place = { partition: form.keeps_partition ? record.partition : form.partition, partitioner: form.partitioner };
   const kept = [...keep, ...(form.keeps_time ? ['timestamp'] : [])];
-  const source = record ? [`source=${topic}:${record.partition}:${record.offset}`, `keep=${kept}`] : [];
+  const source = record ? [`source=${topic}:${placeOf(record)}`, `keep=${kept}`] : [];
   const query = [queryOf({ ...values, ...place, check: !form.anyway }), ...source, ...queries].filter(Boolean).join('&');
   const sent = await ask(`${topicPath(target, 'records')}?${query}`, { method: 'POST', body: /** @type {BodyInit} */ (body) });
   if (!record) document.querySelector('.browser')?.dispatchEvent(new Event('changed'));
@@ -133,12 +155,11 @@ async function send(topic, record, { keep, values, queries = [], body }, form) {
 
 /** @type {(title: string, topic: string, record: any, fields: Child, read: () => Content) => void} */
 function openRecordDialog(title, topic, record, fields, read) {
-  const aborted = record?.transaction === 'aborted' && notice('warning', 'Its transaction was aborted, but the copy will count.');
   openDialog({
     title,
     submit: 'Send',
     insistence: { title: 'Send it anyway', name: 'anyway' },
-    fields: [aborted, fields, placeFields(topic, record)],
+    fields: [fields, placeFields(topic, record)],
     run: async (form) => send(topic, record, read(), form),
   });
 }

@@ -132,8 +132,8 @@ export function partEditor(topic, side, subjects, known, record) {
     if (format.value === 'hex') return { bytes: parseHex(side, text.value), values: {} };
     if (size) return { bytes: parseNumber(side, text.value.trim(), format.value, size), values: {} };
     const hasCrLf = ownFormat === '' && ownText.includes('\r\n') && !/(?<!\r)\n/.test(ownText);
-    const schema =
-      format.value === OF_RECORD ? decoded : { subject: format.value.slice(OF_SUBJECT.length), version: null, message: message.value };
+    const chosen = { subject: format.value.slice(OF_SUBJECT.length), version: null, message: message.value };
+    const schema = format.value === OF_RECORD ? { ...decoded, version: 'source' } : chosen;
     const values = { [`${side}_subject`]: schema.subject, [`${side}_version`]: schema.version, [`${side}_message`]: schema.message };
     return { bytes: bytesOf(hasCrLf ? text.value.replaceAll('\n', '\r\n') : text.value), values };
   }

@@ -44,10 +44,10 @@ def create(topic, partitions=1, schema=None, kind="avro"):
         skiff("schema", "register", f"{topic}-value", write("schema.txt", schema), "--type", kind)
 
 
-def append(topic, records, partition=0, times=1, **batch):
-    """One batch of (key, value[, headers]), all with the timestamp TIME_MS."""
+def append(topic, records, partition=0, times=1, timestamp=TIME_MS, **batch):
+    """One batch of (key, value[, headers]), all with one timestamp."""
     raw = b"".join(wire_cases.record(i, *record) for i, record in enumerate(records))
-    packed = wire_cases.batch([b""] * len(records), records=raw, timestamp=TIME_MS, **batch)
+    packed = wire_cases.batch([b""] * len(records), records=raw, timestamp=timestamp, **batch)
     peers = cluster.peers()
     for _ in range(times):
         ask_any(peers, "Produce", 9, {**wire_cases.produce(None, 9, packed, topic, partition), "TimeoutMs": 30000})

@@ -1,5 +1,6 @@
 """See records.sh. The cases share one node and one tab."""
 
+import base64
 import contextlib
 import json
 import os
@@ -206,6 +207,42 @@ SHOWN_TEXTS = """[...document.querySelectorAll('.record[open] :is(.leaf, .date, 
 ).filter((text, _, all) => all.length > 1 && !/^\\d+: /.test(text))"""
 
 
+def case_a_column_shows_what_the_filter_of_its_path_finds():
+    create("named", 1, 'syntax = "proto3"; message Order { int32 order_id = 1; repeated string tags = 2; }', "protobuf")
+    skiff("produce", "named", "--encode", '{"order_id": 5, "tags": ["a", "b"]}')
+    append("named", [(None, b'{"a": 1, "a": 2, "it\'s": 3, "orderId": 4}', [(b"h", b"1"), (b"h", b"2")])])
+    shown = {
+        "value.order_id": ["5", "–"],
+        "value.tags[*]": ['"a", "b"', "–"],
+        "Value.a": ["–", "2"],
+        "value['it\\'s']": ["–", "3"],
+        "header.h": ["–", "1, 2"],
+    }
+    visit("named", "2 records", start="oldest", columns=", ".join(shown))
+    tab.check_screens("records-paths")
+    for i, (path, cells) in enumerate(shown.items()):
+        equal(texts_of(".record .cell")[i :: len(shown)], cells)
+        equal([record["offset"] for record in stored("named", filter=f"{path} exists")], [1 - cells.index("–")])
+
+
+def case_json_that_breaks_its_schema_is_a_tree_and_is_edited_among_many_headers():
+    create("totals", 1, '{"type": "object", "properties": {"total": {"minimum": 0}}}', "json")
+    skiff("produce", "totals", "--encode", '{"total": 1}')
+    prefix = base64.b64decode(stored("totals")[0]["value"]["base64"])[:5]
+    append("totals", [(None, b'{"total": -5}', [(b"__value_schema_id", prefix), *((b"h%d" % i, b"v") for i in range(70))])])
+    visit("totals", BAD)
+    toggle_record("-5")
+    tab.sees('"total": -5\n', "totals-value version 1")
+    tab.check_screens("records-misfit")
+    tab.activate("Edit and send")
+    tab.fill(value='{"total":5}', headers=value_of("headers").replace("h9: v", "h9: w"))
+    tab.activate("Send")
+    tab.sees("at offset 2")
+    original, sent = stored("totals")[1:]
+    original["headers"][10]["value"] = "w"
+    equal(content(sent), (None, '{"total":5}', original["headers"]))
+
+
 def case_a_huge_value_takes_little_of_the_page():
     create("huge")
     wide = {"text": "x" * 300_000, "list": list(range(50_000)), "deep": json.loads("[" * 400 + "]" * 400)}
@@ -331,17 +368,20 @@ def case_records_with_markup_and_odd_bytes_stay_text_and_are_sent_again():
     tab.check_screens("records-markup-error")
 
 
-def case_a_download_is_what_produce_reads_and_has_no_aborted_record():
+def case_a_download_is_what_produce_reads_and_has_no_uncommitted_record():
     create("ledger")
     create("restored")
     append("ledger", [(b"\xff", b"\0first", [(b"\xfe", None)]), (b"gone", None)])
-    transact(cluster.peers(), "ledger", "clerk", "abort", "commit")
-    visit("ledger", "4 records and 2 markers")
+    transact(cluster.peers(), "ledger", "clerk", "abort", "commit", "open")
+    visit("ledger", "5 records and 2 markers")
     path = downloaded("ledger")
-    tab.sees("The download has 3 of 4 records")
+    tab.sees("The download has 3 of 5 records")
     tab.check_screens("records-download")
     skiff("produce", "restored", "--records", text=path.read_text())
-    equal(list(map(content, stored("restored"))), [content(record) for record in stored("ledger") if record["value"] != "abort"])
+    equal(list(map(content, stored("restored"))), [content(x) for x in stored("ledger") if x["value"] not in ("abort", "open")])
+    toggle_record("open transaction")
+    tab.submit("Send again", "Send", "may still be aborted")
+    tab.check_screens("send-uncommitted")
 
 
 def case_a_user_with_few_rights_is_told_beforehand():
@@ -361,6 +401,9 @@ def case_a_user_with_few_rights_is_told_beforehand():
     tab.fill(topic="orders-fixed")
     tab.activate("Send")
     tab.sees("Written to partition 0 of orders-fixed")
+    skiff("acl", "add", "viewer", "--operation", "Write", "--topic", "orders")
+    tab.activate("Send a record")
+    tab.sees("Send a record to orders")
 
 
 def case_no_script_has_failed():

@@ -354,7 +354,11 @@ def case_one_node_is_down():
     ask("/topics/single/records", b"x")
     page = read("single", f"{lost}:5")
     same((len(page["records"]), page["warnings"]), (1, [f"partition {lost}: it has no leader that answers"]))
-    assert f"{lost}:5" in page["next"]
+    assert f"{lost}:5" in page["next"] and page["unread"] == [lost]
+    for to, kept in (f"{lost}:5", "5"), ("latest", "latest"), ("@77", "@77"):
+        assert f"{lost}:{kept}" in read("single", backward=1, to=to)["previous"].split(",")
+        assert f"{lost}:{kept}" in read("single", to)["next"].split(",")
+    same(read("single", backward=1, to=f"{lost}:0")["previous"], None)
 
 
 def case_the_quorum_is_lost():
