@@ -8,6 +8,8 @@
 
 #define TOPIC_SUBJECT_SIZE (TOPIC_NAME_MAX + sizeof "-value")
 #define LONG_SIZE          8u
+#define MISSED_IDS_MAX     32 /* of one subject; see is_id_worth_asking() */
+#define SKIPS_PER_LOOKUP   4096
 #define NO_ID              "it has no schema id"
 #define ASK_FOR_IT         "the decoder 'registry' reads it by that schema"
 
@@ -27,7 +29,13 @@ struct record_reader {
     struct arena_mark start;
     struct writer scratch;
     struct map proven_ids; /* a subject and an id, of each foreign schema that has fitted bytes that were no long */
+    struct map asked_ids;  /* a subject and an id, of each that was looked up */
+    struct map id_misses;  /* by subject */
     struct arena lasting;
+};
+
+struct id_misses {
+    int64_t missed, skipped;
 };
 
 /* One key or value, while it is decoded. */
@@ -190,15 +198,22 @@ static void judge_frameless_part(struct part_job *job)
 /* A long from 16,777,216 on begins like an id. */
 static bool may_be_long(const struct part_job *job) { return !job->id_header.p && job->part->bytes.n == LONG_SIZE; }
 
+/* For the reader's maps. Valid until its scratch is used again. */
+static struct slice subject_and_id(const struct part_job *job)
+{
+    struct writer *key = empty_reader_scratch(job->reader);
+    writer_bytes(key, slice_str(job->subject));
+    writer_i32(key, job->frame.id);
+    return writer_slice(key);
+}
+
 /* Called for bytes that fit another topic's schema. Eight bytes are trusted once others have had the same id in this topic. */
 static bool prove_part_id(struct part_job *job)
 {
     struct record_reader *reader = job->reader;
-    struct writer *key = empty_reader_scratch(reader);
-    writer_bytes(key, slice_str(job->subject));
-    writer_i32(key, job->frame.id);
-    if (map_get(&reader->proven_ids, writer_slice(key))) return true;
-    if (!may_be_long(job)) map_put(&reader->proven_ids, arena_copy(&reader->lasting, writer_slice(key)), reader);
+    struct slice key = subject_and_id(job);
+    if (map_get(&reader->proven_ids, key)) return true;
+    if (!may_be_long(job)) map_put(&reader->proven_ids, arena_copy(&reader->lasting, key), reader);
     return !may_be_long(job);
 }
 
@@ -249,6 +264,32 @@ static void trust_other_schema(struct part_job *job, struct schema_match match)
         mark_part(job, MARK_BAD, match.reason);
 }
 
+/* Numbers and other binary data begin like ever new ids, and each would cost a request. So after many that were missing in a topic without
+ * a subject, new ids are looked up only now and then. */
+static bool is_id_worth_asking(struct part_job *job)
+{
+    struct id_misses *misses = map_get(&job->reader->id_misses, slice_str(job->subject));
+    if (!misses || misses->missed < MISSED_IDS_MAX + (misses->skipped / SKIPS_PER_LOOKUP)) return true;
+    if (map_get(&job->reader->asked_ids, subject_and_id(job)) || find_part_format(job, true).relation != RELATION_MISSING) return true;
+    misses->skipped++;
+    return false;
+}
+
+static void note_asked_id(struct part_job *job, enum schema_relation relation)
+{
+    struct record_reader *reader = job->reader;
+    struct slice key = subject_and_id(job);
+    struct slice subject = slice_str(job->subject);
+    if (relation == RELATION_UNKNOWN || map_get(&reader->asked_ids, key)) return;
+    bool is_missing = relation == RELATION_MISSING;
+    if (is_missing && find_part_format(job, true).relation != RELATION_MISSING) return;
+    map_put(&reader->asked_ids, arena_copy(&reader->lasting, key), reader);
+    if (!is_missing) return;
+    if (!map_get(&reader->id_misses, subject))
+        map_put(&reader->id_misses, arena_copy(&reader->lasting, subject), arena_alloc(&reader->lasting, sizeof(struct id_misses)));
+    ((struct id_misses *)map_get(&reader->id_misses, subject))->missed++;
+}
+
 static void decode_named_schema(struct part_job *job, bool trusts)
 {
     if (!job->has_frame) {
@@ -256,8 +297,14 @@ static void decode_named_schema(struct part_job *job, bool trusts)
         if (!trusts) judge_frameless_part(job);
         return;
     }
-    struct schema_match match = find_schema_of_origin(job);
+    bool may_be_accident = !trusts && !job->id_header.p && !job->frame.guid.p;
     job->part->schema_id = job->frame.id;
+    if (may_be_accident && !is_id_worth_asking(job)) {
+        judge_missing_schema(job, "its schema id was not looked up, since many others were missing; " ASK_FOR_IT, RELATION_MISSING);
+        return;
+    }
+    struct schema_match match = find_schema_of_origin(job);
+    if (may_be_accident) note_asked_id(job, match.relation);
     if (is_of_subject(match))
         decode_framed_part(job, match, match.reason);
     else if (match.relation == RELATION_UNKNOWN)
@@ -405,6 +452,8 @@ struct record_reader *record_reader_create(struct schema_supplier supplier, cons
     reader->supplier = supplier;
     if (decoders) memcpy(reader->decoders, decoders, sizeof reader->decoders);
     map_init(&reader->proven_ids, 0);
+    map_init(&reader->asked_ids, 0);
+    map_init(&reader->id_misses, 0);
     arena_init(&reader->lasting, SIZE_MAX);
     arena_init(&reader->arena, SIZE_MAX);
     (void)arena_alloc(&reader->arena, 1); /* so that the first chunk stays, and most records allocate nothing */
@@ -417,6 +466,8 @@ void record_reader_destroy(struct record_reader *reader)
     if (!reader) return;
     writer_deinit(&reader->scratch);
     map_deinit(&reader->proven_ids);
+    map_deinit(&reader->asked_ids);
+    map_deinit(&reader->id_misses);
     arena_deinit(&reader->lasting);
     arena_deinit(&reader->arena);
     mem_free(reader);

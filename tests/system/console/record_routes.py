@@ -89,6 +89,17 @@ def case_a_slow_search_ends_within_a_batch():
         equal((len(read) > 1, sum(page["covered_records"] for page in read)), (True, 1000))
 
 
+def case_keys_that_are_longs_cost_few_lookups_and_known_ids_are_still_decoded():
+    framed = bytes_of(stored("orders")[0])
+    longs = [(struct.pack(">q", (1000 + number) << 24), b"v") for number in range(60_000)]
+    create("accounts")
+    append("accounts", [(framed, b"first"), *longs, (framed, b"last"), (b"\0\1\2\3\4 binary", b"odd")], attributes=1)
+    page = ask("/topics/accounts/records", filter='key contains "rope"')
+    equal(([record["value"] for record in page["records"]], page["more"], "unchecked" in page), (["first", "last"], False, False))
+    skipped = stored("accounts", filter='key contains "binary"')[0]["decoded_key"]
+    equal((skipped["mark"], "not looked up" in skipped["error"]), ("undecoded", True))
+
+
 def case_records_with_old_timestamps_do_not_hide_their_partition():
     for size, late in (5000, 1), (5000, 3), (12000, 2):
         topic = f"late-{size}-{late}"
