@@ -22,7 +22,7 @@ struct place {
     struct list_node node;
     enum place_kind kind;
     char party[PARTY_BYTES]; /* a copy, because the visit's thread writes its user while other visits are compared with it */
-    size_t answer_bytes; /* that wait to be read */
+    size_t answer_bytes;     /* that wait to be read */
 };
 
 /* Parties share buckets, so that many of them neither need memory nor get more than all buckets have. */

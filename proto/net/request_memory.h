@@ -32,7 +32,7 @@ struct memory_account {
 
 struct request_memory {
     int64_t limit;
-    int64_t used; /* with the overdraft */
+    int64_t used;                                      /* with the overdraft */
     void (*on_granted)(struct connection *connection); /* its wait has ended */
     struct map accounts;
     struct list turns;

@@ -28,6 +28,8 @@ allowed=(
   cli/offline/check_log.c:open_audited_lock cli/server_stop.c:remove_pid_file process/audit_file.c:rotate_audit_file
   # Profiles, and a bundle that could not be written to its end.
   cli/profiles.c:run_profile_delete cli/profiles.c:write_profile_file cli/bundle/bundle.c:save_bundle
+  # The note with which `skiff produce --resume` goes on.
+  cli/records/copy_progress.c:save_copy_progress
   # The console's files in memory: a request's body, and what a command has said.
   http/site.c:take_visit_body cli/console/page_command.c:take_command_messages
   # The user has asked for a data directory that goes with the process.
