@@ -164,13 +164,39 @@ struct js_pattern js_pattern_prepare(struct work *work, struct slice source)
 
 /* ---- the linear matcher ---- */
 
+/* OTHER_SPACES and the vertical tab, without a property of Unicode. */
+#define LINEAR_SPACES "\\x0b\\xa0\\x{1680}\\x{2000}-\\x{200a}\\x{2028}\\x{2029}\\x{202f}\\x{205f}\\x{3000}\\x{feff}\\s"
+
+/* The two matchers must agree, or a text's length would decide whether it is valid. */
+static void translate_item_for_linear(struct translation *t, bool dot_takes_line_ends)
+{
+    if (take_pattern_text(t, "\\s"))
+        text_put(&t->out, t->is_in_class ? "\\s" LINEAR_SPACES : "[" LINEAR_SPACES "]");
+    else if (!t->is_in_class && take_pattern_text(t, "\\S"))
+        text_put(&t->out, "[^" LINEAR_SPACES "]");
+    else if (!t->is_in_class && !dot_takes_line_ends && take_pattern_text(t, "."))
+        text_put(&t->out, "[^\\n\\r]");
+    else if (t->rest.p[0] != '\\')
+        translate_plain(t);
+    else if (!translate_code_point(t))
+        copy_pattern_bytes(t, 2);
+}
+
+static bool sets_flag_for_dot(struct slice source)
+{
+    for (size_t at = 0; at + 2 < source.n; at += source.p[at] == '\\' ? 2 : 1)
+        for (size_t i = at + 2; source.p[at] == '(' && source.p[at + 1] == '?' && i < source.n && source.p[i] >= 'a' && source.p[i] <= 'z';
+             i++)
+            if (source.p[i] == 's') return true;
+    return false;
+}
+
 /* It writes ECMAScript's \u00e9 as \x{00e9}, and matches whole texts. */
 static struct slice translate_for_linear(struct work *work, struct slice source)
 {
     struct translation t = {.rest = source, .out = {.work = work}};
     text_put(&t.out, "(?s:.*)(?:");
-    while (t.rest.n > 0 && work_goes_on(work))
-        if (!translate_code_point(&t)) copy_pattern_bytes(&t, t.rest.p[0] == '\\' ? 2 : 1);
+    for (bool has_flag = sets_flag_for_dot(source); t.rest.n > 0 && work_goes_on(work);) translate_item_for_linear(&t, has_flag);
     text_put(&t.out, ")(?s:.*)");
     return text_slice(&t.out);
 }

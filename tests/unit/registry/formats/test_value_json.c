@@ -32,6 +32,8 @@ START_TEST(each_keyword_takes_one_value_and_refuses_another)
         {"{`pattern`:`^\\\\ud83d\\\\ude00$`}", "`😀`", "`é`", "expected a match"},
         {"{`pattern`:`^[^]$`}", "`\\u000a`", "``", "expected a match"},
         {"{`pattern`:`^([a-zA-Z0-9]|[._-]){1,1000}$`}", "`a.b`", "`a b`", "expected a match"},
+        {"{`pattern`:`^([a-zA-Z0-9]|[\\\\s._-]){1,1000}$`}", "`a\\u00a0b`", "`a+b`", "expected a match"},
+        {"{`pattern`:`^([a-zA-Z0-9]|.|\\\\n){1,1000}$`}", "`a\\nb`", "`a\\rb`", "expected a match"},
         {"{`pattern`:`^[:._:]$`}", "`_`", "`a`", "expected a match"},
         {"{`not`:{`pattern`:`^([a-z0-9]+[-_]?)+$`}}", "`aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!`", "`a`", "not"},
         {"{`items`:[{`type`:`null`}],`additionalItems`:false}", "[null]", "[null,1]", "field [1]: the schema does not allow it"},
