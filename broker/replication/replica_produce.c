@@ -555,7 +555,7 @@ static enum kafka_error check_append(const struct replica *replica, struct produ
     bool is_beginning = part->producer_id >= 0 && !plog_knows_producer(replica->log, part->producer_id);
     if (!is_beginning) return KAFKA_NONE;
     if (follows_refused_batch(part)) return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    if (replica_producers_admit(replica->manager)) return KAFKA_NONE;
+    if (replica_producers_admit(replica->manager, part->request->user_id)) return KAFKA_NONE;
     explain_produce(part, NO_ROOM_FOR_PRODUCERS);
     return KAFKA_NOT_ENOUGH_REPLICAS;
 }

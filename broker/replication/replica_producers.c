@@ -32,19 +32,22 @@ static size_t count_producers_of_logs(const struct replica_manager *m)
     return count;
 }
 
-static int32_t percent_of_producer_budget(const struct replica_manager *m, size_t count)
+static int32_t percent_of_producer_budget(const struct replica_manager *m, size_t count, bool with_share)
 {
+    if (with_share) count = max_size(count, min_size(m->producers.lead, count) * 4 / 3);
     return (int32_t)min_size(count * PRODUCER_BYTES * 100 / replica_budget(m, BUDGET_PRODUCER_BYTES), INT32_MAX);
 }
 
 int32_t replica_manager_producers_percent(const struct replica_manager *m)
 {
-    return percent_of_producer_budget(m, count_producers_of_logs(m));
+    return percent_of_producer_budget(m, count_producers_of_logs(m), true);
 }
 
 static void recount_producers(struct replica_manager *m)
 {
-    m->producers = (struct producer_census){count_producers_of_logs(m), env_now_us(m->env) + COUNT_PERIOD_US};
+    m->producers.count = count_producers_of_logs(m);
+    m->producers.lead = min_size(m->producers.lead, m->producers.count);
+    m->producers.next_count_us = env_now_us(m->env) + COUNT_PERIOD_US;
 }
 
 void replica_producers_sweep(struct replica_manager *m)
@@ -54,12 +57,19 @@ void replica_producers_sweep(struct replica_manager *m)
     recount_producers(m);
 }
 
-bool replica_producers_admit(struct replica_manager *m)
+static void count_new_producer(struct producer_census *census, uint64_t user)
+{
+    census->count++;
+    if (census->lead == 0) census->largest_user = user;
+    census->lead = user == census->largest_user ? census->lead + 1 : census->lead - 1;
+}
+
+bool replica_producers_admit(struct replica_manager *m, uint64_t user)
 {
     if (env_now_us(m->env) >= m->producers.next_count_us)
         (replica_manager_producers_percent(m) >= EARLY_FROM_PERCENT ? replica_producers_sweep : recount_producers)(m);
-    if (percent_of_producer_budget(m, m->producers.count) < 100) {
-        m->producers.count++;
+    if (percent_of_producer_budget(m, m->producers.count, user == m->producers.largest_user) < 100) {
+        count_new_producer(&m->producers, user);
         return true;
     }
     budget_reached(env_budgets(m->env), BUDGET_PRODUCER_BYTES, "the logs remember %zu producers. " NO_ROOM_FOR_PRODUCERS,

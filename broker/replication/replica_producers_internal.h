@@ -8,18 +8,21 @@
 #include "broker/replication/replica_manager.h"
 
 #define NO_ROOM_FOR_PRODUCERS                                                                                                              \
-    "The broker's memory for the state of producers is full, so it takes no new ones. Lower producer.id.expiration.ms, let applications "  \
+    "The memory for the state of producers, or this user's share of it, is full. Lower producer.id.expiration.ms, let applications "       \
     "reuse their producers, or give the broker more memory."
 
 /* All zeros is valid. */
 struct producer_census {
     size_t count; /* as last counted, and the new producers that were admitted since */
     int64_t next_count_us;
+    /* Logs do not know whose a producer is. So only the user who has brought most of them is tracked, by how many more than all others. */
+    uint64_t largest_user;
+    size_t lead;
 };
 
 /* Forgets the producers that have expired, and counts the others. */
 void replica_producers_sweep(struct replica_manager *m);
 /* Whether a log of a leader may get to know another producer. */
-NODISCARD bool replica_producers_admit(struct replica_manager *m);
+NODISCARD bool replica_producers_admit(struct replica_manager *m, uint64_t user);
 
 #endif

@@ -2,6 +2,8 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/replication/replica_internal.h"
+#include "broker/server/server_internal.h"
+#include "common/pool.h"
 #include "proto/errors.h"
 #include "tests/support/suite.h"
 
@@ -68,8 +70,10 @@ START_TEST(known_producers_go_on_when_there_is_no_memory_for_new_ones)
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     int64_t count = 0;
     while (count < 100000 && produce_as_many(f, count) == KAFKA_NONE) count += 1000;
-    ck_assert(count >= 30000 && count < 40000);
+    ck_assert(count >= 25000 && count < 27000);
     ck_assert_int_eq(replica_manager_producers_percent(replicas), 100);
+    ck_assert(replica_producers_admit(replicas, pool_user_of(SLICE_LITERAL("User:other"))));
+    ck_assert_int_eq(produce_as_many(f, 500000), KAFKA_NOT_ENOUGH_REPLICAS);
     for (int seconds = 0; seconds < 4200; seconds += 30) {
         ck_assert_int_eq(produce_as(f, 1000000, 0), KAFKA_NOT_ENOUGH_REPLICAS);
         sim_run_for(f->sim, 30L * SIM_SECOND);
@@ -80,6 +84,51 @@ START_TEST(known_producers_go_on_when_there_is_no_memory_for_new_ones)
     sim_run_for(f->sim, 11L * SIM_SECOND);
     ck_assert_int_eq(produce_as(f, 1000000, 0), KAFKA_NONE);
     ck_assert_int_eq(replica_manager_producers_percent(replicas), 0);
+    fixture_end(f);
+}
+END_TEST
+
+static void end_transaction_of(struct fixture *f, int64_t producer_id)
+{
+    struct write_txn_markers_request_topics topic = {
+        .name = SLICE_LITERAL("events"), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
+    struct write_txn_markers_request_markers marker = {.producer_id = producer_id, .topics = &topic, .topics_count = 1};
+    const struct write_txn_markers_response *answer =
+        fixture_ask(f, API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1});
+    ck_assert_int_eq(answer->markers->topics->partitions->error_code, KAFKA_NONE);
+}
+
+/* _i: the memory is nearly full. */
+START_TEST(a_transactional_producer_expires_early_only_if_memory_is_short)
+{
+    struct fixture *f = fixture_create("num.shards=1\nlog.retention.ms=-1");
+    struct replica_manager *replicas = first_replicas(f->broker);
+    replicas->options.memory_limit_bytes = 1;
+    ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
+    for (int64_t count = 0; count < (_i ? 25000 : 1000); count += 1000) ck_assert_int_eq(produce_as_many(f, count), KAFKA_NONE);
+    end_transaction_of(f, 1000000);
+    const struct plog *log = replica_used_log(replica_find(replicas, fixture_topic(f, 0, "events")->id, 0));
+    sim_run_for(f->sim, 55L * 60 * SIM_SECOND);
+    ck_assert(plog_knows_producer(log, 1000000));
+    sim_run_for(f->sim, 20L * 60 * SIM_SECOND);
+    ck_assert(plog_knows_producer(log, 1000000) == !_i && plog_knows_producer(log, 7));
+    fixture_end(f);
+}
+END_TEST
+
+/* The test stands in for requests that closed connections have left. */
+START_TEST(i_gap_a_user_who_has_left_too_many_requests_sends_again_in_order)
+{
+    struct fixture *f = fixture_create("num.shards=1");
+    struct pool *pool = &f->broker->shards[0]->server.abandoned;
+    struct pool_holding left = {0};
+    ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
+    pool_assign(pool, &left, pool_user_of(SLICE_LITERAL("User:ANONYMOUS")));
+    pool_set(pool, &left, pool->size / 4 * 3 + 3);
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_NOT_ENOUGH_REPLICAS);
+    pool_release(pool, &left);
+    ck_assert_int_eq(produce_sequence(f, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(produce_sequence(f, 0), KAFKA_NONE);
     fixture_end(f);
 }
 END_TEST
@@ -121,6 +170,8 @@ int main(void)
     const struct test tests[] = {
         TEST(a_full_disk_is_named_and_the_records_can_be_sent_again),
         TEST(known_producers_go_on_when_there_is_no_memory_for_new_ones),
+        TEST_LOOP(a_transactional_producer_expires_early_only_if_memory_is_short, 0, 2),
+        TEST(i_gap_a_user_who_has_left_too_many_requests_sends_again_in_order),
         TEST(i_gap_a_batch_that_came_before_the_topic_is_waited_for),
         TEST(i_gap_a_first_batch_that_was_appended_but_not_committed_is_waited_for),
     };

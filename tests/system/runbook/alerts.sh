@@ -271,6 +271,8 @@ page_skifflimitnear() {
   TIME=1s step 2
   given await 60 shows 'used_ratio.limit="transaction_bytes". 0$' curl -fsS "$HTTP/metrics"
   given admin cluster config --unset transactional.id.expiration.ms
+  TIME=1h step 3
+  given admin cluster config --unset producer.id.expiration.ms
   given cluster stop 1
   given cluster start --wait
 }
