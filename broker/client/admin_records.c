@@ -57,7 +57,8 @@ int16_t admin_fetch(struct client *client, int32_t node, struct admin_fetch fetc
     struct fetch_response_responses *topic;
     int16_t error = admin_fetch_several(client, node, &fetch, 1, &topic);
     *out = topic ? topic->partitions : NULL;
-    return topic ? client_judge(client, (*out)->error_code, SLICE_NULL) : error;
+    if (!topic) return error;
+    return client_judge(client, (*out)->error_code, SLICE_NULL);
 }
 
 int16_t admin_produce(struct client *client, int32_t node, struct admin_partition partition, const struct slice *batches, int32_t count,
