@@ -310,12 +310,13 @@ static void survey_cluster(struct loss_survey *survey)
     if (!is_of_topic && may_miss_topics(client)) add_record_loss(survey, SLICE_NULL, LOSS_UNKNOWN, LOSS_UNCHECKED);
 }
 
-/* A table that keeps up holds only the records of the last seconds, so nobody needs a warning for it. */
+/* A table that runs can still be days behind, as during its first copy. */
 static bool may_table_hold_records(struct client *client, struct slice topic)
 {
     struct listed_table *table = NULL;
     size_t count = 0;
-    return table_list_load(client, topic, false, &table, &count) || (count > 0 && table->status.condition != TABLE_RUNNING);
+    if (table_list_load(client, topic, true, &table, &count)) return true;
+    return count > 0 && (table->status.condition != TABLE_RUNNING || table->lag != 0);
 }
 
 static enum table_mode table_mode_of(const struct slice *values) { return table_mode_parse(str_trim(values[TOPIC_CONFIG_ICEBERG_MODE])); }

@@ -17,7 +17,7 @@ enum loss_cause {
     LOSS_AT_ONCE = 16,   /* retention.ms is below a second, so future records go, too. That is mostly a number whose unit is missing. */
     LOSS_UNCHECKED = 32, /* the present settings could not be read */
     LOSS_OF_TABLE = 64,  /* its Iceberg table drops rows sooner */
-    LOSS_OF_HOLD = 128,  /* its table is not running, and retention or compaction would no longer wait for it */
+    LOSS_OF_HOLD = 128,  /* its table lacks records, and retention or compaction would no longer wait for it */
 };
 
 struct record_loss {

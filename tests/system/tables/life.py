@@ -116,11 +116,11 @@ def the_log_waits_for_the_warehouse():
         same("retention keeps what the table lacks, also after a restart and a run to another warehouse", 0, cluster.log_start("brief"))
         for change in ["iceberg.mode=off"], ["--unset", "iceberg.mode"], ["iceberg.hold.bytes=1MB"]:
             refusal = cluster.try_to("topic", "config", "brief", *change, "--keep-records")[1]
-            matches(f"{' '.join(change)} does not release these records in silence", "would delete .* until its table runs", refusal)
+            matches(f"{' '.join(change)} does not release these records in silence", "would delete .* until its table has them", refusal)
         same("a larger hold needs no consent", 0, cluster.try_to("topic", "config", "brief", "iceberg.hold.bytes=1TB", "--keep-records")[0])
     check("the table goes on by itself", cluster.reaches("brief", state="running", rows=10, missed_offsets=0), cluster.status("brief"))
     lowering = cluster.try_to("topic", "config", "brief", "iceberg.hold.bytes=1GB", "--keep-records")
-    same("a table that runs gets a smaller hold without consent", 0, lowering[0])
+    same("a table that has all records gets a smaller hold without consent", 0, lowering[0])
     check("and then retention does", eventually(lambda: cluster.log_start("brief") == 10))
     with warehouse_away():
         cluster.run("topic", "config", "brief", "iceberg.hold.bytes=0")
@@ -238,6 +238,8 @@ def mistakes_are_explained():
     cluster.run("topic", "create", "slow", APPEND[0], "iceberg.commit.ms=1h")
     cluster.await_status("slow", state="running")
     cluster.produce("slow", [1, 2])
+    refusal = cluster.try_to("topic", "config", "slow", "iceberg.mode=off", "--keep-records")[1]
+    matches("a table that runs and lags does not release its records in silence", "would delete .* until its table has them", refusal)
     matches("a deletion warns of a table that lags", "lacks the last 2 record", cluster.run("topic", "delete", "slow", "--yes"))
     cluster.run("topic", "config", "ledger", "iceberg.mode=latest")
     matches("a mode cannot change", "has the mode append", cluster.await_status("ledger", state="stopped")["reason"])
