@@ -50,7 +50,7 @@ static const char *find_reason_to_stop(const struct table_round *round)
                             round->topic.cluster_id);
         effect = effect ? effect
                         : "keeps the old rows, and adds all records of this topic. After a link's failover or a restore, add "
-                          "--same-offsets, which goes on behind the table's rows";
+                          "--same-offsets, which goes on behind the table's rows. After a restore, do that before producers write";
     } else if (is_of_other_log(round)) {
         reason = "the topic was deleted and created again";
         effect = effect ? effect
