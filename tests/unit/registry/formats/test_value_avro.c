@@ -68,6 +68,8 @@ START_TEST(avro_takes_plain_and_wrapped_json)
         {"[" NAMED("a.A", FIELD("x", "`int`")) "," NAMED("a.B", FIELD("y", "`int`")) "]", "02 02", "{`y`:1}"},
         {"[" NAMED("a.A", FIELD("x", "`int`")) "," NAMED("a.B", FIELD("x", "`int`")) "]", "02 02", "{`B`:{`x`:1}}"},
         {RECORD(FIELD("a", "`int`,`default`:3") "," FIELD("b", "[`null`,`int`],`default`:null")), "06 00", " {} "},
+        {"[" MAP("`bytes`") ",{`type`:`bytes`,`logicalType`:`decimal`,`precision`:4}]", "00 02 0a6279746573 043132 00",
+         "{`map`:{`bytes`:`12`}}"},
         {"`int`", "d00f", "1e3"},
         {PRICE, "04 0096", "{`p`:1.5}"},
         {PRICE, "04 04d2", "{`p`:`\\u0004Ò`}"},
