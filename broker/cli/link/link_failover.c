@@ -152,7 +152,9 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
         link_print(run, verdict->keeps_offsets
                             ? "warning: the groups may skip input whose output is missing"
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
-    if (verdict->is_source_known || verdict->is_exact) return;
+    if (verdict->is_source_known) return;
+    link_print(run, "a group that the link has never seen in a topic starts where its auto.offset.reset says: `latest` skips records");
+    if (verdict->is_exact) return;
     LINKED_EACH (topic, before) {
         int64_t lag_ms = link_lag_of(topic).ms;
         if (topic->linked->has_ended || !link_selects(&run->selection, slice_str(topic->name))) continue;
