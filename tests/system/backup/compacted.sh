@@ -57,8 +57,9 @@ cluster restart "$leader" --wait
 check "it outlives a leader" wait $job || cat "$work/said"
 check "starts, ends, offsets, times, keys, values and headers are the same" cmp "$work/before" <(contents table stamped holes)
 
-# A change to os begins a leader epoch, which a topic that had that policy while it was filled would lack.
+# What a restore reports as done must be on the disks.
 cluster clean
 new_cluster 1
 must "a topic is restored with flush.policy=os" restore "$work/overtaken" --replication-factor 1 --topic raced --config flush.policy=os
-check "it gets that policy only when it is filled" await 30 shows '"leader_epoch": *1\b' "$skiff" topic describe raced --json -b "$bootstrap"
+check "it flushes while it is filled" grep -q 'created 1 topic: raced .* flush.policy=node' "$work/cluster/0/log"
+check "and has that policy afterwards" await 30 shows 'flush.policy.*\bos\b' "$skiff" topic config raced -b "$bootstrap"
