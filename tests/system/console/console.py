@@ -337,6 +337,8 @@ def case_a_table_shows_its_rows_and_why_it_is_stopped():
     visit("tables", "running", "stopped", "cleanup.policy=compact", "ATTACH")
     tab.check_screens("tables")
     skiff("topic", "delete", "lake", "uncompacted", "--yes")
+    for topic in "lake", "uncompacted":
+        skiff("topic", "purge", topic, "--yes")
 
 
 def case_a_node_shows_its_disks_partitions_and_settings():
