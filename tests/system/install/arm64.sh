@@ -14,6 +14,7 @@ for source in $(find tests/unit -name 'test_*.c' ! -name test_verdict.c); do pro
 must "it builds without a warning" build_with "$root" "$(page_block docs/operate/install.md CROSS=arm64)" WERROR=1
 must "so do the unit tests" quiet_make CROSS=arm64 WERROR=1 "${programs[@]}"
 for program in "${programs[@]}"; do
+  [[ $program != */test_confine ]] || { skip test_confine "qemu-user refuses seccomp filters"; continue; }
   check "${program##*/}" env -u CK_TAP_LOG_FILE_NAME "${qemu[@]}" "$program"
 done
 
