@@ -88,7 +88,7 @@ void admin_await_metadata(struct client *client)
     struct describe_quorum_response *quorum;
     int64_t began_us = client_now_us(client), timeout_us = client->core->timeout_us;
     client->core->timeout_us = SETTLE_US;
-    bool is_known = admin_describe_quorum(client, client_any_node(client), &quorum) == KAFKA_NONE;
+    bool is_known = admin_describe_quorum(client, client_any_node(client), &quorum) == KAFKA_NONE && quorum;
     for (size_t i = 0; is_known && i < client->node_count;) {
         struct api_versions_response *versions;
         bool is_behind = admin_api_versions(client, client->nodes[i].id, &versions) == KAFKA_NONE &&

@@ -57,6 +57,7 @@ static bool relay_request(struct client *client, const struct client_node *node,
     query->relay->api_version = version;
     query->relay->body = pb_lend_bytes(*body);
     int16_t error = admin_query_links(client->via, client->via_node, 0, query, &answer);
+    ASSERT(error || answer);
     if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
     if (!error) *body = pb_slice(answer->relayed);
     return !error;

@@ -82,7 +82,11 @@ static const char *cost_of_gap(const struct difference *d)
 static const char *describe_difference(const struct link_run *run, const struct verdict *verdict, const struct difference *d)
 {
     struct arena *arena = run->arena;
-    const char *topic = d->topic ? d->topic->name : "", *place = ARENA_TEXT(arena, "%s-%d", topic, d->partition);
+    if (d->kind == DIFFERENCE_UNKNOWN || d->kind == DIFFERENCE_UNKNOWN_OFFSETS) return d->name;
+    if (d->kind == DIFFERENCE_ACL) return describe_differing_acl(arena, d);
+    if (d->kind == DIFFERENCE_GROUP_COMMITS)
+        return ARENA_TEXT(arena, "group %.*s still commits offsets at the source: stop its consumers", SLICE_ARG(d->group->name));
+    const char *topic = d->topic->name, *place = ARENA_TEXT(arena, "%s-%d", topic, d->partition);
     long long first = d->first, last = d->end - 1;
     switch (d->kind) {
     case DIFFERENCE_TOPIC: return describe_topic_fate(run, verdict, d->topic);
@@ -117,17 +121,16 @@ static const char *describe_difference(const struct link_run *run, const struct 
     case DIFFERENCE_SETTING:
         return ARENA_TEXT(arena, "topic %s has %s=%s at the source, and %s here", topic, d->name, d->source,
                           d->here ? d->here : "no such setting");
-    case DIFFERENCE_ACL: return describe_differing_acl(arena, d);
     case DIFFERENCE_GROUP_OFFSETS: return describe_lost_offset(arena, d);
     case DIFFERENCE_GROUP_AHEAD:
         return ARENA_TEXT(arena,
                           "group %.*s is at offset %lld of %s at the source, and at %lld here. It skips the records in between, "
                           "unless it has read them here",
                           SLICE_ARG(d->group->name), (long long)d->offset->source, place, (long long)d->offset->after);
+    case DIFFERENCE_ACL:
     case DIFFERENCE_GROUP_COMMITS:
-        return ARENA_TEXT(arena, "group %.*s still commits offsets at the source: stop its consumers", SLICE_ARG(d->group->name));
     case DIFFERENCE_UNKNOWN:
-    case DIFFERENCE_UNKNOWN_OFFSETS: return d->name;
+    case DIFFERENCE_UNKNOWN_OFFSETS: break;
     }
     UNREACHABLE();
 }

@@ -17,9 +17,9 @@
 
 static const struct copy_rule {
     enum link_setting_rule rule;
+    bool copies_default; /* otherwise this cluster's default could delete records that the source keeps */
     const char *policy;  /* it has an effect only if cleanup.policy has this; NULL: always */
     const char *order;   /* its values, from the safest one on */
-    bool copies_default; /* otherwise this cluster's default could delete records that the source keeps */
 } COPY_RULES[TOPIC_CONFIG_COUNT] = {
     HELD(CLEANUP_POLICY, GAINED, .copies_default = true),
     HELD(RETENTION_MS, LOWER, .policy = "delete", .copies_default = true),

@@ -59,24 +59,24 @@ static Skiff__LinkMoment *moment_at(int64_t end, int64_t offset)
 
 static const struct {
     enum verdict_step step;
-    int64_t before, source, cut;
     bool is_copied;
+    int64_t before, source, cut;
     int64_t after, repeats, skips;
     size_t losses;
 } OFFSET_CASES[] = {
-    {STEP_PROMOTION_PLANNED, 20, 50, -1, true, 50, 0, 0, 0},
-    {STEP_PROMOTION_PLANNED, 70, 50, -1, true, 50, 0, 0, 0},
-    {STEP_PROMOTION_PLANNED, 70, 50, -1, false, 70, 0, 0, 0},
-    {STEP_PROMOTION, 20, 50, -1, true, 20, 30, 0, 1},
-    {STEP_PROMOTION, 70, 50, -1, true, 70, 0, 20, 1},
-    {STEP_PROMOTION, -1, 50, -1, false, -1, 0, 50, 1},
-    {STEP_PROMOTION, 5, 5, -1, true, 5, 0, 0, 0},
-    {STEP_FAILOVER, 50, -1, -1, true, 50, 0, 0, 0},
-    {STEP_FAILOVER, 5, -1, -1, true, 10, 0, 5, 0},
-    {STEP_FAILOVER, 120, -1, -1, true, 100, 0, 0, 0},
-    {STEP_RESYNC, 70, -1, 60, false, 60, 10, 0, 0},
-    {STEP_FOLLOW, 70, 30, 60, false, 30, 40, 0, 0},
-    {STEP_FOLLOW, 70, -1, 60, false, 10, 60, 0, 0},
+    {STEP_PROMOTION_PLANNED, true, 20, 50, -1, 50, 0, 0, 0},
+    {STEP_PROMOTION_PLANNED, true, 70, 50, -1, 50, 0, 0, 0},
+    {STEP_PROMOTION_PLANNED, false, 70, 50, -1, 70, 0, 0, 0},
+    {STEP_PROMOTION, true, 20, 50, -1, 20, 30, 0, 1},
+    {STEP_PROMOTION, true, 70, 50, -1, 70, 0, 20, 1},
+    {STEP_PROMOTION, false, -1, 50, -1, -1, 0, 50, 1},
+    {STEP_PROMOTION, true, 5, 5, -1, 5, 0, 0, 0},
+    {STEP_FAILOVER, true, 50, -1, -1, 50, 0, 0, 0},
+    {STEP_FAILOVER, true, 5, -1, -1, 10, 0, 5, 0},
+    {STEP_FAILOVER, true, 120, -1, -1, 100, 0, 0, 0},
+    {STEP_RESYNC, false, 70, -1, 60, 60, 10, 0, 0},
+    {STEP_FOLLOW, false, 70, 30, 60, 30, 40, 0, 0},
+    {STEP_FOLLOW, false, 70, -1, 60, 10, 60, 0, 0},
 };
 
 START_TEST(each_step_puts_a_group_in_its_place)
