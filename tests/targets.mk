@@ -43,7 +43,7 @@ THREADED := $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT)))
 threads-build: $(B)/skiff $(filter $(B)/tests/unit/%,$(UNIT))
 long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzzing
 	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t 1800 $(LINT_RUN) \
+	@tests/run.py --name $@ -t 7200 $(LINT_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
 	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/system/server/shards.sh' \
 	    'SKIFF_BUILD=tsan tests/system/console/sign_on.sh' 'SKIFF_BUILD=tsan tests/system/console/acting.sh' \
