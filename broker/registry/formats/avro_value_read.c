@@ -20,6 +20,17 @@ bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avr
            type->size <= AVRO_DECIMAL_BYTES_MAX;
 }
 
+bool avro_is_typed_by_person(struct slice text)
+{
+    struct decimal number;
+    size_t digits = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] < ' ' || text.p[i] > '~') return false;
+        digits += text.p[i] >= '0' && text.p[i] <= '9';
+    }
+    return text.n == 0 || text.n >= 6 || digits >= 2 || decimal_parse(text, &number);
+}
+
 struct slice avro_logical_type(struct work *work, const struct avro_type *type)
 {
     ITEMS_FOR_EACH (work, type->properties, const struct tree, property) {
@@ -127,11 +138,11 @@ static bool avro_print_decimal(struct value_codec *codec, struct slice bytes, st
 static bool avro_print_bytes(struct value_codec *codec, const struct avro_type *type, struct slice bytes)
 {
     struct avro_decimal decimal;
-    struct decimal number;
     if (!codec->prints) return true;
     if (avro_decimal_of(&codec->work, type, &decimal)) {
         if (avro_print_decimal(codec, bytes, decimal)) return true;
-        if (decimal_parse(bytes, &number)) return value_refuse(codec, "this decimal was written as text, not as an unscaled integer");
+        if (avro_is_typed_by_person(bytes))
+            return value_refuse(codec, "this decimal is empty or was written as text, not as an unscaled integer");
     }
     struct writer text = {0};
     for (size_t i = 0; i < bytes.n && i <= VALUE_OUTPUT_MAX; i++) {

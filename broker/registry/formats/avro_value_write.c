@@ -56,18 +56,6 @@ static struct slice avro_bytes_of_string(struct work *work, struct slice text)
     return slice_make(bytes, size);
 }
 
-/* "12,50" and "unknown" are also Avro's JSON for the bytes of a decimal, which nobody means. Few real decimals look like them. */
-static bool is_typed_by_person(struct slice text)
-{
-    struct decimal number;
-    size_t digits = 0;
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] < ' ' || text.p[i] > '~') return false;
-        digits += text.p[i] >= '0' && text.p[i] <= '9';
-    }
-    return text.n == 0 || text.n >= 6 || digits >= 2 || decimal_parse(text, &number);
-}
-
 /* The content of a bytes or a fixed. Null after a refusal. */
 static struct slice avro_bytes_of(struct avro_writer w, const struct avro_type *type, const struct tree *json)
 {
@@ -82,7 +70,7 @@ static struct slice avro_bytes_of(struct avro_writer w, const struct avro_type *
         }
         return bytes;
     }
-    if (is_decimal && !w.in_default && json->kind == TREE_STRING && is_typed_by_person(json->text)) {
+    if (is_decimal && !w.in_default && json->kind == TREE_STRING && avro_is_typed_by_person(json->text)) {
         (void)value_expected(codec, "a decimal without quotes", json);
         return SLICE_NULL;
     }

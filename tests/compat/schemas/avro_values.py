@@ -94,9 +94,7 @@ def value(answer: Answer) -> str:
 
 
 def is_ambiguous_decimal(answer: Answer) -> bool:
-    """We neither print nor take the bytes of a decimal as a string that looks like a number.
-
-    The bytes of an invalid decimal are printed as a string, which we do not take back if a person may have typed it."""
+    """We neither print nor take the bytes of a decimal as a string that a person may have typed."""
     return b"without quotes" in answer[1] or b"written as text" in answer[1]
 
 

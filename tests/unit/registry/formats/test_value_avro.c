@@ -145,6 +145,13 @@ START_TEST(bad_avro_data_names_its_field)
 }
 END_TEST
 
+START_TEST(a_decimal_that_would_not_be_taken_back_is_not_printed)
+{
+    expect_error(SCHEMA_AVRO, PRICE, ROW_DECODE, SLICE_LITERAL("\0"), "is empty or was written as text");
+    expect_error(SCHEMA_AVRO, PRICE, ROW_DECODE, SLICE_LITERAL("\016unknown"), "is empty or was written as text");
+}
+END_TEST
+
 START_TEST(bad_json_for_avro_names_its_field)
 {
     static const char *const rows[][3] = {
@@ -196,6 +203,7 @@ int main(void)
         TEST(a_union_takes_the_branch_that_keeps_the_digits),
         TEST(times_are_found_in_the_decoded_text),
         TEST(bad_avro_data_names_its_field),
+        TEST(a_decimal_that_would_not_be_taken_back_is_not_printed),
         TEST(bad_json_for_avro_names_its_field),
         TEST(avro_values_meet_their_limits),
     };
