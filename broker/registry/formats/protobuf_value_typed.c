@@ -54,6 +54,9 @@ static const struct value_type *pb_derive_message(struct type_builder *builder, 
     for (uint32_t i = 0; i < plan->field_count; i++) {
         struct pb_field *field = &plan->fields[i];
         struct slice identity = work_printf(builder->work, "%.*s.%" PRId64, SLICE_ARG(plan->node->name), field->number);
+        /* The registry refuses two fields with one number, but a schema from another registry may have them. */
+        if (i > 0 && plan->fields[i - 1].number == field->number)
+            identity = work_printf(builder->work, "%.*s=%.*s", SLICE_ARG(identity), SLICE_ARG(field->name));
         type->fields[i] = (struct type_field){.name = field->name, .identity = identity, .type = pb_derive_field(builder, field)};
     }
     return type_close(builder, type);
