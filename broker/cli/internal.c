@@ -108,7 +108,8 @@ static void print_limits_table(void)
 static void print_similar_setting(struct slice name)
 {
     const struct setting *nearest = setting_nearest(config_table, CONFIG_COUNT, name);
-    if (nearest && str_distance(name, slice_str(nearest->name)) * LETTERS_PER_SLIP <= name.n) (void)puts(nearest->name);
+    struct slice similar = slice_str(nearest ? nearest->name : NULL);
+    if (similar.p && (size_t)str_distance(name, similar) * LETTERS_PER_SLIP <= name.n) (void)printf("%.*s\n", SLICE_ARG(similar));
 }
 
 static int run_verb_for_worker(int argc, char **argv)

@@ -286,6 +286,7 @@ static void send_without_waiting(struct client_node *node, struct request_versio
     question->call = call_in_version(kind.api_key, version);
     question->call.done = on_client_answered;
     question->call.user = question;
+    ASSERT(question->unanswered);
     ++*question->unanswered;
     channel_send(node->channel, &question->call, &piece, 1, question->core->timeout_us);
 }

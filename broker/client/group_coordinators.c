@@ -146,7 +146,7 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
         client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_GROUPS, &request);
     int16_t error = client_error(client);
     *out = (struct group_description){.coordinator = response ? client->last_node : -1};
-    if (error && error != KAFKA_GROUP_ID_NOT_FOUND) return error;
+    if (!response || (error && error != KAFKA_GROUP_ID_NOT_FOUND)) return error;
     out->group = response->groups;
     if (error && is_of_other_kind(out->group)) return describe_as_consumer_group(client, group, out);
     return error || slice_equal_str(out->group->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
@@ -200,7 +200,8 @@ int16_t admin_fetch_offsets(struct client *client, int32_t node, struct slice gr
     const struct offset_fetch_response *response = client_ask_group(client, node, group, REQUEST_FETCH_OFFSETS, &request);
     *out = response && response->groups_count == 1 ? response->groups : NULL;
     if (!response && client_error(client) == KAFKA_UNSUPPORTED_VERSION) return fetch_offsets_in_old_form(client, node, group, out);
-    return *out || client_error(client) ? client_error(client) : client_misfit(client, REQUEST_FETCH_OFFSETS);
+    if (!*out && !client_error(client)) return client_misfit(client, REQUEST_FETCH_OFFSETS);
+    return client_error(client);
 }
 
 static int16_t fetch_offsets_one_by_one(struct client *client, int32_t node, const struct slice *groups, int32_t count,

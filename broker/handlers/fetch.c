@@ -195,7 +195,7 @@ static void end_wait(struct fetch_call *f)
 static void review_fetch_faults(struct fetch_call *f, struct fetch_response *response)
 {
     fault_watch_review(f->call, response);
-    for (int32_t t = 0; t < response->responses_count - f->unknown_count; t++) {
+    for (int32_t t = 0; response->responses && t < response->responses_count - f->unknown_count; t++) {
         struct fetch_response_responses *topic = &response->responses[t];
         enum kafka_error error = call_injected_error(f->call, topic_name(f, topic->topic_id));
         for (int32_t i = 0; error && i < topic->partitions_count; i++)
@@ -245,7 +245,8 @@ static void refuse_fetch_topic(struct fetch_call *f, const struct fetch_request_
     to->topic_id = from->topic_id;
     to->partitions = arena_calloc(&call->arena, (size_t)from->partitions_count, sizeof *to->partitions);
     to->partitions_count = from->partitions_count;
-    for (int32_t i = 0; i < from->partitions_count; i++) refuse_fetch_partition(f, from->partitions[i].partition, error, &to->partitions[i]);
+    for (int32_t i = 0; i < from->partitions_count; i++)
+        refuse_fetch_partition(f, from->partitions[i].partition, error, &to->partitions[i]);
 }
 
 /* `known` may be NULL. Without an authorizer an unknown id goes on to the partitions, since the topic may be about to arrive. */

@@ -277,6 +277,7 @@ static void begin_visit_order(struct visit *visit, struct slice name)
 
 static bool path_fits_route(const char *path, const char *pattern, struct slice *name)
 {
+    ASSERT(path);
     const char *hole = strstr(pattern, "NAME");
     if (!hole) return strcmp(path, pattern) == 0;
     const char *tail = hole + strlen("NAME");

@@ -125,6 +125,7 @@ static bool has_tries_left(int64_t paid_until_us, int64_t interval_us, int64_t n
 
 const char *site_limits_charge_login(struct site_limits *limits, const char *network, const char *name, int64_t now_us)
 {
+    ASSERT(name);
     int64_t *of_network = &limits->network_paid_until_us[hash_party(limits, network) % LIMIT_BUCKETS];
     int64_t *of_name = &limits->name_paid_until_us[hash_party(limits, name) % LIMIT_BUCKETS];
     int64_t name_interval_us = LOGIN_INTERVAL_US / LOGIN_NAME_FACTOR;

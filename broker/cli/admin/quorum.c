@@ -151,9 +151,13 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
     struct quorum_sighting first = {0};
     while (load_quorum(quorum)) {
         const struct describe_quorum_response_replica_state *voter = find_quorum_voter(quorum, id);
-        int16_t error = (voter != NULL) == is_wanted ? check_voters_committed(quorum, &first)
-                        : voter                      ? ask_to_remove_voter(quorum, voter)
-                                                     : ask_to_add_voter(quorum, id);
+        int16_t error;
+        if ((voter != NULL) == is_wanted)
+            error = check_voters_committed(quorum, &first);
+        else if (voter)
+            error = ask_to_remove_voter(quorum, voter);
+        else
+            error = ask_to_add_voter(quorum, id);
         if (error == KAFKA_NONE) return true;
         bool may_pass = client_failure(quorum->client) || error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_DUPLICATE_VOTER ||
                         error == KAFKA_VOTER_NOT_FOUND;

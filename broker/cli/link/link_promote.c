@@ -262,7 +262,7 @@ static void find_slow_producer(struct promotion *p, const struct linked_view *to
         &run->own, {topic->name, row->index, max_i64(row->high_watermark - RHYTHM_OFFSETS, row->log_start)}, .end = row->high_watermark};
     while (count < RHYTHM_OFFSETS && batch_reader_next(&reader)) timestamps[count++] = reader.batch.max_timestamp;
     batch_reader_deinit(&reader);
-    int64_t rhythm_ms = reader.has_failed ? 0 : verdict_rhythm_ms(timestamps, count);
+    int64_t rhythm_ms = reader.has_failed || count == 0 ? 0 : verdict_rhythm_ms(timestamps, count);
     if (rhythm_ms == 0) return;
     int64_t left_ms = rhythm_ms * 3 / 2 - max_i64(row->idle_ms, env_wall_ms(client_env(run->client)) - timestamps[count - 1]);
     if (left_ms > 0)

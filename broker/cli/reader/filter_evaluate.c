@@ -139,6 +139,7 @@ static bool is_name_of_step(const struct field_test *test, struct slice name, co
 /* The last member with that name counts. Null if there is none, or if `object` is not one JSON object. */
 static struct slice find_json_member(const struct field_test *test, struct slice object, const struct filter_step *step)
 {
+    ASSERT(test->filter);
     struct member_index *index = step == test->node->steps ? &test->filter->members : NULL;
     struct json_items items = json_items_of(object);
     struct slice name, value, found = SLICE_NULL;

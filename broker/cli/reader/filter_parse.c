@@ -158,7 +158,7 @@ static bool parse_filter_step(struct filter_parser *parser, const char *signs, s
 
 static void parse_filter_path(struct filter_parser *parser, struct filter_node *node)
 {
-    struct filter_step step, steps[FILTER_DEPTH_MAX];
+    struct filter_step step, steps[FILTER_DEPTH_MAX] = {0};
     size_t count = 0;
     for (size_t at = parser->at; parse_filter_step(parser, "_-$@", &step); at = parser->at) {
         if (count == FILTER_DEPTH_MAX) fail_filter_at(parser, at, "a path has at most %d steps", FILTER_DEPTH_MAX);

@@ -125,8 +125,8 @@ static bool decode_part_by(struct part_job *job, const struct record_schema *sch
     part->frame = *frame;
     part->omission = keep_for_record(job->reader, value_omission(schema->values));
     part->notes = copy_value_notes(arena, value_notes(schema->values));
-    if (schema->type == SCHEMA_PROTOBUF)
-        part->message = arena_text(arena, value_type_name(schema->values, frame, &(uint64_t){UINT64_MAX}, &job->error));
+    uint64_t steps = UINT64_MAX;
+    if (schema->type == SCHEMA_PROTOBUF) part->message = arena_text(arena, value_type_name(schema->values, frame, &steps, &job->error));
     return true;
 }
 

@@ -89,7 +89,7 @@ static int order_edit_numbers(const void *one, const void *other)
 
 static struct slice find_equal_number(const struct edit_numbers *sorted, struct slice text)
 {
-    struct edit_number wanted;
+    struct edit_number wanted = {0};
     const struct edit_number *found =
         decimal_parse(text, &wanted.value) ? bsearch(&wanted, sorted->at, sorted->count, sizeof wanted, order_edit_numbers) : NULL;
     return found ? found->text : SLICE_NULL;

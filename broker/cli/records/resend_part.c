@@ -354,6 +354,7 @@ static bool encode_by_option(struct part_task *task, struct record_encoder *enco
 {
     const struct input_part *part = task->part;
     const struct record_schema *schema = record_encoder_schema(encoder);
+    ASSERT(schema);
     const char *given = task->side == PART_VALUE ? task->resend->message : NULL;
     struct slice message = slice_str(given ? given : schema->type == SCHEMA_PROTOBUF ? part->message : NULL);
     if (is_json_null(part->json)) return true;

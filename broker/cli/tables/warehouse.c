@@ -36,6 +36,7 @@ static uint64_t draw_random(struct table_world *world) { return env_random64(io_
 /* The folder of a file: location, or NULL. Hadoop writes one slash where others write three. */
 static const char *folder_of_location(const char *location)
 {
+    ASSERT(location);
     if (!str_begins_with(slice_str(location), "file:") && location[0] != '/') return NULL;
     const char *path = location + (location[0] == '/' ? 0 : strlen("file:"));
     while (path[0] == '/' && path[1] == '/') path++;
@@ -91,6 +92,7 @@ static struct store *open_store_at(struct warehouse *warehouse, const char *loca
         .kms_key_id = either(NULL, own_setting(warehouse, CONFIG_ICEBERG_S3_KMS_KEY_ID)),
         .awaited_max = 1,
         .background_max = 1};
+    /* cppcheck-suppress returnDanglingLifetime ; The store keeps no pointer to `options`. */
     return store_open(io_env(warehouse->io), &options, reason);
 }
 
@@ -106,7 +108,8 @@ static enum err select_store(struct warehouse *warehouse, const char *location, 
 {
     uint64_t serial = 0;
     const struct vended_access *vended = warehouse->rest ? rest_catalog_access(warehouse->rest, location, &serial) : NULL;
-    enum err err = folder_of_location(location) ? prepare_table_folder(warehouse, folder_of_location(location), reason) : ERR_OK;
+    const char *folder = folder_of_location(location);
+    enum err err = folder ? prepare_table_folder(warehouse, folder, reason) : ERR_OK;
     if (err || (warehouse->store && serial == warehouse->access_serial && strcmp(warehouse->location, location) == 0)) return err;
     close_open_store(warehouse);
     warehouse->store = open_store_at(warehouse, location, vended ? vended : &(struct vended_access){0}, reason);

@@ -317,8 +317,8 @@ static int search_with_pcre2(struct work *work, const struct js_pattern *pattern
 {
     const struct libpcre2 *lib = load_libpcre2();
     if (!work->failed && !work->matcher) work->matcher = create_matcher(work, lib);
-    if (work->failed) return PCRE2_ERROR_NOMATCH;
     struct js_matcher *matcher = work->matcher;
+    if (work->failed || !matcher) return PCRE2_ERROR_NOMATCH;
     matcher->pattern = pattern;
     matcher->position = matcher->item_bytes = 0;
     matcher->steps_end = is_trial ? work->steps + TRIAL_STEPS + (uint64_t)TRIAL_STEPS_PER_BYTE * text.n : UINT64_MAX;

@@ -34,6 +34,7 @@ static const struct value_type *derive_within_limits(struct value_codec *codec, 
     for (unsigned depth_max = TYPE_DEPTH_MAX;; depth_max--) {
         struct type_builder builder = {.codec = codec, .work = &codec->lasting, .depth_max = depth_max};
         const struct value_type *type = derive(&builder, root);
+        /* cppcheck-suppress returnDanglingLifetime ; The type is in the codec's memory, not in `builder`. */
         if (builder.field_count <= TYPE_FIELDS_MAX) return type;
         ASSERT(depth_max > 0);
     }

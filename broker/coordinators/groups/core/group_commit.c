@@ -86,6 +86,7 @@ static bool is_from_link(const struct group_request *request)
 static void commit_offset(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     struct group_batch *batch = batch_create(group, BATCH_OFFSETS);
+    /* cppcheck-suppress uninitvar ; link_commit_init() fills it. */
     struct link_commit decision, *link = is_from_link(request) ? &decision : NULL;
     if (request->is_transactional) {
         batch->producer_id = request->producer_id;
