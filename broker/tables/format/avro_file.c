@@ -162,7 +162,8 @@ static const char *read_block(struct avro_file_reader *reader, int64_t count, st
     if (!why && reader->expanded_bytes > 4 * (size_t)AVRO_FILE_BYTES_MAX) why = "it expands to more than 128 MiB";
     if (!why && !value_read_typed(reader->codec, &(struct value_frame){.data = writer_slice(&array)}, &values, &records, &error))
         why = arena_text(reader->arena, slice_str(error.message));
-    struct avro_item list = why ? (struct avro_item){0} : make_avro_item(records.type, &records.datum);
+    struct avro_item list = {0};
+    if (!why) list = make_avro_item(records.type, &records.datum);
     if (!why && avro_item_count(list) != (size_t)count) why = "a block has another number of records than it claims";
     for (size_t i = 0; !why && i < avro_item_count(list); i++) why = reader->take(reader->user, avro_item_at(list, i));
     arena_deinit(&values);

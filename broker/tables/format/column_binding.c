@@ -112,6 +112,7 @@ static bool is_left_to_present_name(const struct binder *binder, const struct st
 {
     const struct column_origin *present = naming_origin(match, origin->id, INT32_MAX);
     size_t at = column_child_index(match->parent, origin->id);
+    ASSERT(present);
     if (at == match->parent->count || strcmp(present->name, origin->name) == 0) return false;
     for (uint32_t i = 0; i < match->type->field_count; i++) {
         const struct type_field *field = &match->type->fields[i];
