@@ -216,6 +216,7 @@ static struct refusal put_link(const struct link_edit *edit)
         if (change->action == LINK_RESYNC) edit->link->cluster_id = change->link->cluster_id;
     }
     const Skiff__Link *link = change->link;
+    ASSERT_IMPLIES(change->action == LINK_ALTER, edit->link);
     if (change->action == LINK_ALTER &&
         !link_settings_equal(link->settings, link->n_settings, edit->link->settings, edit->link->n_settings))
         link_topics_configure(edit->control, link);

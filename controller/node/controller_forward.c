@@ -505,6 +505,7 @@ void controller_on_forward(struct operation *operation)
         return;
     }
     api = find_forward(released_form_key(api->key, forwarded->kafka));
+    ASSERT(api);
     operation->kind = &api->kind;
     operation->access = access_of_forward(operation, request, forwarded->is_direct);
     if (api->on_cluster != BY_DECISION && !access_allows_cluster(operation->access, api->on_cluster)) {

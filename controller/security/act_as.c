@@ -96,8 +96,9 @@ static const char *adopt_acting_user(const struct node_security *security, const
 {
     const struct config *config = security->config;
     char address[IP_TEXT_MAX];
-    if (!asked || !str_begins_with(slice_str(asked->principal), "User:") || strlen(asked->principal) > PRINCIPAL_BYTES_MAX ||
-        strlen(asked->listener) > LISTENER_NAME_MAX || !ip_text_canonical(slice_str(asked->address), address))
+    if (!asked || !asked->principal || !str_begins_with(slice_str(asked->principal), "User:") ||
+        strlen(asked->principal) > PRINCIPAL_BYTES_MAX || strlen(asked->listener) > LISTENER_NAME_MAX ||
+        !ip_text_canonical(slice_str(asked->address), address))
         return NULL;
     struct listener_login login = {*asked->listener ? asked->listener : connection_listener(connection), asked->principal,
                                    asked->mechanism};

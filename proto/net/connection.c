@@ -45,6 +45,7 @@ static void request_free(struct request *request)
 /* Otherwise a client could fill the node by sending requests and closing their connections. */
 static void count_abandoned_frame(struct request *request)
 {
+    ASSERT(request->connection);
     struct server *server = request->abandoned_at = request->connection->server;
     list_push_back(&server->abandoned_requests, &request->node);
     if (request->charged > 0 || request->api_key != API_PRODUCE) return;
