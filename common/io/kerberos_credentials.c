@@ -191,9 +191,9 @@ char *kerberos_service_principal(const char *service, const char *host)
     krb5_context context = NULL;
     (void)snprintf(name, sizeof name, "%s", host);
     for (char *c = name; *c; c++) *c = (char)tolower((uint8_t)*c);
-    bool has_realm = gssapi()->krb5_init_context(&context) == 0 && gssapi()->krb5_get_host_realm(context, name, &realms) == 0 && realms &&
-                     realms[0] && *realms[0];
-    (void)snprintf(principal, sizeof principal, "%s/%s%s%s", service, name, has_realm ? "@" : "", has_realm ? realms[0] : "");
+    bool has_answer = gssapi()->krb5_init_context(&context) == 0 && gssapi()->krb5_get_host_realm(context, name, &realms) == 0;
+    const char *realm = has_answer && realms && realms[0] ? realms[0] : "";
+    (void)snprintf(principal, sizeof principal, "%s/%s%s%s", service, name, *realm ? "@" : "", realm);
     if (realms) (void)gssapi()->krb5_free_host_realm(context, realms);
     if (context) gssapi()->krb5_free_context(context);
     return mem_strdup(principal);
