@@ -25,6 +25,7 @@ disk_options=()
 . "$root/tests/bench/tiered.sh"
 . "$root/tests/bench/million.sh"
 . "$root/tests/bench/shards.sh"
+. "$root/tests/bench/manual.sh"
 
 while (($#)); do
   case $1 in
@@ -38,16 +39,17 @@ while (($#)); do
     --cold) cold=1; shift ;;
     --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security | --disks)
       parts+=" ${1#--}"; shift ;;
+    --manual) parts+=" manual" megabytes=600 only=skiff-fsync,skiff-os,kafka; shift ;;
     --all) parts="$usual_parts million shards"; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
 restarted_partitions=${wanted_partitions:-10000} wide_partitions=${wanted_partitions:-1000000}
 parts=${parts:-$usual_parts}
-if [[ $parts =~ bytes|small|kills ]]; then rounds=${rounds:-3}; else rounds=${rounds:-1}; fi
+if [[ $parts =~ bytes|small|kills|manual ]]; then rounds=${rounds:-3}; else rounds=${rounds:-1}; fi
 
 # In a run of many parts, the slow ones take part only in the first round.
-measures() { [[ " $parts " == *" $1 "* && ($round == 1 || $1 =~ bytes|small|kills|security || ! $parts =~ bytes|small|kills) ]]; } # PART
+measures() { [[ " $parts " == *" $1 "* && ($round == 1 || $1 =~ bytes|small|kills|security|manual || ! $parts =~ bytes|small|kills) ]]; } # PART
 cluster() { "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 record() { echo "$system $1 $2" >>"$work/results"; printf '  %-12s %-38s %s\n' "$system" "$1" "$2"; }
 leave() {
@@ -339,6 +341,7 @@ measure_one_node() {
 
 run_system() { # NAME
   choose_system "$1" 1
+  if measures manual; then measure_manual; fi
   if measures storage && [[ $1 != kafka-fsync ]]; then measure_storage; fi
   if measures rising-load && [[ $1 != kafka-fsync ]]; then measure_rising_load; fi
   if measures transactions; then measure_transactions; fi
@@ -399,6 +402,7 @@ for ((round = 1; round <= rounds; round++)); do
   if measures disks; then measure_disks; fi
   if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
+if measures manual; then measure_manual_tls_and_disks; fi
 "$root/tests/bench/report.py" all "$work/results"
 "$root/tests/bench/report.py" chart "$work/results" >"$work/chart.svg"
 "$root/tests/bench/report.py" latency "$work/results" >"$work/latency.svg"
