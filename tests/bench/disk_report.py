@@ -1,12 +1,12 @@
 """The tables of disks.py, for report.py. Each ratio is taken within a round."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 from statistics import median
 
 from disk_rows import DISKS, RECORD_BYTES, ROWS, SYSTEMS, metric_of
-from targets import Results
+from figures import Results, format_cell
 
 THROUGHPUT_LEAST, WRITTEN_TWICE_LEAST, BASELINE_LEAST, KAFKA_LEAST = 0.7, 0.45, 0.9, 1.0
 LATENCY_MOST = {"p50-us": 1.25, "p99-us": 2.0, "first-p50-us": 1.25, "first-p99-us": 2.0}
@@ -20,8 +20,6 @@ TITLES = {
     "first-p50-us": "first second's p50",
     "first-p99-us": "first second's p99",
 }
-
-FormatCell = Callable[[list[float]], str]
 
 
 @dataclass(frozen=True)
@@ -101,7 +99,7 @@ def verdict_of(m: Measured, target: Target) -> str:
     return "met" if (value >= target.bound if target.is_least else value <= target.bound) else "missed"
 
 
-def figure_lines(rows: list[Measured], format_cell: FormatCell) -> Iterator[str]:
+def figure_lines(rows: list[Measured]) -> Iterator[str]:
     lines = [(m, system, cells_of(m, system)) for m, system in product(rows, SYSTEMS) if m.get(system, "count")]
     columns = [column for column in lines[0][2] if any(cells[column] for _, _, cells in lines)]
     yield f"| | | {' | '.join(columns)} |\n|---|---|{'--:|' * len(columns)}"
@@ -122,10 +120,10 @@ def target_lines(rows: list[Measured]) -> Iterator[str]:
         yield f"| {ROWS[m.row].title} | {target.title} | {format_ratios(target.values)} | {bound} | {verdict_of(m, target)} |"
 
 
-def disk_tables(results: Results, format_cell: FormatCell) -> Iterator[str]:
+def disk_tables(results: Results) -> Iterator[str]:
     for disk, nodes in product(DISKS, (1, 3)):
         rows = [Measured(results, disk, nodes, row) for row in ROWS]
         if any(m.get(system, "count") for m, system in product(rows, SYSTEMS)):
             yield f"\n### The {disk} disk, {'one node' if nodes == 1 else 'three nodes'}\n"
-            yield from figure_lines(rows, format_cell)
+            yield from figure_lines(rows)
             yield from target_lines(rows)

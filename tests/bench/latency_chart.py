@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from math import ceil, floor, log10
 from statistics import median
 
-from targets import Results
+from figures import Results
 
 SYSTEMS = [
     ("skiff-fsync", "Skiff, fsync (default)", "#1769aa"),

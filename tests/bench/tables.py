@@ -1,4 +1,4 @@
-"""Measures tables in mode append, and prints the table of docs/reference/benchmarks.md. README.md has the method. See tables.sh."""
+"""Measures tables in mode append, and prints the results beside their targets. README.md has the method. See tables.sh."""
 
 import glob
 import io

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-Results = dict[tuple[str, str], list[float]]
+from figures import Results
 
 
 @dataclass

@@ -56,8 +56,8 @@ def commands_in_roff():
 def make_table(name):
     if name == "commands":
         return commands_in_markdown()
-    if name == "benchmarks":
-        return output_of("tests/bench/report.py", "tables", RESULTS)
+    if name.startswith("bench_"):
+        return output_of("tests/bench/report.py", name.removeprefix("bench_"), RESULTS)
     return output_of(SKIFF, "internal", f"{name}-table")
 
 
@@ -70,7 +70,6 @@ def generate():
     man = Path("deploy/package/skiff.1")
     yield man, MAN_COMMANDS.sub(lambda found: found[1] + commands_in_roff(), man.read_text(encoding="utf-8"))
     yield Path("docs/images/benchmark.svg"), output_of("tests/bench/report.py", "chart", RESULTS)
-    yield Path("docs/images/latency.svg"), output_of("tests/bench/report.py", "latency", RESULTS)
     yield Path("docs/reference/tested-clients.md"), output_of("tests/compat/clients/report.py", "--print")
 
 
