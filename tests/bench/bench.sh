@@ -13,7 +13,7 @@ work=$root/build/bench
 usual_parts="bytes small kills rising-load groups storage transactions share-groups tiered security disks"
 if (($(nproc) > 2)); then usual_parts+=" shards"; fi
 client_program=$tools/failover-client
-rounds= kafka_rounds= megabytes=1000 wanted_partitions= only=skiff-os,kafka,skiff-fsync,kafka-fsync cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
+rounds= kafka_rounds= megabytes= wanted_partitions= only= cold=0 parts= command="tests/bench/bench.sh${*:+ $*}" helper_pid=
 disk_options=()
 . "$root/deploy/demo/steer.sh"
 . "$root/tests/compat/kafka-env.sh"
@@ -37,15 +37,16 @@ while (($#)); do
     --quick) rounds=1 megabytes=200 disk_options=(--seconds 2); shift ;;
     --cost) parts+=" bytes small"; shift ;;
     --cold) cold=1; shift ;;
-    --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security | --disks)
+    --bytes | --small | --groups | --kills | --rising-load | --storage | --transactions | --share-groups | --tiered | --million | --shards | --security | --disks | --manual)
       parts+=" ${1#--}"; shift ;;
-    --manual) parts+=" manual" megabytes=600 only=skiff-fsync,skiff-os,kafka; shift ;;
     --all) parts="$usual_parts million shards"; shift ;;
     *) sed -n '4p' "${BASH_SOURCE[0]}" | sed 's/^# *//' >&2; exit 2 ;;
   esac
 done
 restarted_partitions=${wanted_partitions:-10000} wide_partitions=${wanted_partitions:-1000000}
 parts=${parts:-$usual_parts}
+if [[ $parts == *manual* ]]; then megabytes=${megabytes:-600} only=${only:-skiff-fsync,skiff-os,kafka}; fi
+megabytes=${megabytes:-1000} only=${only:-skiff-os,kafka,skiff-fsync,kafka-fsync}
 if [[ $parts =~ bytes|small|kills|manual ]]; then rounds=${rounds:-3}; else rounds=${rounds:-1}; fi
 
 # In a run of many parts, the slow ones take part only in the first round.
@@ -364,10 +365,12 @@ run_system() { # NAME
   cluster stop
 }
 
+systems_for_disks() { tr , '\n' <<<"$1" | grep -vxE 'kafka-fsync|' | paste -sd,; } # SYSTEM,...
+
 # With status 77, disks.py has said what this machine lacks.
 measure_disks() {
   local systems more disks=("$root/tests/bench/disks.py" --work "$work" --append "${disk_options[@]}")
-  systems=$(tr , '\n' <<<"floor,$only" | grep -vxE 'kafka-fsync|' | paste -sd,)
+  systems=$(systems_for_disks "floor,$only")
   read -ra more <<<"${DISKS-}"
   "${disks[@]}" --only "$systems" "${more[@]}" || (($? == 77))
   [[ $only == *skiff-fsync* ]] || return 0

@@ -3,14 +3,17 @@
 from collections.abc import Iterator
 from statistics import median
 
+from disk_report import Measured
+from disk_rows import RECORD_BYTES
 from figures import Results, format_cell, format_number
-from manual_rows import CHART, CONSUME_CPU, KAFKA, REPLICATE_CPU, REQUEST_CPU, SKIFF, SKIFF_OS, TABLES, TLS_CPU, Row
+from manual_rows import CHART, CONSUME_CPU, KAFKA, PRODUCE_CPU, REPLICATE_CPU, REQUEST_CPU, SKIFF, SKIFF_OS, TABLES, TLS_CPU, Row
 
 COLUMNS = {SKIFF: "Skiff", SKIFF_OS: "Skiff without flushes", KAFKA: "Kafka"}
 BARS = {SKIFF: ("Skiff", "#1769aa"), SKIFF_OS: ("no flush", "#8ec1e8"), KAFKA: ("Kafka", "#8c959f")}
 MARGIN, PANEL_WIDTH, PANEL_HEIGHT, HEADING_HEIGHT, LABEL_WIDTH, BAR_WIDTH, BAR_STEP = 16, 290, 96, 24, 60, 120, 21
 CHART_NOTES = [
     'Skiff flushes before each acknowledgement. Kafka does not, and neither does Skiff in the bars "no flush".',
+    "Kafka's JVM has run for minutes at most, which costs it CPU time and throughput.",
     "Longer is better for throughput, and shorter for everything else.",
 ]
 
@@ -28,7 +31,7 @@ def name_leader(row: Row, results: Results) -> str:
         return "neither"
     low, high = sorted([median(skiff), median(kafka)])
     is_skiff_ahead = (median(skiff) == high) == row.is_higher_better
-    return ("Skiff" if is_skiff_ahead else "**Kafka**") + (f", {round_to_two_digits(high / low)} times" if low else "")
+    return ("Skiff" if is_skiff_ahead else "**Kafka**") + (f", by a factor of {round_to_two_digits(high / low)}" if low else "")
 
 
 def comparison_lines(name: str, results: Results) -> Iterator[str]:
@@ -38,19 +41,25 @@ def comparison_lines(name: str, results: Results) -> Iterator[str]:
         yield f"| {row.title}, {row.unit} | {cells} | {name_leader(row, results)} | {row.method} |"
 
 
+def subtract(these: list[float], those: list[float]) -> list[float]:
+    return [this - that for this, that in zip(these, those, strict=True)]
+
+
 def sizing_lines(results: Results) -> Iterator[str]:
-    """Each rule follows from Skiff's most expensive round."""
-    with_tls, without_tls = TLS_CPU.values(results, SKIFF), results[SKIFF, "PLAINTEXT-large-produce"]
-    tls_costs = [secure - plain for secure, plain in zip(with_tls, without_tls, strict=True)]
+    """Each rule follows from Skiff's most expensive round. Real clients cost a leader more than the load generator, so they count."""
+    java = Measured(results, "cloud", 1, "java").for_each(SKIFF, "cpu-s", 1e9 / RECORD_BYTES)
+    two_followers = subtract(REPLICATE_CPU.values(results, SKIFF), results[SKIFF, "produce-rf1-cpu-s-per-gb"])
+    tls = subtract(TLS_CPU.values(results, SKIFF), PRODUCE_CPU.values(results, SKIFF))
     rules = [
-        ("producers with large batches and three replicas, all nodes together", 1e3, REPLICATE_CPU.values(results, SKIFF), "MB/s"),
-        ("consumers that keep up, and fetch large batches", 1e3, CONSUME_CPU.values(results, SKIFF), "MB/s"),
-        ("many producers that do not batch, with one replica", 1e6, REQUEST_CPU.values(results, SKIFF), "requests/s"),
-        ("TLS, in addition, for the bytes on all encrypted connections", 1e3, tls_costs, "MB/s"),
+        ("Producers write batches to a leader", 1e3, PRODUCE_CPU.values(results, SKIFF) + java, "MB/s"),
+        ("One follower copies them", 2e3, two_followers, "MB/s"),
+        ("A consumer group reads them in large fetches", 1e3, CONSUME_CPU.values(results, SKIFF), "MB/s"),
+        ("A node encrypts or decrypts them for TLS", 1e3, tls, "MB/s"),
+        ("Many producers send single records to one replica", 1e6, REQUEST_CPU.values(results, SKIFF), "requests/s"),
     ]
-    yield "| Load | Takes about one core |\n|---|--:|"
-    for load, units_in_second, costs, unit in rules:
-        yield f"| {load} | {round_to_two_digits(units_in_second / max(costs))} {unit} |"
+    yield "| Work | Rate that takes about one core |\n|---|--:|"
+    for work, units_in_second, costs, unit in rules:
+        yield f"| {work} | {round_to_two_digits(units_in_second / max(costs))} {unit} |"
 
 
 def panel_lines(row: Row, results: Results) -> Iterator[str]:

@@ -35,37 +35,37 @@ PARTITIONS_MEMORY = Row(
 FAILOVER = Row(
     "Pause when a leader is killed",
     "ms",
-    "One of three nodes gets `kill -9`. This is the longest time without an acknowledgement that librdkafka sees on its partition.",
+    "Of three nodes, a leader that is not the active controller gets `kill -9`. This is how long librdkafka gets no acknowledgement.",
     "kill-leader-to-next-ack-ms",
 )
 
-PRODUCE_CPU = Row(
-    "CPU to produce, one replica", "s/GB", "One producer writes 600 MB to one partition, in batches of 128 KiB.", "produce-rf1-cpu-s-per-gb"
+PRODUCE_CPU = Row("CPU to produce", "s/GB", "librdkafka writes 300 MB to one node, in batches of 128 KiB.", "PLAINTEXT-small-produce")
+TLS_CPU = Row("CPU to produce with TLS", "s/GB", "librdkafka does the same over TLS 1.3.", "SSL-small-produce")
+CONSUME_CPU = Row("CPU to consume", "s/GB", "librdkafka reads those 300 MB, which are in the page cache.", "PLAINTEXT-small-consume")
+REPLICATE_CPU = Row(
+    "CPU to produce with three replicas",
+    "s/GB",
+    "A load generator writes 600 MB to one partition, in batches of 128 KiB. The figure is the sum of the three nodes.",
+    "replicate-rf3-cpu-s-per-gb",
 )
-REPLICATE_CPU = Row("CPU to produce, three replicas", "s/GB", "The same with three nodes. All three count.", "replicate-rf3-cpu-s-per-gb")
-CONSUME_CPU = Row("CPU to consume", "s/GB", "One consumer reads those 600 MB from the page cache.", "consume-cpu-s-per-gb")
 REQUEST_CPU = Row(
     "CPU for a small request",
     "µs",
     "1,000 producers write to one partition of one node. Each sends one record of 100 bytes, and waits for the response.",
     "1000-producers-cpu-us",
 )
-TLS_CPU = Row(
-    "CPU to produce with TLS",
-    "s/GB",
-    "librdkafka writes 300 MB to one node over TLS 1.3, in batches of 900 KB.",
-    "SSL-large-produce",
-)
 
 LATENCY = Row(
     "Latency with three replicas, p50",
     "ms",
-    "Three nodes take 1,000 records of 100 bytes a second for 10 s. The time counts from the moment at which a record is due.",
+    "Three nodes take 1,000 records of 100 bytes a second for 10 s. If a record is sent late, the delay counts as latency.",
     "latency-rf3-1000-per-s-p50-us",
     US_TO_MS,
 )
 TAIL_LATENCY = Row("Latency with three replicas, p99", "ms", "The same run.", "latency-rf3-1000-per-s-p99-us", US_TO_MS)
-THROUGHPUT = Row("Throughput of a producer", "MB/s", 'The run of the row "CPU to produce, one replica".', "produce-rf1-mb-per-s")
+THROUGHPUT = Row(
+    "Throughput of a producer", "MB/s", "A load generator writes 600 MB to one node, in batches of 128 KiB.", "produce-rf1-mb-per-s"
+)
 FIRST_READ = Row(
     "Throughput of a late consumer",
     "MB/s",
@@ -95,7 +95,7 @@ CLOUD_JAVA = Row(
 # The names are those of the markers in docs/reference/benchmarks.md.
 TABLES = {
     "node": [START, IDLE_MEMORY, PARTITIONS_MEMORY, FAILOVER],
-    "cpu": [PRODUCE_CPU, REPLICATE_CPU, CONSUME_CPU, REQUEST_CPU, TLS_CPU],
+    "cpu": [PRODUCE_CPU, TLS_CPU, CONSUME_CPU, REPLICATE_CPU, REQUEST_CPU],
     "fast": [LATENCY, TAIL_LATENCY, THROUGHPUT, FIRST_READ],
     "cloud": [CLOUD_LATENCY, CLOUD_COMMIT, CLOUD_THROUGHPUT, CLOUD_JAVA],
 }
