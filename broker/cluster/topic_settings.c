@@ -81,18 +81,12 @@ int64_t topic_own_number(const struct image_topic *topic, enum topic_config key)
     return own && setting_parse(&topic_config_table[key], slice_str(own), &number, reason) ? number : 0;
 }
 
-static bool is_topic_of_coordinators(const struct image_topic *topic)
-{
-    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
-           strcmp(topic->name, "__share_group_state") == 0;
-}
-
 /* Only the topic's own value counts, so that no default of a broker can make records expendable. The oldest segments of a topic that is
  * only compacted hold live keys, and all clients depend on the coordinators' topics. */
 static enum disk_priority disk_priority_of(const struct image_topic *topic, bool is_deleted_by_age)
 {
     const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_DISK_PRIORITY].name);
-    if (!own || is_topic_of_coordinators(topic)) return DISK_PRIORITY_NORMAL;
+    if (!own || topic_is_of_coordinators(slice_str(topic->name))) return DISK_PRIORITY_NORMAL;
     if (strcmp(own, "expendable") == 0) return is_deleted_by_age ? DISK_PRIORITY_EXPENDABLE : DISK_PRIORITY_LOW;
     return strcmp(own, "low") == 0 ? DISK_PRIORITY_LOW : DISK_PRIORITY_NORMAL;
 }
@@ -100,7 +94,7 @@ static enum disk_priority disk_priority_of(const struct image_topic *topic, bool
 enum table_mode topic_table_mode(const struct image_topic *topic)
 {
     const char *own = image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_ICEBERG_MODE].name);
-    return own && !is_topic_of_coordinators(topic) ? table_mode_parse(str_trim(slice_str(own))) : TABLE_OFF;
+    return own && !topic_is_of_coordinators(slice_str(topic->name)) ? table_mode_parse(str_trim(slice_str(own))) : TABLE_OFF;
 }
 
 static int64_t table_hold_bytes_of(const struct image_topic *topic)
@@ -164,8 +158,8 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         out->log.is_compacted = str_list_has(slice_str(policy), slice_str("compact"));
         out->is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
     }
-    if (is_topic_of_coordinators(topic)) out->cleaning.active_bytes_max = node->offsets_active_bytes;
-    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !is_topic_of_coordinators(topic);
+    if (topic_is_of_coordinators(slice_str(topic->name))) out->cleaning.active_bytes_max = node->offsets_active_bytes;
+    out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !topic_is_of_coordinators(slice_str(topic->name));
     out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
     out->table_hold_bytes = table_hold_bytes_of(topic);
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);

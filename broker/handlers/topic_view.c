@@ -1,5 +1,6 @@
 #include "broker/handlers/topic_view.h"
 
+#include "common/config/topic_config.h"
 #include "controller/metadata/offline_notes.h"
 
 static struct ids copy_topic_ids(struct call *call, struct node_ids nodes)
@@ -56,8 +57,4 @@ int32_t cluster_operations(const struct call *call)
     return access_operations(&call->access, ACL_CLUSTER, SLICE_LITERAL(ACL_CLUSTER_NAME));
 }
 
-bool is_internal_topic(struct slice name)
-{
-    return slice_equal_str(name, "__consumer_offsets") || slice_equal_str(name, "__transaction_state") ||
-           slice_equal_str(name, "__share_group_state");
-}
+bool is_internal_topic(struct slice name) { return topic_is_of_coordinators(name); }

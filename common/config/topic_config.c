@@ -61,7 +61,10 @@ struct slice topic_config_of_file(const struct config *file, enum topic_config k
     return file->values[broker_key].text;
 }
 
-bool topic_is_written_by_brokers(struct slice topic)
+bool topic_is_of_coordinators(struct slice topic)
 {
-    return str_list_has(SLICE_LITERAL("__consumer_offsets,__transaction_state,__share_group_state,_schemas"), topic);
+    return slice_equal_str(topic, "__consumer_offsets") || slice_equal_str(topic, "__transaction_state") ||
+           slice_equal_str(topic, "__share_group_state");
 }
+
+bool topic_is_written_by_brokers(struct slice topic) { return topic_is_of_coordinators(topic) || slice_equal_str(topic, "_schemas"); }

@@ -39,6 +39,7 @@ static inline bool topic_config_is_of_schemas(const struct setting *setting)
     return key == TOPIC_CONFIG_SCHEMA_CHECK || key == TOPIC_CONFIG_SCHEMA_CHECK_KEYS ||
            (key >= TOPIC_CONFIG_CONFLUENT_KEY_VALIDATION && key <= TOPIC_CONFIG_CONFLUENT_VALUE_STRATEGY);
 }
+bool topic_is_of_coordinators(struct slice topic);
 /* The topics of the coordinators and of the registry. */
 bool topic_is_written_by_brokers(struct slice topic);
 

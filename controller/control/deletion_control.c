@@ -1,6 +1,7 @@
 #include "controller/control/deletion_control.h"
 
 #include "common/checked.h"
+#include "common/config/topic_config.h"
 #include "common/str.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
@@ -14,13 +15,6 @@
 /* ---- deleting ---- */
 
 void deletion_bootstrap(struct control *control) { note_put_broker(control, NO_BROKER, NOTE_KEEPS_DELETED, NOTE_SET); }
-
-/* The state in the coordinators' topics must not come back after clients have gone on without it. */
-static bool is_of_coordinators(const struct image_topic *topic)
-{
-    return strcmp(topic->name, "__consumer_offsets") == 0 || strcmp(topic->name, "__transaction_state") == 0 ||
-           strcmp(topic->name, "__share_group_state") == 0;
-}
 
 static int64_t deletion_delay_ms(const struct control *control, const struct image_topic *topic)
 {
@@ -65,7 +59,8 @@ static void note_reuse_of_name(struct control *control, const char *name)
 const char *deletion_why_final(const struct control *control, const struct image_topic *topic)
 {
     if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return "that needs skiff.version 8";
-    if (is_of_coordinators(topic)) return "the coordinators' topics are never kept";
+    /* The state in the coordinators' topics must not come back after clients have gone on without it. */
+    if (topic_is_of_coordinators(slice_str(topic->name))) return "the coordinators' topics are never kept";
     return deletion_delay_ms(control, topic) > 0 ? NULL : "no file.delete.delay.ms or log.segment.delete.delay.ms above 0 is set for it";
 }
 
