@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/listeners.h"
+#include "common/ip_text.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/move_control.h"
@@ -121,11 +122,6 @@ static bool advertises(const struct image_broker *broker, const char *host, uint
     return false;
 }
 
-static bool is_loopback_name(const char *host)
-{
-    return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0 || strncmp(host, "127.", 4) == 0;
-}
-
 /* Brokers that differ in some listener may share another one in two cases: it is for tools on each of their hosts, or they have shared it
  * before, so that no upgrade fails half-way. */
 static const Skiff__Listener *find_taken_address(const struct image_broker *other, const struct image_broker *before,
@@ -135,11 +131,11 @@ static const Skiff__Listener *find_taken_address(const struct image_broker *othe
     for (size_t i = 0; i < request->n_listeners; i++) {
         if (advertises(other, request->listeners[i]->host, request->listeners[i]->port)) continue;
         has_own = true;
-        has_own_host |= !is_loopback_name(request->listeners[i]->host);
+        has_own_host |= !is_loopback_host(request->listeners[i]->host);
     }
     for (size_t i = 0; i < request->n_listeners; i++) {
         const Skiff__Listener *each = request->listeners[i];
-        bool may_share = (has_own_host && is_loopback_name(each->host)) || (has_own && advertises(before, each->host, each->port));
+        bool may_share = (has_own_host && is_loopback_host(each->host)) || (has_own && advertises(before, each->host, each->port));
         if (advertises(other, each->host, each->port) && !may_share) return each;
     }
     return NULL;
