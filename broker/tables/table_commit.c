@@ -54,7 +54,7 @@ static void add_expiries(const struct table_round *round, json_t *updates)
     int64_t age_max_ms = HOUR_MS, needed_id = NO_SNAPSHOT;
     bool has_own_age = str_parse_i64(slice_str(metadata_property(metadata, "history.expire.max-snapshot-age-ms")), &age_max_ms);
     if (!has_own_age) age_max_ms = HOUR_MS;
-    if (!round->options->maintains || slice_equal_str(slice_str(metadata_property(metadata, "gc.enabled")), "false")) return;
+    if (!table_may_delete(round)) return;
     struct snapshot_age *ages = arena_calloc(round->arena, count, sizeof *ages);
     for (size_t i = 0; i < count; i++)
         ages[i] = (struct snapshot_age){table_json_number(doc_at(snapshots, i), "sequence-number", 0), doc_at(snapshots, i)};
