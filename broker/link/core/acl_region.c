@@ -1,7 +1,6 @@
 #include "broker/link/core/acl_region.h"
 
 #include "common/array.h"
-#include "common/checked.h"
 
 #include <stdlib.h>
 
@@ -19,11 +18,8 @@ bool region_covers(struct acl_region outer, struct acl_region inner)
 static int compare_regions(const void *left, const void *right)
 {
     const struct acl_region *a = left, *b = right;
-    size_t size = min_size(a->name.n, b->name.n);
-    int order = size > 0 ? memcmp(a->name.p, b->name.p, size) : 0;
-    if (order != 0) return order;
-    if (a->name.n != b->name.n) return a->name.n < b->name.n ? -1 : 1;
-    return (int)b->is_prefix - (int)a->is_prefix;
+    int order = slice_compare(a->name, b->name);
+    return order != 0 ? order : (int)b->is_prefix - (int)a->is_prefix;
 }
 
 void sort_regions(struct acl_regions *regions)
