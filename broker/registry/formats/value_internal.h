@@ -123,6 +123,7 @@ bool example_is_within(const struct example_scope *scope, const void *type);
 /* Counts a value. False once the example is so large or so deep that it gets only what is required. */
 bool example_has_room(struct value_codec *codec);
 
+double value_real_from_bits(uint64_t bits, size_t size);
 /* Prints the IEEE 754 number of `size` bytes with the fewest digits that read back. NaN and the infinities become strings. */
 void value_put_real(struct value_codec *codec, uint64_t bits, size_t size);
 /* The reverse. False if `json` is no such number, or too large. With `may_be_quoted`, any number may be in a string. */

@@ -98,7 +98,7 @@ static double real_from_text(const char *text, size_t size)
     return size == sizeof(float) ? (double)strtof(text, NULL) : strtod(text, NULL);
 }
 
-static double real_from_bits(uint64_t bits, size_t size)
+double value_real_from_bits(uint64_t bits, size_t size)
 {
     const union real as_float = {.narrow_bits = (uint32_t)bits}, as_double = {.wide_bits = bits};
     return size == sizeof(float) ? (double)as_float.narrow : as_double.wide;
@@ -118,7 +118,7 @@ bool value_real_keeps_digits(struct work *work, const struct tree *json, uint64_
     char text[SHORTEST_TEXT_MAX];
     struct decimal given, kept;
     if (!tree_is_number(json) || !decimal_parse(json->text, &given)) return true;
-    double real = real_from_bits(bits, size);
+    double real = value_real_from_bits(bits, size);
     print_shortest_real(work, real, size, text);
     if (given.exponent >= 0 && fabs(real) < WHOLE_TEXT_LIMIT) (void)snprintf(text, sizeof text, "%.0f", real);
     return decimal_parse(slice_str(text), &kept) && decimal_compare(&given, &kept) == 0;
@@ -127,7 +127,7 @@ bool value_real_keeps_digits(struct work *work, const struct tree *json, uint64_
 void value_put_real(struct value_codec *codec, uint64_t bits, size_t size)
 {
     if (!codec->prints) return;
-    double real = real_from_bits(bits, size);
+    double real = value_real_from_bits(bits, size);
     if (!isfinite(real)) {
         value_put_word(codec, isnan(real) ? "\"NaN\"" : real > 0 ? "\"Infinity\"" : "\"-Infinity\"");
         return;

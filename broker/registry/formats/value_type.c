@@ -217,13 +217,7 @@ bool datum_convert_time_text(struct slice text, struct datum *datum)
 
 struct datum datum_of_real_bits(uint64_t bits, size_t size)
 {
-    struct datum datum = {.is_present = true};
-    uint32_t short_bits = (uint32_t)bits;
-    float narrow;
-    memcpy(&narrow, &short_bits, sizeof narrow);
-    memcpy(&datum.real, &bits, sizeof datum.real);
-    if (size == sizeof narrow) datum.real = (double)narrow;
-    return datum;
+    return (struct datum){.is_present = true, .real = value_real_from_bits(bits, size)};
 }
 
 void datum_begin_printing(struct value_codec *codec)
