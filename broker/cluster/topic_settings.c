@@ -102,8 +102,7 @@ static int64_t table_hold_bytes_of(const struct image_topic *topic)
     const struct setting *setting = &topic_config_table[TOPIC_CONFIG_ICEBERG_HOLD_BYTES];
     const char *own = image_configs_get(&topic->configs, setting->name);
     if (topic_table_mode(topic) == TABLE_OFF) return 0;
-    int64_t bytes = number_of(setting_allows(setting, own) ? own : setting->default_text, 0);
-    return bytes < 0 ? INT64_MAX : bytes;
+    return number_of(setting_allows(setting, own) ? own : setting->default_text, 0);
 }
 
 void topic_settings_resolve(const struct topic_settings *node, const struct image *image, int32_t broker_id,
