@@ -63,7 +63,7 @@ static void take_table_offsets(struct watched_table *table, const struct image_t
         replica_manager_note_table_offset(table->watch->replicas, topic->id, offsets->partitions[i].partition_index,
                                           max_i64(offsets->partitions[i].committed_offset, 0));
     }
-    status.name = status.location = status.reason = status.topic_id = SLICE_NULL;
+    status.name = status.location = status.reason = status.topic_id = status.table_id = SLICE_NULL;
     if (status.condition != TABLE_UNKNOWN) table->status = status;
 }
 
