@@ -92,9 +92,9 @@ Skiff__LinkMoment *link_newest_moment(const struct image *image, const char *lin
 /* Empty if there is none. */
 Skiff__LinkAcls *link_acls_read(const struct image *image, const char *link, struct arena *arena);
 uint64_t link_acl_hash(const struct acl *acl);
-/* Both borrow the texts. */
 /* The set borrows them. Each value is the first place of that hash. */
 void link_acls_put_hashes(struct map *set, uint64_t *hashes, size_t count);
+/* Both borrow the texts. */
 Skiff__LinkAcl *link_acl_message(const struct acl *acl, struct arena *arena);
 struct acl link_acl_of(const Skiff__LinkAcl *message);
 
