@@ -121,5 +121,6 @@ bool ip_text_canonical(struct slice text, char address[static IP_TEXT_MAX])
 
 bool is_loopback_host(const char *host)
 {
-    return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
+    bool is_numeric = host[strspn(host, "0123456789.")] == '\0'; /* a name may begin with "127." too, and lead anywhere */
+    return strcmp(host, "localhost") == 0 || (is_numeric && strncmp(host, "127.", 4) == 0) || strcmp(host, "::1") == 0;
 }

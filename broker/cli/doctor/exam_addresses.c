@@ -2,6 +2,7 @@
 #include "broker/cli/doctor/exam_internal.h"
 #include "broker/client/admin.h"
 #include "common/array.h"
+#include "common/ip_text.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
@@ -56,7 +57,7 @@ static bool resolves_to_loopback(const char *host)
     if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0) return false;
     (void)getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST);
     freeaddrinfo(found);
-    return strncmp(text, "127.", strlen("127.")) == 0 || strcmp(text, "::1") == 0;
+    return is_loopback_host(text);
 }
 
 /* Returns the visits that have led into the cluster. */

@@ -6,6 +6,7 @@
 #include "broker/cli/schemas/registry_client.h"
 #include "broker/client/local_brokers.h"
 #include "broker/registry/core/document.h"
+#include "common/ip_text.h"
 #include "common/str.h"
 
 #include <stdlib.h>
@@ -67,8 +68,7 @@ static const char *find_node_url(struct tool *tool, int32_t id)
     if (!node) tool_report_failure(tool, "no broker %d is running: give the node's admin.http.listener with --http", id);
     if (!all) return NULL;
     bool has_port = str_parse_host_port(settings_find(all, "admin.http.listener"), &host, &port) && port != 0;
-    bool is_loopback = str_begins_with(host, "127.") || slice_equal_str(host, "localhost") || slice_equal_str(host, "::1");
-    if (!has_port || (is_loopback && !local_brokers_is_here(node->host))) {
+    if (!has_port || (is_loopback_host(arena_text(tool->arena, host)) && !local_brokers_is_here(node->host))) {
         tool_report_failure(tool,
                             has_port ? "node %d serves HTTP only on its own host: run this there"
                                      : "node %d has no admin.http.listener with a fixed port: set one, or give --http",

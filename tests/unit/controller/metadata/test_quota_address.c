@@ -135,10 +135,18 @@ START_TEST(an_address_holds_in_whatever_form_it_is_given)
 }
 END_TEST
 
+START_TEST(a_name_that_begins_like_a_loopback_address_is_not_one)
+{
+    ck_assert(is_loopback_host("127.0.0.2") && is_loopback_host("localhost") && is_loopback_host("::1"));
+    ck_assert(!is_loopback_host("127.example.com") && !is_loopback_host("127.0.0.1.example.com") && !is_loopback_host(""));
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST(addresses_are_read_as_the_system_reads_them),
+        TEST(a_name_that_begins_like_a_loopback_address_is_not_one),
         TEST(a_quota_is_of_an_address),
         TEST(an_address_holds_in_whatever_form_it_is_given),
     };
