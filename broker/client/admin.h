@@ -75,6 +75,8 @@ int16_t admin_describe_configs(struct client *client, int32_t node, struct admin
                                struct describe_configs_response **out);
 /* All settings of one topic. */
 int16_t admin_topic_configs(struct client *client, int32_t node, struct slice topic, struct describe_configs_response_results **out);
+/* The value of one of the described settings. Null if there is none, or if `described` is NULL. */
+struct slice admin_setting_value(const struct describe_configs_response_results *described, const char *key);
 /* *value is null after an error, and if there is no such setting. */
 int16_t admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
                            struct slice *value);

@@ -26,6 +26,13 @@ int16_t admin_topic_configs(struct client *client, int32_t node, struct slice to
     return error;
 }
 
+struct slice admin_setting_value(const struct describe_configs_response_results *described, const char *key)
+{
+    for (int32_t i = 0; described && i < described->configs_count; i++)
+        if (slice_equal_str(described->configs[i].name, key)) return described->configs[i].value;
+    return SLICE_NULL;
+}
+
 int16_t admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
                            struct slice *value)
 {

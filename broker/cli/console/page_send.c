@@ -73,23 +73,15 @@ static void warn_of_transaction(struct page_job *job, const struct scan_pick *so
                                         is_aborted ? "was aborted" : "may still be aborted"));
 }
 
-/* Null if it is not known. */
-static struct slice find_topic_setting(const struct describe_configs_response_results *settings, const char *name)
-{
-    for (int32_t i = 0; i < settings->configs_count; i++)
-        if (slice_equal_str(settings->configs[i].name, name)) return settings->configs[i].value;
-    return SLICE_NULL;
-}
-
 /* For a timestamp that is kept. A user who may not see the topic's settings gets no warning. */
 static void warn_of_timestamp(struct page_job *job, struct slice topic, int64_t timestamp, struct writer *warnings)
 {
     struct describe_configs_response_results *settings = NULL;
     int64_t retention_ms = -1;
     if (admin_topic_configs(job->client, CLIENT_ANY_NODE, topic, &settings)) return;
-    bool expires = str_list_has(find_topic_setting(settings, "cleanup.policy"), SLICE_LITERAL("delete")) &&
-                   str_parse_i64(find_topic_setting(settings, "retention.ms"), &retention_ms) && retention_ms >= 0;
-    if (slice_equal_str(find_topic_setting(settings, "message.timestamp.type"), "LogAppendTime"))
+    bool expires = str_list_has(admin_setting_value(settings, "cleanup.policy"), SLICE_LITERAL("delete")) &&
+                   str_parse_i64(admin_setting_value(settings, "retention.ms"), &retention_ms) && retention_ms >= 0;
+    if (slice_equal_str(admin_setting_value(settings, "message.timestamp.type"), "LogAppendTime"))
         writer_bytes(warnings, SLICE_LITERAL("\nIts timestamp would be replaced: the topic has message.timestamp.type=LogAppendTime."));
     else if (expires && env_wall_ms(client_env(job->client)) - timestamp > retention_ms)
         writer_bytes(warnings,

@@ -87,10 +87,8 @@ static void try_first_batches(struct link_plan *plan, const struct topic_offsets
 
 static const char *find_described(struct arena *arena, const struct describe_configs_response_results *described, const char *name)
 {
-    for (int32_t i = 0; name && described && i < described->configs_count; i++)
-        if (slice_equal_str(described->configs[i].name, name) && !slice_is_null(described->configs[i].value))
-            return arena_text(arena, described->configs[i].value);
-    return NULL;
+    struct slice value = name ? admin_setting_value(described, name) : SLICE_NULL;
+    return value.p ? arena_text(arena, value) : NULL;
 }
 
 static void find_own_defaults(struct link_plan *plan)

@@ -1,7 +1,7 @@
 /* `skiff node disks`, and `ready` and `metrics`, which ask a node's admin.http.listener. */
+#include "broker/cli/admin/config_edit.h"
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/command/cli.h"
-#include "broker/cli/nouns/settings.h"
 #include "broker/cli/nouns/view.h"
 #include "broker/cli/schemas/registry_client.h"
 #include "broker/client/local_brokers.h"
@@ -67,7 +67,7 @@ static const char *find_node_url(struct tool *tool, int32_t id)
     uint16_t port = 0;
     if (!node) tool_report_failure(tool, "no broker %d is running: give the node's admin.http.listener with --http", id);
     if (!all) return NULL;
-    bool has_port = str_parse_host_port(settings_find(all, "admin.http.listener"), &host, &port) && port != 0;
+    bool has_port = str_parse_host_port(admin_setting_value(all, "admin.http.listener"), &host, &port) && port != 0;
     if (!has_port || (is_loopback_host(arena_text(tool->arena, host)) && !local_brokers_is_here(node->host))) {
         tool_report_failure(tool,
                             has_port ? "node %d serves HTTP only on its own host: run this there"
@@ -76,7 +76,7 @@ static const char *find_node_url(struct tool *tool, int32_t id)
         return NULL;
     }
     if (host.n == 0 || slice_equal_str(host, "0.0.0.0") || slice_equal_str(host, "::")) host = slice_str(node->host);
-    return TEXT_OF(tool->arena, "%s://%s", slice_equal_str(settings_find(all, "admin.http.tls"), "true") ? "https" : "http",
+    return TEXT_OF(tool->arena, "%s://%s", slice_equal_str(admin_setting_value(all, "admin.http.tls"), "true") ? "https" : "http",
                    client_address_text(tool->arena, host, port));
 }
 

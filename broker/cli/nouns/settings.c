@@ -66,12 +66,6 @@ static const struct describe_configs_response_configs *find_listed_setting(const
     return NULL;
 }
 
-struct slice settings_find(const struct describe_configs_response_results *all, const char *key)
-{
-    const struct describe_configs_response_configs *config = find_listed_setting(all, key);
-    return config ? config->value : SLICE_NULL;
-}
-
 static bool fail_on_unknown_setting(struct tool *tool, const struct describe_configs_response_results *all, const char *key)
 {
     struct names names = {.arena = tool->arena};

@@ -10,7 +10,5 @@ NODISCARD bool settings_parse(struct tool *tool, size_t first, const struct cli_
 NODISCARD bool settings_change(struct tool *tool, enum config_resource owner, const char *name, const struct config_edit *edit);
 /* Without `wants_all` it leaves out those that have their default. */
 void settings_print(struct tool *tool, const struct describe_configs_response_results *all, bool wants_all);
-/* Null if there is no such setting. */
-struct slice settings_find(const struct describe_configs_response_results *all, const char *key);
 
 #endif

@@ -193,7 +193,7 @@ static bool describe_named_topic(struct tool *tool, const struct cluster_view *v
     }
     tool_print(tool, "\n");
     if (tool->is_json) json_begin_array(&tool->json, "partitions");
-    print_topic_partitions(tool, view, &topic, slice_equal_str(settings_find(settings, "remote.storage.enable"), "true"));
+    print_topic_partitions(tool, view, &topic, slice_equal_str(admin_setting_value(settings, "remote.storage.enable"), "true"));
     while (tool->json.depth) json_end(&tool->json);
     return true;
 }
