@@ -246,14 +246,6 @@ static void print_planned_groups(struct link_run *run, const Skiff__Link *link)
     }
 }
 
-static void print_planned_acl(const struct link_run *run, const struct acl *acl, const char *fate)
-{
-    link_print(run, "ACL %s %.*s from %.*s %s on %s %s%.*s: %s", acl->permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl->principal),
-               SLICE_ARG(acl->host), acl_operation_name((enum acl_operation)acl->operation),
-               acl_resource_name((enum acl_resource)acl->resource), acl->pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl->name),
-               fate);
-}
-
 static bool choose_planned_acls(struct link_run *run, const Skiff__Link *link, struct acl_scope *scope)
 {
     struct acl all = {ACL_ANY, ACL_ANY, ACL_ANY, .permission = ACL_ANY}, *theirs = NULL;
@@ -280,8 +272,9 @@ static void print_planned_acls(struct link_run *run, const Skiff__Link *link)
 {
     struct acl_scope scope;
     if (!choose_planned_acls(run, link, &scope)) return;
-    for (size_t i = 0; i < scope.copied_count; i++) print_planned_acl(run, &scope.copied[i], "is copied");
-    for (size_t i = 0; i < scope.left_out_count; i++) print_planned_acl(run, &scope.left_out[i], "is left out");
+    for (size_t i = 0; i < scope.copied_count; i++) link_print(run, "ACL %s: is copied", link_acl_text(run->arena, &scope.copied[i]));
+    for (size_t i = 0; i < scope.left_out_count; i++)
+        link_print(run, "ACL %s: is left out", link_acl_text(run->arena, &scope.left_out[i]));
 }
 
 static void print_planned_quotas(struct link_run *run, const Skiff__Link *link)

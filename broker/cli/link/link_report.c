@@ -63,15 +63,6 @@ static const char *describe_lost_offset(struct arena *arena, const struct differ
                       d->group->has_members ? ", where it has members: stop them" : "");
 }
 
-static const char *describe_differing_acl(struct arena *arena, const struct difference *d)
-{
-    const struct acl *acl = d->acl;
-    return ARENA_TEXT(arena, "only %s has the ACL %s %.*s from %.*s %s on %s %s%.*s", d->is_only_here ? "this cluster" : "the source",
-                      acl->permission == ACL_ALLOW ? "allow" : "deny", SLICE_ARG(acl->principal), SLICE_ARG(acl->host),
-                      acl_operation_name((enum acl_operation)acl->operation), acl_resource_name((enum acl_resource)acl->resource),
-                      acl->pattern == ACL_PREFIXED ? "prefix " : "", SLICE_ARG(acl->name));
-}
-
 static const char *cost_of_gap(const struct difference *d)
 {
     if (verdict_has_keys_before_gap(d->topic, d->partition, d->first))
@@ -83,7 +74,8 @@ static const char *describe_difference(const struct link_run *run, const struct 
 {
     struct arena *arena = run->arena;
     if (d->kind == DIFFERENCE_UNKNOWN || d->kind == DIFFERENCE_UNKNOWN_OFFSETS) return d->name;
-    if (d->kind == DIFFERENCE_ACL) return describe_differing_acl(arena, d);
+    if (d->kind == DIFFERENCE_ACL)
+        return ARENA_TEXT(arena, "only %s has the ACL %s", d->is_only_here ? "this cluster" : "the source", link_acl_text(arena, d->acl));
     if (d->kind == DIFFERENCE_GROUP_COMMITS)
         return ARENA_TEXT(arena, "group %.*s still commits offsets at the source: stop its consumers", SLICE_ARG(d->group->name));
     const char *topic = d->topic->name, *place = ARENA_TEXT(arena, "%s-%d", topic, d->partition);

@@ -1,6 +1,7 @@
 #include "broker/cli/link/link_run_internal.h"
 
 #include "broker/cli/command/table.h"
+#include "broker/link/core/shell_word.h"
 #include "common/checked.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
@@ -23,6 +24,14 @@ bool link_run_fail_source(const struct link_run *run, const char *what)
 {
     bool is_denied = client_error(run->client) == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     return link_run_fail(run, is_denied ? "a broker passes requests on to a source only for a user with Alter on its cluster" : what);
+}
+
+const char *link_acl_text(struct arena *arena, const struct acl *acl)
+{
+    return ARENA_TEXT(arena, "%s %.*s from %.*s %s on %s %s%.*s", acl->permission == ACL_ALLOW ? "allow" : "deny",
+                      SLICE_ARG(acl->principal), SLICE_ARG(acl->host), acl_operation_name((enum acl_operation)acl->operation),
+                      acl_resource_name((enum acl_resource)acl->resource), acl->pattern == ACL_PREFIXED ? "prefix " : "",
+                      SLICE_ARG(acl->name));
 }
 
 void link_print(const struct link_run *run, const char *format, ...)
@@ -91,10 +100,8 @@ bool link_run_leaves_alone(const struct link_run *run, const char *topic)
 const char *link_run_topic_options(const struct link_run *run)
 {
     const char *text = "";
-    for (size_t i = 0; i < run->selection.pattern_count; i++) {
-        const char *pattern = run->selection.patterns[i], *quote = strchr(pattern, '*') ? "'" : "";
-        text = ARENA_TEXT(run->arena, "%s --topic %s%s%s", text, quote, pattern, quote);
-    }
+    for (size_t i = 0; i < run->selection.pattern_count; i++)
+        text = ARENA_TEXT(run->arena, "%s --topic %s", text, link_shell_word(run->arena, slice_str(run->selection.patterns[i])));
     return text;
 }
 

@@ -27,6 +27,8 @@ struct link_run {
 bool link_run_fail(const struct link_run *run, const char *what);
 /* The same after the first request to a source, which the broker in between may have refused. */
 bool link_run_fail_source(const struct link_run *run, const char *what);
+/* "allow User:anna from * Read on Topic orders" */
+const char *link_acl_text(struct arena *arena, const struct acl *acl);
 /* These two print what comes from other clusters and their clients without its control characters. */
 void link_print(const struct link_run *run, const char *format, ...) PRINTF_LIKE(2, 3);
 bool link_run_refuse(const struct link_run *run, const char *what, const struct link_lines *reasons);
