@@ -140,12 +140,10 @@ static void add_node_metrics(struct bundle *bundle, const struct client_node *no
         add_bundle_file(bundle, name, "/metrics", SLICE_LITERAL(""), "the node shows no admin.http.listener with a fixed port");
         return;
     }
-    bool has_tls = slice_equal_str(read_node_setting(&bundle->tool, node->id, "admin.http.tls"), "true"),
-         is_ipv6 = strchr(node->host, ':') != NULL;
+    bool has_tls = slice_equal_str(read_node_setting(&bundle->tool, node->id, "admin.http.tls"), "true");
     struct logger logger = io_stderr_logger(LOG_ERROR);
     struct metrics_download job = {{.bytes_max = PART_BYTES_MAX, .done = on_metrics_downloaded}, bundle, io_create(&logger), name};
-    job.download.url =
-        TEXT_OF(arena, "http%s://%s%s%s:%u/metrics", has_tls ? "s" : "", is_ipv6 ? "[" : "", node->host, is_ipv6 ? "]" : "", port);
+    job.download.url = TEXT_OF(arena, "http%s://%s/metrics", has_tls ? "s" : "", client_address_text(arena, slice_str(node->host), port));
     if (own && own->has_tls) job.download.trust = own->tls;
     env_download(io_env(job.io), &job.download);
     io_run(job.io);

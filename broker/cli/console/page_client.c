@@ -10,8 +10,7 @@ int64_t page_now_ms(const struct page_job *job) { return env_clock_ns(client_env
 static bool bootstrap_page_client(struct page_job *job)
 {
     const struct page_order *order = &job->order;
-    char own[HOST_MAX + 16] = "";
-    if (order->port) (void)snprintf(own, sizeof own, strchr(order->host, ':') ? "[%s]:%u" : "%s:%u", order->host, order->port);
+    const char *own = order->port ? client_address_text(job->arena, slice_str(order->host), order->port) : "";
     /* A broker that does not serve may have old metadata, or none. */
     if (!*order->not_ready && client_connect(job->client, own, CLIENT_BROKERS)) return true;
     return client_connect(job->client, (const char *)arena_printf(job->arena, "%s,%s", order->outlook.brokers, own).p, CLIENT_BROKERS);

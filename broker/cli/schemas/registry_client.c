@@ -243,9 +243,9 @@ static bool choose_broker_registry(struct registry_client *registry)
         if (!facts && registry->is_absent) (void)fail_registry_request(registry, "no schema registry is found: %s", client_reason(client));
         if (!facts || !facts->skiff_registry_port) continue;
         enum security_protocol protocol = (enum security_protocol)facts->skiff_registry_protocol;
-        bool has_tls = protocol_has_tls(protocol), is_ipv6 = strchr(node->host, ':') != NULL;
-        registry->url = ARENA_TEXT(&registry->arena, "http%s://%s%s%s:%d", has_tls ? "s" : "", is_ipv6 ? "[" : "", node->host,
-                                   is_ipv6 ? "]" : "", facts->skiff_registry_port);
+        bool has_tls = protocol_has_tls(protocol);
+        registry->url = ARENA_TEXT(&registry->arena, "http%s://%s", has_tls ? "s" : "",
+                                   client_address_text(&registry->arena, slice_str(node->host), facts->skiff_registry_port));
         memcpy(registry->broker_host, node->host, sizeof registry->broker_host);
         registry->broker_port = node->port;
         /* A password that the brokers get only through TLS is not sent in the clear. */
