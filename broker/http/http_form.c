@@ -4,7 +4,6 @@
 #include "common/str.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 static struct slice decode_form_text(struct arena *arena, struct slice text)
@@ -30,14 +29,6 @@ bool http_form_next(struct slice *form, struct arena *arena, struct slice *name,
     *name = decode_form_text(arena, *name);
     *value = decode_form_text(arena, *value);
     return true;
-}
-
-const char *http_form_encode(struct arena *arena, const char *text)
-{
-    char *encoded = arena_alloc(arena, (3 * strlen(text)) + 1);
-    for (char *end = encoded; *text; text++)
-        end += snprintf(end, 4, isalnum((uint8_t)*text) || strchr("-._", *text) ? "%c" : "%%%02X", (uint8_t)*text);
-    return encoded;
 }
 
 void http_wipe(struct slice text)

@@ -6,8 +6,6 @@
 
 /* Cuts the first field off *form, and decodes it into the arena, with a NUL behind each text. Returns false at the end. */
 bool http_form_next(struct slice *form, struct arena *arena, struct slice *name, struct slice *value);
-/* Percent-encodes a value. */
-const char *http_form_encode(struct arena *arena, const char *text);
 /* Overwrites a decoded text, or the bytes of a body, that may have a password. */
 void http_wipe(struct slice text);
 

@@ -1,6 +1,7 @@
 #include "broker/http/login_check.h"
 
 #include "common/mem.h"
+#include "common/str.h"
 #include "controller/metadata/features.h"
 #include "proto/net/gate.h"
 #include "proto/pb.h"
@@ -28,10 +29,7 @@ static const uint8_t NO_NONCE[SCRAM_RANDOM_BYTES];
 struct login_verdict login_refuse(enum http_status status, const char *format, ...)
 {
     struct login_verdict verdict = {status, ""};
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(verdict.error, sizeof verdict.error, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(verdict.error, format);
     return verdict;
 }
 

@@ -1,11 +1,11 @@
 #include "broker/http/oidc.h"
 
-#include "broker/http/http_form.h"
 #include "common/base64.h"
 #include "common/config/listener_settings.h"
 #include "common/io/io.h"
 #include "common/jansson_library.h"
 #include "common/mem.h"
+#include "common/store/service_http.h"
 #include "common/str.h"
 
 #include <pthread.h>
@@ -157,7 +157,7 @@ static struct login_verdict find_endpoints(struct oidc *oidc, struct arena *aren
 static const char *encoded_setting(const struct oidc *oidc, struct arena *arena, enum config_key key)
 {
     const char *text = config_text(oidc->node->config, key);
-    return http_form_encode(arena, text ? text : "");
+    return service_http_encode(arena, text ? text : "");
 }
 
 static void put_authorization_request(const struct oidc *oidc, const char *endpoint, const char *redirect_uri,
@@ -172,8 +172,8 @@ static void put_authorization_request(const struct oidc *oidc, const char *endpo
     json_put_text(json, "url",
                   arena_printf(&arena, "%s%cresponse_type=code&client_id=%s&scope=%s&redirect_uri=%s&state=%s&code_challenge=%s%s",
                                endpoint, strchr(endpoint, '?') ? '&' : '?', encoded_setting(oidc, &arena, CONFIG_ADMIN_HTTP_OIDC_CLIENT_ID),
-                               encoded_setting(oidc, &arena, CONFIG_ADMIN_HTTP_OIDC_SCOPE), http_form_encode(&arena, redirect_uri), state.p,
-                               base64_encode(&arena, BASE64_URL, digest_slice(&challenge)).p, "&code_challenge_method=S256"));
+                               encoded_setting(oidc, &arena, CONFIG_ADMIN_HTTP_OIDC_SCOPE), service_http_encode(&arena, redirect_uri),
+                               state.p, base64_encode(&arena, BASE64_URL, digest_slice(&challenge)).p, "&code_challenge_method=S256"));
     json_put_text(json, "state", state);
     json_put_text(json, "verifier", verifier);
     json_end(json);
@@ -240,8 +240,8 @@ struct login_verdict oidc_redeem(struct oidc *oidc, const char *redirect_uri, co
     user->grant->references = 1;
     pthread_mutex_init(&user->grant->mutex, NULL);
     const char *form =
-        ARENA_TEXT(&arena, "grant_type=authorization_code&code=%s&redirect_uri=%s&code_verifier=%s", http_form_encode(&arena, code),
-                   http_form_encode(&arena, redirect_uri), http_form_encode(&arena, verifier));
+        ARENA_TEXT(&arena, "grant_type=authorization_code&code=%s&redirect_uri=%s&code_verifier=%s", service_http_encode(&arena, code),
+                   service_http_encode(&arena, redirect_uri), service_http_encode(&arena, verifier));
     struct login_verdict verdict = fetch_token(oidc, &arena, form, user);
     arena_deinit(&arena);
     return verdict;
@@ -255,7 +255,7 @@ static struct login_verdict refresh_grant(struct oidc *oidc, const struct consol
     struct arena arena;
     if (!grant->refresh_token) return login_refuse(HTTP_UNAUTHORIZED, "the issuer's token has expired: log in again");
     arena_init(&arena, SIZE_MAX);
-    const char *form = ARENA_TEXT(&arena, "grant_type=refresh_token&refresh_token=%s", http_form_encode(&arena, grant->refresh_token));
+    const char *form = ARENA_TEXT(&arena, "grant_type=refresh_token&refresh_token=%s", service_http_encode(&arena, grant->refresh_token));
     struct login_verdict verdict = fetch_token(oidc, &arena, form, &renewed);
     arena_deinit(&arena);
     if (!*verdict.error && strcmp(renewed.name, user->name) != 0)

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/map.h"
+#include "common/str.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,10 +24,7 @@ void site_limits_init(struct site_limits *limits, const struct config *config, s
 void site_limit_reached(struct site_limits *limits, enum budget budget, int64_t now_us, const char *format, ...)
 {
     char text[LOG_LINE_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
+    STR_FORMAT_ARGUMENTS(text, format);
     limits->reached[budget]++;
     log_line_limited(&limits->logger, &limits->lines[budget], now_us, budget_label(budget), "limits", "%s: %s", budget_label(budget), text);
 }
