@@ -22,6 +22,7 @@ struct identity {
     struct bearer_source token_source;
     struct msk_login msk;
     int64_t token_renewal_s;
+    const char *login_file;
 };
 
 static struct arena own_texts = {.cap = SIZE_MAX}; /* lives as long as the process */
@@ -102,8 +103,9 @@ static const char *read_client_jaas_file(struct identity *identity, const char *
 }
 
 /* For the files that a library opens. `path` may be NULL. */
-static const char *check_named_file(const struct identity *identity, const char *path)
+static const char *check_named_file(struct identity *identity, const char *path)
 {
+    identity->login_file = path;
     const char *wrong = path && identity->reader == &regular_file_reader ? check_regular_file(path) : NULL;
     return wrong ? ARENA_TEXT(identity->texts, "%s cannot be read: %s", path, wrong) : NULL;
 }
@@ -243,6 +245,7 @@ const char *credentials_set(const char *(*find)(const void *user, const char *na
 
 const char *credentials_renew(void) { return renew_bearer_token(&own); }
 const char *credentials_renew_for(const char *host) { return renew_token_for(&own, host); }
+const char *credentials_login_file(void) { return own.login_file; }
 const struct credentials *credentials_get(void) { return own.now.protocol ? &own.now : NULL; }
 
 static const char *find_in_link_file(const void *values, const char *name)

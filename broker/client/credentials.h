@@ -14,6 +14,8 @@ const char *credentials_renew(void);
 const char *credentials_renew_for(const char *host);
 /* A credentials_reader, for links. It leaves the identity of the process alone. */
 const char *credentials_read_file(const char *path, struct slice folders, const char *host, struct arena *arena, struct credentials *out);
+/* The keytab or the token's file, which later logins open again. NULL if there is none. */
+const char *credentials_login_file(void);
 /* NULL: the protocol is PLAINTEXT. */
 const struct credentials *credentials_get(void);
 

@@ -200,7 +200,7 @@ static void confine_calls(bool is_client, bool is_writer)
         {SYS_fcntl, 1, UINT32_MAX, F_DUPFD_CLOEXEC},
     };
     enum { PLAIN_COUNT = ARRAY_COUNT(HARMLESS_CALLS) + ARRAY_COUNT(CLIENT_CALLS) + ARRAY_COUNT(WRITER_CALLS) };
-    _Static_assert(4 + (2 * PLAIN_COUNT) + (6 * ARRAY_COUNT(guarded)) + 1 <= INSTRUCTIONS_MAX, "the filter fits");
+    _Static_assert(4 + (2 * PLAIN_COUNT) + (6 * (ARRAY_COUNT(guarded) + 1)) + 1 <= INSTRUCTIONS_MAX, "the filter fits");
     struct call_filter filter = {.at = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
                                         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OWN_ARCHITECTURE, 1, 0),
                                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
@@ -210,6 +210,8 @@ static void confine_calls(bool is_client, bool is_writer)
     if (is_client) allow_calls(&filter, CLIENT_CALLS, ARRAY_COUNT(CLIENT_CALLS));
     if (is_writer) allow_calls(&filter, WRITER_CALLS, ARRAY_COUNT(WRITER_CALLS));
     for (size_t i = 0; i < ARRAY_COUNT(guarded); i++) allow_guarded_call(&filter, guarded[i]);
+    /* Kerberos locks a keytab while it reads it. */
+    if (is_client) allow_guarded_call(&filter, (struct guarded_call){SYS_fcntl, 1, UINT32_MAX, F_OFD_SETLKW});
     add_instruction(&filter, BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS, 0);
     (void)prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){filter.count, filter.at});
 }

@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/client_config.h"
 #include "broker/cli/tables/table_runner.h"
+#include "broker/client/credentials.h"
 #include "common/checked.h"
 #include "common/os/os.h"
 #include "common/os/terminal.h"
@@ -57,11 +58,11 @@ static void tell_node(void *user, const char *topic, const struct table_status *
 /* The values of the login that are paths, such as that of a keystore, stay readable. */
 static void limit_table_worker(struct table_order *order, const struct worker_login *login)
 {
-    const char **paths = (const char **)arena_calloc(login->arena, login->settings.count + 1, sizeof *paths);
+    const char **paths = (const char **)arena_calloc(login->arena, login->settings.count + 2, sizeof *paths);
     int64_t memory_bytes = 0;
-    for (size_t i = 0, count = 0; i < login->settings.count; i++) {
-        struct slice key = login->settings.at[i].key;
-        bool is_path = str_ends_with(arena_text(login->arena, key), ".location") || str_ends_with(arena_text(login->arena, key), "keytab");
+    paths[0] = credentials_login_file();
+    for (size_t i = 0, count = paths[0] != NULL; i < login->settings.count; i++) {
+        bool is_path = str_ends_with(arena_text(login->arena, login->settings.at[i].key), ".location");
         if (is_path) paths[count++] = arena_text(login->arena, login->settings.at[i].value);
     }
     (void)str_parse_i64(slice_str(warehouse_setting(&order->warehouse, CONFIG_ICEBERG_WORKER_BYTES)), &memory_bytes);

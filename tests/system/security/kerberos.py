@@ -1,5 +1,6 @@
 """See kerberos.sh. Alice may use the topic, Bob may not, and no rule makes a name of Nobody."""
 
+import glob
 import os
 import struct
 import subprocess
@@ -257,6 +258,20 @@ def check_console():
     node.stop()
 
 
+def check_table():
+    """The writer confines itself before its library opens the keytab."""
+    node = new_node("table")
+    admin = at(node, login("kafka/localhost"))
+    os.mkdir("lake")
+    node.settings["iceberg.warehouse"] = "file://" + os.path.abspath("lake")
+    node.settings["iceberg.command.config"] = os.path.abspath(admin[-1])
+    node.start()
+    tool("topics", *admin, "--create", "--topic", "pay", "--config", "iceberg.mode=append", "--config", "iceberg.commit.ms=1000")
+    tool("console-producer", *admin, "--topic", "pay", text="x\n")
+    check("the writer of tables logs in with a keytab", eventually(lambda: glob.glob("lake/**/*.parquet", recursive=True)), node.log())
+    node.stop()
+
+
 kdc = Kdc()
 JAVA_OPTIONS = f"-Djava.security.krb5.conf={kdc.profile}"
 for each in (*USERS, "kafka/localhost"):
@@ -272,5 +287,6 @@ check_mistakes(skiff)
 skiff.stop()
 check_names()
 check_console()
+check_table()
 check_cluster()
 finish()
