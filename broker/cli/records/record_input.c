@@ -197,7 +197,7 @@ static void take_record_member(struct input_parser *p, struct slice name, struct
         record->is_truncated = slice_equal_str(value, "true");
     else if (slice_equal_str(name, "transaction"))
         record->is_uncommitted = slice_equal_str(value, "\"aborted\"") || slice_equal_str(value, "\"pending\"");
-    else if (!record->unknown_member.p && !str_list_has(SLICE_LITERAL("timestamp_type,producer_id"), name))
+    else if (!record->unknown_member.p && !str_list_has(SLICE_LITERAL("timestamp_type,producer_id,checksum"), name))
         record->unknown_member = name;
 }
 

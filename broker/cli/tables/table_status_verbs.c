@@ -102,7 +102,9 @@ bool table_verb_status(struct tool *tool)
     }
     if (tool->is_json || count == 0) return tool->is_json || are_well;
     print_table_rows(tool, tables, count);
-    print_how_to_connect(tables, catalog);
+    size_t written = 0;
+    while (written + 1 < count && !tables[written].status.location.p) written++;
+    print_how_to_connect(&tables[written], catalog);
     return are_well;
 }
 
