@@ -10,7 +10,7 @@
 #include <netdb.h>
 #include <stdlib.h>
 
-#define OWN_ID_BEHIND            "broker id, expected "
+#define OWN_ID_BEHIND "broker id, expected "
 
 /* Who has answered at an address. */
 struct visit {

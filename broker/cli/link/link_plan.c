@@ -273,8 +273,7 @@ static void print_planned_acls(struct link_run *run, const Skiff__Link *link)
     struct acl_scope scope;
     if (!choose_planned_acls(run, link, &scope)) return;
     for (size_t i = 0; i < scope.copied_count; i++) link_print(run, "ACL %s: is copied", link_acl_text(run->arena, &scope.copied[i]));
-    for (size_t i = 0; i < scope.left_out_count; i++)
-        link_print(run, "ACL %s: is left out", link_acl_text(run->arena, &scope.left_out[i]));
+    for (size_t i = 0; i < scope.left_out_count; i++) link_print(run, "ACL %s: is left out", link_acl_text(run->arena, &scope.left_out[i]));
 }
 
 static void print_planned_quotas(struct link_run *run, const Skiff__Link *link)
