@@ -25,8 +25,8 @@ unpack() { # FOLDER CONFIG-MAP HELM-ARGUMENT...
     while read -rd '' file && IFS= read -rd '' text; do echo "$text" >"$1/chart/$file"; done
 }
 
-run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh"; } # NAME
-hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                 # NAME VALUES
+run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh" "${@:2}"; } # NAME ARGUMENT...
+hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                          # NAME VALUES
 
 start_pod() { POD_NAME=kafka-skiff-0 SKIFF_COMMAND_CONFIG=$1/client.properties exec timeout 300 bash "$1/chart/node.sh"; } # FOLDER
 is_final() { # REGEX COMMAND...: it says so, and exits with the status after which a job does not try again
@@ -53,6 +53,8 @@ table_settings() { bash -c '. lake/chart/config.sh && print_server_config 0 | gr
 same "the secret of tables becomes settings" 'iceberg.catalog.uri=https://catalog.example iceberg.catalog.client.secret=a\\b' "$(table_settings)"
 
 unpack node kafka-skiff
+printf '%s\n' authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS \
+  >>node/chart/shared.properties
 mkdir -p node/skiff/controller && cp -r claim/data node
 start_pod node >node.log 2>&1 &
 # shellcheck disable=SC2034 # for lib.sh
@@ -104,3 +106,29 @@ check "nor does a missing secret" revokes prepare \
 check "nor does a bad topic" revokes apply 'topics=[{"name": "c", "config": {"retension.ms": 1}}]'
 check "good values revoke, too" revokes apply 'topics=[]'
 check "a user that is gone is no failure" run_hook apply
+
+# This node has no logins, so only the files with the access come from secured values.
+mkdir -p {prepare,apply}/users && echo secret | tee {prepare,apply}/users/0 >/dev/null
+older='{"sasl": {"existingSecret": "a"}, "users": [{"name": "bob", "existingSecret": "a"}],
+  "quotas": [{"clientId": "batch", "config": {"producer_byte_rate": 1024}}],
+  "acls": [{"principal": "User:bob", "topic": "allowed", "operations": ["Read"]},
+           {"principal": "User:bob", "topic": "denied", "operations": ["Read"], "deny": true},
+           {"principal": "User:bob", "topic": "allowed-later", "operations": ["Read"], "absent": true},
+           {"principal": "User:bob", "topic": "denied-later", "operations": ["Read"], "deny": true, "absent": true}]}'
+on_event() { # HOOK HELM-EVENT: runs the older revision's job for that event
+  local arguments
+  unpack "$1" "kafka-skiff-$1" --set-json "$older" && cp "$1"/chart/{*.json,removals.sh} "$1" &&
+    unpack "$1" "kafka-skiff-$1" && cp "$1"/{*.json,removals.sh} "$1/chart" || return
+  mapfile -t arguments < <(render_json | jq -r --arg event "$2" '.[] | select(.kind == "Job" and
+    (.metadata.annotations["helm.sh/hook"] | contains($event))).spec.template.spec.containers[0].args[]?')
+  run_hook "$1" "${arguments[@]}"
+}
+access() { { tool user list --json && tool acls --list --json; } | jq -r '.user // .name' | sort | xargs; }
+must "a later revision allows something" tool acls --add --allow-principal User:bob --operation Read --topic allowed-later
+must "and denies something" tool acls --add --deny-principal User:bob --operation Read --topic denied-later
+check "a rollback begins" on_event prepare pre-rollback
+check "and ends" on_event apply post-rollback
+same "it has only taken rights away" "denied denied-later" "$(access)"
+check "and has restored the quota" shows 'producer_byte_rate: 1K' tool export --only quotas
+check "the same values pass as an upgrade" on_event apply post-upgrade
+same "which grants" "allowed bob denied" "$(access)"

@@ -35,6 +35,8 @@ same "the hook gets the user and the ACLs" "billing orders billing-" \
 notes() { helm install kafka "$chart" --dry-run=client -f secure.yaml --set dashboard.enabled=true --set-json "config=$1"; } # JSON
 check "a console that would refuse everybody gets a warning" shows 'WARNING: the console' notes '{"admin.http.login": "required"}'
 check "which its remedy ends" lacks 'WARNING: the console' notes '{"admin.http.login": "required", "admin.http.login.without": ["tls"]}'
+check "a revocation says what would undo it" shows 'WARNING: revoked access comes back' \
+  helm install kafka "$chart" --dry-run=client -f secure.yaml --set 'users[0].absent=true'
 
 must "the optional parts render" with_values -f - <<'END'
 config: {log.retention.bytes: 10000000000, log.cleanup.policy: [compact, delete]}

@@ -4,6 +4,9 @@
 # shellcheck source=/dev/null
 . /etc/skiff/chart/hook-values.sh
 
+# The values of an older revision do not know what was revoked since, so a rollback must only take rights away.
+if [[ ${1:-} == rollback ]]; then is_rollback=true; else is_rollback=false; fi
+
 # The job does not try again after this status.
 refuse() { echo "$*" >&2; exit 2; }
 
@@ -53,7 +56,10 @@ drain() { # ID...
   fail "replicas=$REPLICAS would leave partitions behind on the brokers $*. Remove the cause above, or give those brokers pods."
 }
 
-remove_acl() { skiff acls --remove --force "$@" || is_revoked=false; } # OPTION...
+remove_acl() { # PRINCIPAL-OPTION OPTION...
+  if $is_rollback && [[ $1 == --deny-* ]]; then return; fi
+  skiff acls --remove --force "$@" || is_revoked=false
+}
 
 remove_user() { # NAME
   local described
@@ -90,7 +96,14 @@ check_file() { # NAME
   refuse "$(grep -v '^{' <<<"$report")"
 }
 
-apply_access() { skiff apply /etc/skiff/chart/access.json; }
+apply_access() {
+  local file=access
+  if $is_rollback; then
+    echo "A rollback creates no user, changes no password and allows nothing. To grant what this revision had, run helm upgrade."
+    file=restrictions
+  fi
+  skiff apply "/etc/skiff/chart/$file.json"
+}
 
 # A config file's min.insync.replicas counts only when the cluster forms.
 apply_topics() { skiff cluster config "min.insync.replicas=$MIN_INSYNC_REPLICAS" && skiff apply /etc/skiff/chart/topics.json; }

@@ -46,6 +46,16 @@
 {{- toPrettyJson $file }}
 {{- end }}
 
+{{/* The part of that file which a rollback applies: the quotas, and the ACLs that deny. */}}
+{{- define "skiff.restrictionsFile" -}}
+{{- $access := include "skiff.accessFile" . | fromJson }}
+{{- $file := omit $access "users" "acls" }}
+{{- range $access.acls }}
+  {{- if .deny }}{{ $_ := set $file "acls" (append (default list $file.acls) .) }}{{ end }}
+{{- end }}
+{{- toPrettyJson $file }}
+{{- end }}
+
 {{/* The users and ACLs that are marked as absent, as commands for scripts/hook.sh. */}}
 {{- define "skiff.removals" -}}
 {{- range .Values.users }}

@@ -58,6 +58,7 @@ data:
     DRAIN_THROTTLE={{ $.Values.drainThrottle }}
   {{- if ne $hook "test" }}
   {{- $files := dict "topics.json" (include "skiff.topicsFile" $) "access.json" (include "skiff.accessFile" $) }}
+  {{- $_ := set $files "restrictions.json" (include "skiff.restrictionsFile" $) }}
   {{- set $files "removals.sh" (include "skiff.removals" $ | trim) | toYaml | nindent 2 }}
   {{- end }}
 {{- if and (eq $hook "prepare") ($.Values.serviceAccount).create }}
@@ -70,19 +71,24 @@ automountServiceAccountToken: false
 {{- /* The weight puts a hook before those of a parent chart, which may need the topics. */}}
 {{- $annotations = merge (dict "helm.sh/hook-weight" "-1" "helm.sh/hook-output-log-policy" "hook-failed") $annotations }}
 {{- $template := include "skiff.podTemplate" (list $ $hook dict (include "skiff.hookSpec" (list $ $hook)) $.Values.hookPodTemplate) }}
----
-{{- if eq $hook "test" }}
 {{- $pod := fromYaml $template }}
+{{- if eq $hook "test" }}
 {{- $_ := set $annotations "helm.sh/hook-delete-policy" "before-hook-creation" }}
+---
 # `helm test --logs` needs a pod with the hook's name, which is still there afterwards.
 apiVersion: v1
 kind: Pod
 {{ include "skiff.metadata" (list $ $name (merge $annotations $pod.metadata.annotations) $pod.metadata.labels) }}
 spec: {{- toYaml $pod.spec | nindent 2 }}
 {{- else }}
+{{- /* Helm does not tell a job which event has started it, so a rollback has jobs of its own. */}}
+{{- $rollback := splitList "," $events | last }}
+{{- range $suffix, $job_events := dict "" (trimSuffix (print "," $rollback) $events) "-back" $rollback }}
+{{- if $suffix }}{{ $_ := set (first $pod.spec.containers) "args" (list "rollback") }}{{ end }}
+---
 apiVersion: batch/v1
 kind: Job
-{{ include "skiff.metadata" (list $ $name $annotations) }}
+{{ include "skiff.metadata" (list $ (print $name $suffix) (merge (dict "helm.sh/hook" $job_events) $annotations)) }}
 spec:
   # Without --wait, the second hook runs while pods restart, so it gets more tries, except after a mistake in the values.
   backoffLimit: {{ eq $hook "apply" | ternary 3 0 }}
@@ -92,6 +98,7 @@ spec:
   {{- end }}
   activeDeadlineSeconds: 86400
   ttlSecondsAfterFinished: 86400
-  template: {{- $template | nindent 4 }}
+  template: {{- toYaml $pod | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}
