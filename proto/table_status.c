@@ -11,8 +11,9 @@
 #define SILENT_MS     600000 /* one round may take minutes */
 #define RECENT_GAP_MS 86400000
 
-#define NUMBERS(F) F(rows) F(bad_rows) F(files) F(missed_offsets) F(missed_ms) F(committed_ms) F(reported_ms) F(troubled_ms) F(writer_node)
-#define TEXTS(F)   F(name) F(location) F(reason) F(topic_id) F(table_id)
+#define NUMBERS(F)                                                                                                                         \
+    F(rows) F(bad_rows) F(files) F(missed_offsets) F(missed_ms) F(diverged_ms) F(committed_ms) F(reported_ms) F(troubled_ms) F(writer_node)
+#define TEXTS(F) F(name) F(location) F(reason) F(topic_id) F(table_id)
 
 const char *const table_mode_names[] = {"off", "append", "latest"};
 const char *const table_condition_names[] = {"unknown", "running", "waiting", "stopped"};

@@ -31,7 +31,9 @@ extern const char *const table_condition_names[TABLE_CONDITIONS];
 struct table_status {
     enum table_condition condition;
     int64_t rows, bad_rows, files;
-    int64_t missed_offsets, missed_ms; /* that were deleted before the table had them, and when that last happened */
+    int64_t missed_offsets; /* that were deleted before the table had them */
+    int64_t missed_ms;      /* of the last gap */
+    int64_t diverged_ms;    /* of the last gap of unknown size, which an unclean election has left */
     int64_t committed_ms, reported_ms;
     int64_t troubled_ms; /* since when it waits or is stopped */
     int64_t writer_node; /* whose worker has reported; -1: `skiff table run` has */
@@ -46,6 +48,7 @@ struct table_status {
                            .files = -1,                                                                                                    \
                            .missed_offsets = -1,                                                                                           \
                            .missed_ms = -1,                                                                                                \
+                           .diverged_ms = -1,                                                                                              \
                            .committed_ms = -1,                                                                                             \
                            .reported_ms = -1,                                                                                              \
                            .troubled_ms = -1,                                                                                              \

@@ -98,22 +98,26 @@ static void begin_append(struct append *append, struct table_round *round)
     }
 }
 
-/* The rows that the log has lost stay in the table. The epoch is needed to notice if it loses more before the next round. */
+/* The rows that the log has lost stay in the table. The epoch is needed to notice if it loses more before the next round.
+ * A leader that lacks the table's epoch names the end of an older one, and the table may have left that one sooner. */
 static bool accept_divergence(struct table_round *round, struct append *append, struct scan_cursor *cursor)
 {
+    int32_t partition = cursor->position.partition;
+    bool has_lost_epoch = cursor->diverged_epoch >= 0 && cursor->diverged_epoch < cursor->position.epoch;
     if (!round->options->resumes) {
-        bool has_lost_epoch = cursor->diverged_epoch >= 0 && cursor->diverged_epoch < cursor->position.epoch;
         return ROUND_STOP(round,
                           "partition %d has lost its records from offset %" PRId64 " on, as after an unclean election, but the table has "
                           "those up to %" PRId64 ". " RESUME_ADVICE " keeps these rows, and adds the new records at their offsets%s",
-                          cursor->position.partition, cursor->diverged_at, cursor->position.offset - 1, round->options->topic,
+                          partition, cursor->diverged_at, cursor->position.offset - 1, round->options->topic,
                           has_lost_epoch ? ". The log may differ below that offset, too, since it has lost all that its last leader wrote. "
                                            "Such records are not added, so compare the table with the topic"
                                          : "");
     }
+    if (has_lost_epoch)
+        table_state_note_gap(&append->change.state, (struct table_gap){partition, GAP_FIRST_UNKNOWN, cursor->diverged_at, round->began_ms});
     cursor->position.offset = cursor->diverged_at;
     cursor->position.epoch = MUTANT("table_resumes_without_epoch") ? -1 : cursor->diverged_epoch;
-    append->range.from[cursor->position.partition] = cursor->diverged_at;
+    append->range.from[partition] = cursor->diverged_at;
     append->change.may_rebase = false;
     round->is_resumed = round->is_behind = true;
     return true;

@@ -87,13 +87,14 @@ struct table_state table_state_copy(const struct table_state *state, int32_t par
     return copy;
 }
 
-/* The gaps that one round finds in a partition are one entry. */
+/* The deletions that one round finds in a partition are one entry. */
 void table_state_note_gap(struct table_state *state, struct table_gap gap)
 {
+    bool is_deletion = gap.first != GAP_FIRST_UNKNOWN;
     ASSERT(gap.first < gap.end);
-    state->missed_offsets = min_i64(saturating_add_i64(state->missed_offsets, gap.end - gap.first), NUMBER_MAX);
-    for (struct table_gap *earlier = state->gaps; earlier < state->gaps + state->gap_count; earlier++) {
-        if (earlier->partition != gap.partition || earlier->noticed_ms != gap.noticed_ms) continue;
+    if (is_deletion) state->missed_offsets = min_i64(saturating_add_i64(state->missed_offsets, gap.end - gap.first), NUMBER_MAX);
+    for (struct table_gap *earlier = state->gaps; is_deletion && earlier < state->gaps + state->gap_count; earlier++) {
+        if (earlier->partition != gap.partition || earlier->noticed_ms != gap.noticed_ms || earlier->first == GAP_FIRST_UNKNOWN) continue;
         earlier->end = gap.end;
         return;
     }

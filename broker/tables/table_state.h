@@ -17,7 +17,10 @@ struct table_partition {
     int64_t bad_rows;
 };
 
-/* Records between these offsets were deleted before the table had them. */
+#define GAP_FIRST_UNKNOWN (-1)
+
+/* Records between these offsets were deleted before the table had them. With GAP_FIRST_UNKNOWN, the log may have records below `end` that
+ * an unclean election has put in the place of the table's rows. */
 struct table_gap {
     int32_t partition;
     int64_t first, end, noticed_ms;

@@ -174,6 +174,8 @@ static void describe_table(const struct table_view *table, struct arena *arena, 
     for (int32_t p = 0; p < state->partition_count; p++) status->bad_rows += state->partitions[p].bad_rows;
     status->missed_offsets = state->missed_offsets;
     status->missed_ms = state->gap_count ? state->gaps[state->gap_count - 1].noticed_ms : -1;
+    for (const struct table_gap *gap = state->gaps; gap < state->gaps + state->gap_count; gap++)
+        if (gap->first == GAP_FIRST_UNKNOWN) status->diverged_ms = gap->noticed_ms;
     status->committed_ms = state->committed_ms;
     status->location = slice_str(table->location);
     status->table_id = arena_copy(arena, slice_str(doc_text(table->loaded.metadata, "table-uuid")));

@@ -188,7 +188,7 @@ groups:
         expr: max by (job, topic) (skiff_table_recent_gap) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The table of {{ $labels.topic }} lacks records that were deleted before it had them."
+          summary: "The table of {{ $labels.topic }} has missed records."
           runbook: docs/operate/runbook.md#skifftablegap
 
       - alert: SkiffFewVoters

@@ -23,7 +23,7 @@ COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak se
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
 CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps link/logins link/selection link/advice link/msk)
 CHECK_RUN_ASAN += $(call system,tables/life tables/failover)
-DEPLOY_RUN += $(call system,link/verified link/tiered)
+DEPLOY_RUN += $(call system,link/verified link/tiered tables/unclean)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))

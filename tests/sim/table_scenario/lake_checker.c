@@ -130,7 +130,8 @@ static void check_missing_record(const struct checked_commit *commit, const stru
     if (topic_of_state(earlier) != record->topic || offset < next_of_state(earlier, record->name.partition)) return;
     if (record->is_cleaned && offset < state->partitions[record->name.partition].first_end) return;
     for (const struct table_gap *gap = state->gaps; gap < state->gaps + state->gap_count; gap++)
-        if (gap->partition == record->name.partition && gap->first <= offset && offset < gap->end) return;
+        if (gap->partition == record->name.partition && gap->first != GAP_FIRST_UNKNOWN && gap->first <= offset && offset < gap->end)
+            return;
     lake_fail(commit->lake, "TB-GAP", RECORD_FORMAT " is missing, and no gap is recorded", RECORD_ARG(record));
 }
 

@@ -1,0 +1,43 @@
+"""See unclean.sh."""
+
+from lake import APPEND, LAKE, Cluster
+from rig import eventually, finish, matches, same
+
+cluster = Cluster(3)
+first, second, _ = cluster.nodes
+
+
+def await_leader(leader: int) -> None:
+    assert eventually(lambda: f"Leader: {leader}" in cluster.try_to("topics", "--describe", "--topic", "events")[1])
+
+
+cluster.run("cluster", "wait")
+cluster.run("topic", "create", "events", "--replica-assignment", "0:1", "unclean.leader.election.enable=true", "min.insync.replicas=1")
+cluster.produce("events", [1])
+second.stop()
+cluster.produce("events", [2])
+first.stop()
+second.start()
+await_leader(1)
+cluster.produce("events", [3])
+cluster.run("table", "run", "events", "--once", "--warehouse", "file://" + LAKE)
+second.stop()
+first.start()
+await_leader(0)
+second.start()
+cluster.produce("events", [4])
+cluster.run("topic", "config", "events", *APPEND)
+matches("the table stops, and warns", "may differ below that offset", cluster.await_status("events", state="stopped")["reason"])
+matches("so does the resumption", "may differ below that offset", cluster.run("table", "resume", "events"))
+cluster.await_status("events", rows=3)
+same(
+    "the topic has a record that the table lacks",
+    ("1\n2\n4\n", [1, 3, 4]),
+    (cluster.run("consume", "events", "-e"), cluster.numbers("events")),
+)
+status, output = cluster.try_to("table", "status", "events")
+matches("which the status reports", "^1 .*events: the table may lack records", f"{status} {output}")
+matches("and the doctor", "table of events: the table may lack records", cluster.try_to("doctor")[1])
+same("no offset counts as deleted", 0, cluster.status("events")["missed_offsets"])
+cluster.stop()
+finish()
