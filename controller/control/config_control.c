@@ -205,6 +205,17 @@ static struct refusal check_table_setting(struct control *control, struct slice 
     return feature_check_level(control, SKIFF_LEVEL_TABLES, "Topics with a table");
 }
 
+/* The writer reads with its own rights, and no ACL protects the warehouse. `value` is new, and null if the setting is removed. */
+static struct refusal check_table_export(struct control *control, struct slice topic, const struct setting *setting, struct slice value)
+{
+    bool exports = setting == &topic_config_table[TOPIC_CONFIG_ICEBERG_VALUE_FIELD] ||
+                   (setting == &topic_config_table[TOPIC_CONFIG_ICEBERG_MODE] && value.p && table_mode_parse(str_trim(value)) != TABLE_OFF);
+    if (!exports || access_allows(control->access, ACL_READ, ACL_TOPIC, topic)) return NOT_REFUSED;
+    return REFUSE(control, TOPIC_AUTHORIZATION_FAILED,
+                  "%s exports the records of %.*s to the warehouse, so it needs the Read permission on the topic.", setting->name,
+                  SLICE_ARG(topic));
+}
+
 static struct refusal check_tiering(struct control *control)
 {
     const struct config *file = control->settings->file;
@@ -400,7 +411,8 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     const char *now = image_configs_get(edit->now, key);
     bool is_same = now ? slice_equal_str(value, now) : slice_is_null(value);
     if (is_same || (edit->type == CONFIG_RESOURCE_TOPIC && !edit->topic)) return NOT_REFUSED;
-    refusal = check_min_isr_alone(edit, name);
+    refusal = check_table_export(edit->control, slice_str(edit->resource_name), setting, value);
+    if (!is_refused(refusal)) refusal = check_min_isr_alone(edit, name);
     if (is_refused(refusal)) return refusal;
     edit->control->records->omits_repeated_group = image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     records_add_config(edit->control->records, (Skiff__ConfigResource)edit->type, edit->resource_name, key,
@@ -637,9 +649,11 @@ struct refusal config_check_new_topic(struct control *control, struct slice topi
             return REFUSE(control, INVALID_CONFIG, "Null value not supported for topic configs: %.*s", SLICE_ARG(configs[i].name));
         if (has_key_before(&configs->name, i, sizeof *configs, configs[i].name))
             return REFUSE(control, INVALID_CONFIG, "Duplicate topic config: %.*s", SLICE_ARG(configs[i].name));
+        const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, configs[i].name);
         struct refusal refusal = check_topic_value(control, topic, configs[i].name, configs[i].value);
+        if (!is_refused(refusal)) refusal = check_table_export(control, topic, setting, configs[i].value);
         if (is_refused(refusal)) return refusal;
-        own[setting_find(topic_config_table, TOPIC_CONFIG_COUNT, configs[i].name) - topic_config_table] = configs[i].value;
+        own[setting - topic_config_table] = configs[i].value;
     }
     return count == 0 || go_together(own, defaults, reason) ? NOT_REFUSED : REFUSE(control, INVALID_CONFIG, "%s", reason);
 }

@@ -84,7 +84,29 @@ def the_catalog():
     same("until they are withdrawn", ([], 404), seen_by(token))
 
 
+def the_export() -> None:
+    viewer = {**login, "sasl.jaas.config": jaas("Plain", username="viewer", password="viewer-secret")}
+    config = properties("exporter.properties", {"security.protocol": "SASL_SSL", **trust, **viewer})
+
+    def says(*words: str) -> str:
+        return "{} {}".format(*tool("topic", *words, "-b", cluster.bootstrap, "-c", config))
+
+    for operation in "Create", "Describe", "AlterConfigs":
+        allow("viewer", operation, "--topic", "wages")
+    refusal = "^1 .*needs the Read permission"
+    matches("a new topic gets no table from a user who may not read it", refusal, says("create", "wages", *APPEND))
+    cluster.skiff("topic", "create", "wages")
+    matches("nor does one that exists", refusal, says("config", "wages", *APPEND))
+    cluster.skiff("topic", "config", "wages", *APPEND, "iceberg.value.field=public")
+    matches("nor does its table get more fields", refusal, says("config", "wages", "--unset", "iceberg.value.field"))
+    matches("settings that stay as they are pass", "^0 ", says("config", "wages", *APPEND, "segment.ms=1d"))
+    matches("the table can be turned off", "^0 ", says("config", "wages", "iceberg.mode=off", "--yes"))
+    allow("viewer", "Read", "--topic", "wages")
+    matches("and with Read, on", "^0 ", says("config", "wages", *APPEND))
+
+
 the_writer()
 the_catalog()
+the_export()
 node.stop()
 finish()
