@@ -2,6 +2,7 @@
 
 #include "common/array.h"
 #include "common/assert.h"
+#include "common/io/io.h"
 #include "common/os/os.h"
 #include "common/str.h"
 
@@ -128,6 +129,15 @@ bool workers_spawn_program(const char *name, const struct config *of_tables, con
     return !failed;
 }
 
+static void warn_without_landlock(void)
+{
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    if (os_lacks_landlock(false))
+        log_line(&logger, LOG_WARN, "admin",
+                 "the console's workers can read every file of this node's user, because Landlock is missing. Use Linux 5.13 or later, and "
+                 "allow the landlock_* system calls");
+}
+
 bool workers_spawn(struct workers *workers, struct worker *worker, const int files[static 3], const struct config *of_tables)
 {
     int ends[2];
@@ -143,7 +153,10 @@ bool workers_spawn(struct workers *workers, struct worker *worker, const int fil
     uv_mutex_lock(&workers->mutex);
     list_push_back(&workers->running, &worker->node);
     if (workers->is_stopping) (void)kill(worker->pid, SIGKILL);
+    bool is_first = !workers->has_spawned;
+    workers->has_spawned = true;
     uv_mutex_unlock(&workers->mutex);
+    if (is_first) warn_without_landlock();
     return true;
 }
 

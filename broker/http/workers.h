@@ -15,7 +15,7 @@ struct workers {
     struct list turns;
     struct list waiting[2]; /* of users, who come first, and of visitors without a login */
     struct list running;
-    bool is_stopping;
+    bool is_stopping, has_spawned;
 };
 struct worker {
     struct list_node node, turn;

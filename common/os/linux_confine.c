@@ -25,6 +25,13 @@ enum { LANDLOCK_PATH_BENEATH = 1, LANDLOCK_READ_FILE = 1 << 2, LANDLOCK_FIRST_RI
 enum { LANDLOCK_READ_FOLDER = 1 << 3, LANDLOCK_WRITE_FILE = 1 << 1, LANDLOCK_REMOVE = 3 << 4, LANDLOCK_MAKE_FILE_OR_FOLDER = 3 << 7 };
 enum { LANDLOCK_MOVE = 1 << 13 }; /* between folders. Before Linux 5.19 no rule allows that, and a writer's files are not confined */
 
+enum { LANDLOCK_ASK_VERSION = 1, LANDLOCK_VERSION_WITH_MOVE = 2 };
+
+bool os_lacks_landlock(bool writes)
+{
+    return syscall(LANDLOCK_CREATE, NULL, 0, LANDLOCK_ASK_VERSION) < (writes ? LANDLOCK_VERSION_WITH_MOVE : 1);
+}
+
 static void allow_path(int rules, const char *path, uint64_t rights)
 {
     struct __attribute__((packed)) {

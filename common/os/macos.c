@@ -183,6 +183,7 @@ int os_limit_file_size(pid_t pid, const struct rlimit *limit)
 
 void os_confine(void) {}
 void os_confine_client(const char *const *readable, const char *writable) { (void)readable, (void)writable; }
+bool os_lacks_landlock(bool writes) { return (void)writes, false; }
 int64_t os_core_count(void) { return sysconf(_SC_NPROCESSORS_ONLN); }
 void os_prefer_huge_pages(void *mapping, size_t size) { (void)mapping, (void)size; }
 #endif

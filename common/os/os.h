@@ -108,6 +108,9 @@ void os_confine(void);
 /* The same for a client: it can also reach addresses, read what TLS and names need and what is at or below the paths `readable`, which end
  * with NULL, and change what is below `writable`, which may be NULL. */
 void os_confine_client(const char *const *readable, const char *writable);
+/* Whether the kernel lacks what these two need to keep files closed. `writes`: for a client with a path `writable`. Always false on macOS,
+ * which confines nothing. */
+bool os_lacks_landlock(bool writes);
 void os_close_from(int first_fd);
 /* For a child of a node: it ends with the node, leaves no core, and is the first to go if the machine runs out of memory. It closes the
  * descriptors that the node has inherited. */

@@ -147,6 +147,9 @@ static bool register_inferred_schema(struct tool *tool, const char *topic, const
                  "%s-value --compatibility NONE`",
                  topic);
     if (answer) cli_note(&tool->command, "registered as schema %lld of %s-value", (long long)table_json_number(answer, "id", -1), topic);
+    if (answer)
+        cli_note(&tool->command, "plain JSON fills the table's columns. But it has no schema id, so produce, consume and the console now "
+                                 "call it bad; `skiff consume --decoder json` does not");
     doc_unref(body);
     registry_client_destroy(registry);
     return is_registered;

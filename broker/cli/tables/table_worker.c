@@ -73,6 +73,12 @@ static void limit_table_worker(struct table_order *order, const struct worker_lo
     }
     (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     os_become_expendable("skiff-table", STDERR_FILENO + 1);
+    bool writes_files = warehouse_folder(&order->warehouse) != NULL;
+    if (os_lacks_landlock(writes_files))
+        terminal_printf(stderr,
+                        "the writer of tables can %s every file of this node's user, because Landlock is missing. Use Linux %s or later, "
+                        "and allow the landlock_* system calls\n",
+                        writes_files ? "read and change" : "read", writes_files ? "5.19" : "5.13");
 #ifndef SKIFF_VERIFY /* sanitizers reserve terabytes and read /proc, and coverage writes files */
     (void)setrlimit(RLIMIT_DATA, &(struct rlimit){(rlim_t)memory_bytes, (rlim_t)memory_bytes});
     warehouse_confine(&order->warehouse, true, paths);

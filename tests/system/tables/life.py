@@ -289,6 +289,13 @@ def the_worker_ends_with_its_node():
     check("the worker ends when its node is killed", eventually(has_ended))
 
 
+def an_inferred_schema_is_explained() -> None:
+    cluster.run("topic", "create", "clicks")
+    cluster.produce("clicks", ['{"page": 1}'])
+    matches("infer says what its schema does to plain JSON", "now call it bad", cluster.run("table", "infer", "clicks", "--register"))
+    same("and its advice works", '{"page":1}\n', cluster.run("consume", "clicks", "-e", "--decoder", "json"))
+
+
 CASES = (
     columns_follow_the_schema,
     other_subjects_are_kept_apart,
@@ -300,6 +307,7 @@ CASES = (
     latest_has_a_row_for_each_key,
     a_topic_is_created_again,
     mistakes_are_explained,
+    an_inferred_schema_is_explained,
     the_worker_ends_with_its_node,
 )
 for case in CASES:
