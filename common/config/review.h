@@ -14,7 +14,8 @@ enum config_finding_kind {
     CONFIG_PORT_SURPRISING = 1,   /* such as an open port of a node that demands logins on others */
     CONFIG_IGNORED = 2,           /* stops a new node. One with data starts, so that no upgrade fails half-way. */
     CONFIG_LETS_STRANGERS_IN = 3, /* stops every node */
-    CONFIG_ALLOWS_FAULTS = 4
+    CONFIG_ALLOWS_FAULTS = 4,
+    CONFIG_UNLIMITED_LINKS = 5
 };
 
 struct config_finding {

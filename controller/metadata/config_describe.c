@@ -9,6 +9,7 @@
 #include "common/limits.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
+#include "controller/metadata/links.h"
 #include "controller/metadata/topic_rules.h"
 
 #define SYNONYMS_MAX 5
@@ -395,11 +396,29 @@ struct config_finding config_review_min_insync(const struct config *file, const 
                                               (long long)own->number)};
 }
 
+/* Only a cluster that has a link gets a warning. Otherwise each secured cluster would have one after its upgrade. */
+static struct config_finding review_link_limits(const struct config *file, const struct image *image, struct arena *arena)
+{
+    bool has_paths = file->values[CONFIG_LINK_ALLOWED_PATHS].text.n > 0;
+    bool has_addresses = file->values[CONFIG_LINK_ALLOWED_ADDRESSES].text.n > 0;
+    if ((has_paths && has_addresses) || !config_has_role(file, "broker")) return (struct config_finding){0};
+    bool has_link = link_next(image, &(uint32_t){0}, arena) != NULL;
+    if (!has_link && file->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n == 0) return (struct config_finding){0};
+    return (struct config_finding){
+        .kind = has_link ? CONFIG_UNLIMITED_LINKS : CONFIG_PORT_AS_EXPECTED,
+        .text = ARENA_TEXT(arena, "links: anybody with Alter on the cluster can make this node send the login of %s to %s",
+                           has_paths ? "a file in link.allowed.paths" : "any client file",
+                           has_addresses ? "link.allowed.addresses" : "any address"),
+        .advice = has_link ? "set link.allowed.paths and link.allowed.addresses in its config, and restart it" : NULL};
+}
+
 void config_describe_findings(const struct config *file, const struct image *image, struct arena *arena,
                               struct api_versions_response *response)
 {
     struct config_finding overruled = config_review_min_insync(file, image, arena);
-    const struct config_finding *first = overruled.text ? &overruled : file->findings;
+    struct config_finding links = review_link_limits(file, image, arena);
+    links.next = overruled.text ? &overruled : file->findings;
+    const struct config_finding *first = links.text ? &links : links.next;
     size_t count = 0;
     for (const struct config_finding *each = first; each; each = each->next) count++;
     response->skiff_findings = arena_calloc(arena, count, sizeof *response->skiff_findings);

@@ -22,9 +22,10 @@ void exam_config(struct findings *exam, int32_t node, const struct api_versions_
                       node);
     for (int32_t i = 0; facts && i < facts->skiff_findings_count; i++) {
         const struct api_versions_response_skiff_findings *found = &facts->skiff_findings[i];
-        enum problem_id id = found->kind == CONFIG_ALLOWS_FAULTS ? PROBLEM_FAULTS
-                             : found->kind < CONFIG_IGNORED      ? PROBLEM_PORT
-                                                                 : PROBLEM_IGNORED_SETTING;
+        enum problem_id id = found->kind == CONFIG_ALLOWS_FAULTS     ? PROBLEM_FAULTS
+                             : found->kind == CONFIG_UNLIMITED_LINKS ? PROBLEM_LINK_LIMITS
+                             : found->kind < CONFIG_IGNORED          ? PROBLEM_PORT
+                                                                     : PROBLEM_IGNORED_SETTING;
         if (found->kind == CONFIG_PORT_AS_EXPECTED)
             findings_note(exam, "port", node, "node %d, %.*s", node, SLICE_ARG(found->text));
         else

@@ -119,6 +119,7 @@ bool link_alter(struct link_run *run)
     if (cli_count(run->command, "--source --source-config") && !link_reach_from_all_brokers(run, &run->source, link)) return false;
     if (!link_run_change(run, &run->own, change)) return false;
     print_alteration(run, before, link);
+    if (cli_count(run->command, "--acls --topic --group --exclude-group")) link_warn_of_acls(run, link);
     return true;
 }
 

@@ -276,6 +276,30 @@ static void print_planned_acls(struct link_run *run, const Skiff__Link *link)
     for (size_t i = 0; i < scope.left_out_count; i++) link_print(run, "ACL %s: is left out", link_acl_text(run->arena, &scope.left_out[i]));
 }
 
+/* Returns NULL if each pattern is a single name. */
+static const char *find_open_pattern(char *const *patterns, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strchr(patterns[i], '*')) return patterns[i];
+    return NULL;
+}
+
+void link_warn_of_acls(const struct link_run *run, const Skiff__Link *link)
+{
+    const char *groups = find_open_pattern(link->groups, link->n_groups);
+    const char *topics = find_open_pattern(link->topics, link->n_topics);
+    if (link->copies_acls && groups)
+        link_print(run,
+                   "warning: the source's ACLs also apply to this cluster's own groups that match '%s', even with --exclude-group. "
+                   "If it has such groups, narrow --group",
+                   groups);
+    if (link->copies_acls && topics)
+        link_print(run,
+                   "warning: if you create a topic here that matches '%s', the source's ACLs apply to it until the link has narrowed "
+                   "them. Check `skiff acl list` before you write to it",
+                   topics);
+}
+
 static void print_planned_quotas(struct link_run *run, const Skiff__Link *link)
 {
     struct describe_client_quotas_response *response;
@@ -319,6 +343,7 @@ bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_co
     if (cli_has(run->command, "--dry-run") && change->link->copies_acls) print_planned_acls(run, change->link);
     if (cli_has(run->command, "--dry-run") && change->link->copies_quotas) print_planned_quotas(run, change->link);
     print_what_stays_behind(run, change->link);
+    link_warn_of_acls(run, change->link);
     if (change->link->replication_factor > brokers)
         link_lines_add(&plan.obstacles, ARENA_TEXT(run->arena, "--replication-factor is above the number of brokers here, %d", brokers));
     if (change->link->copies_quotas && source_version(run->source.view.versions, API_DESCRIBE_CLIENT_QUOTAS, 0) < 0)

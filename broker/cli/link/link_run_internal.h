@@ -105,5 +105,7 @@ int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition);
 void link_clear_unsure_end(struct link_run *run, const struct linked_view *topic, int32_t partition, int64_t end);
 /* link_plan.c: prints what a new link would copy, and what it cannot. Adds the empty topics that it takes over to the change. */
 bool link_plan(struct link_run *run, Skiff__LinkChange *change, size_t *topic_count);
+/* Says what the link's ACLs cover beyond what it copies. */
+void link_warn_of_acls(const struct link_run *run, const Skiff__Link *link);
 
 #endif

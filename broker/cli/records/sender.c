@@ -31,6 +31,8 @@ static const struct send_failure {
      "too few replicas can store it; skiff doctor says if brokers are down or disks are full"},
     {RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acl add --producer"},
     {RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, false, "this user needs Write on the topic: skiff acl add --producer"},
+    {RD_KAFKA_RESP_ERR_POLICY_VIOLATION, false,
+     "a topic is read-only while a link copies it here or moves it away, so write to the other cluster; skiff link list shows the links"},
     {RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, true, "create it with skiff topic create"},
     {RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, true, "create it with skiff topic create"},
     {RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION, true, "a name has only a-z, A-Z, 0-9, '.', '_' and '-', and internal topics take no records"},

@@ -25,7 +25,7 @@ LOGIN = {
     "sasl.jaas.config": jaas("Plain", username="app", password="x"),
 }
 OF_THE_MACHINE = {"disk-space", "disk-filling", "disk-slow", "saturated", "open-files"}
-ONLY_THE_DOCTORS = {"port", "bootstrap"}
+ONLY_THE_DOCTORS = {"port", "bootstrap", "link-limits"}
 
 source = Cluster("source").start()
 cluster = Cluster("node", 3, SETTINGS, protocols={"SASL": "SASL_PLAINTEXT"}).start()

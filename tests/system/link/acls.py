@@ -53,8 +53,12 @@ plan = west.link(f"create old --source {east.address} {OPTIONS} --dry-run")
 matches("a dry run lists a narrowed ACL", r"allow User:eve from \* Describe on Topic orders: is copied", plan)
 matches("and those that are left out", r"Topic prefix p: is left out", plan)
 matches("and quotas", r"=12345 of user ann: is copied.*=777 of user \(default\): is left out", plan)
+matches("it warns of this cluster's own groups and topics", r"own groups that match '\*-prod'.*topic here that matches 'shop\.\*'", plan)
+exact = west.link(f"create old --source {east.address} --topic orders --group a-prod --acls --dry-run")
+check("but not for single names", exact.startswith("0: ") and "warning" not in exact, exact)
 
 west.create_link("old", east, OPTIONS)
+matches("so does an alteration", "^0: .*own groups that match", west.link("alter old --acls"))
 GROUPS = {"allow eve group a-prod", "allow ann group a-prod", "deny ann group a-prod"}
 SHOP = {"allow ann topic shop.c*", "deny bob topic shop.*", "allow eve topic shop.*"}
 becomes("ACLs are narrowed to the link's topics and groups", OWN | GROUPS | SHOP | {"allow eve topic orders"})

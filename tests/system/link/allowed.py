@@ -65,6 +65,7 @@ def check_addresses() -> None:
 def check_link() -> None:
     matches("a link within the limits is created", "^0: ", west.link(f"create old --topic orders --source {SOURCE} --source-config {GOOD}"))
     check("and copies", west.has_copy_of(east, "orders"))
+    matches("a producer is told why the copy refuses it", "read-only while a link", tool("produce", "orders", "x", "-b", west.address)[1])
     same("its own connections are audited once", 1, audited(allowed=True, principal="Node:0", link="old", source=SOURCE, file=GOOD))
     words = f"created link old: --source {SOURCE} --source-config {GOOD} --topic orders"
     check("its creation is audited with its options", any(words in line.get("change", "") for line in node.audit()))
@@ -75,6 +76,17 @@ def check_link() -> None:
     check("which is audited", eventually(lambda: audited(allowed=False, link="old")))
 
 
+def check_doctor() -> None:
+    def report(cluster: Cluster) -> str:
+        return str(tool("doctor", "-b", cluster.address)[1])
+
+    check("the doctor has nothing against a link with limits", "link.allowed.paths and" not in report(west))
+    node.stop()
+    node.settings["link.allowed.paths"] = ""
+    west.start()
+    matches("and warns of an empty one", r"warning +node 0, links: .* any client file to link.allowed.addresses\n +cure", report(west))
+
+
 DUMPED = f"/proc/{node.process.pid}/coredump_filter"
 same("a node without secrets keeps its core dumps", read("/proc/self/coredump_filter"), read(DUMPED))
 check_paths()
@@ -82,6 +94,7 @@ same("once it has read a link's file, a crash would dump no memory", "00000000\n
 check_pipes()
 check_addresses()
 check_link()
+check_doctor()
 for name, value in (("link.allowed.paths", "links"), ("link.allowed.addresses", "kafka1")):
     matches(f"a wrong {name} is reported", f"{name}: '{value}'", tool("server", "--check-config", node.config(**{name: value}))[1])
 east.stop()
