@@ -7,6 +7,8 @@
 #include "common/array.h"
 #include "common/checked.h"
 
+#include <errno.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define TIMEOUT_MS       30000
@@ -137,9 +139,18 @@ static void print_consumed_ranges(struct consume_run *run, struct range_reader *
     progress_end(progress);
 }
 
+/* Only the end of a log proves that no record with an earlier timestamp follows. */
+static bool is_end_left_unread(const struct range_reader *reader)
+{
+    for (const struct read_range *range = reader->ranges; range < reader->ranges + reader->count; range++)
+        if (!range->is_skipped && range->to < range->end) return true;
+    return false;
+}
+
 static bool read_consumed_ranges(struct consume_run *run, struct range_reader *reader)
 {
     const struct cli_command *command = run->console.command;
+    bool is_end_unread = is_end_left_unread(reader); /* --last moves the ranges */
     if (run->last && !last_records_print(reader, &run->lines, (size_t)run->last)) {
         cli_note(command, "stopped after %lld records, before the newest were known", (long long)run->lines.read_count);
         return true;
@@ -147,6 +158,10 @@ static bool read_consumed_ranges(struct consume_run *run, struct range_reader *r
     reader->follows = run->last ? cli_has(command, "--follow") : !cli_count(command, "--until --exit-at-end");
     run->lines.follows = reader->follows;
     if (!console_signal()) print_consumed_ranges(run, reader);
+    if (!run->last) is_end_unread = is_end_left_unread(reader) && wants_more_records(run);
+    if (is_end_unread && !console_signal() && console_flush(&run->console))
+        cli_note(command, "--until has stopped before the end of the log. If records with earlier timestamps were written later, they are "
+                          "missing; -e --where 'time < TIME' finds them all");
     return report_search(run, describe_unsearched(run, reader));
 }
 
@@ -166,6 +181,18 @@ static bool consume_without_group(struct consume_run *run)
 
 /* ---- with a group ---- */
 
+/* No writer can know what the reader of its pipe has handled, and a short output is committed before that reader fails. Lines of JSON
+ * are mostly for a copy, so they get the warning beforehand. */
+static void warn_of_piped_commits(const struct consume_run *run)
+{
+    struct stat output;
+    if (!run->console.is_json || fstat(STDOUT_FILENO, &output) != 0 || !S_ISFIFO(output.st_mode)) return;
+    cli_note(run->console.command,
+             "group %s commits each record that enters the pipe. If the next program fails, the next run skips the records that it has not "
+             "handled. To copy records, leave out --group: skiff produce --records can resume",
+             run->group);
+}
+
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
@@ -177,6 +204,7 @@ static bool consume_with_group(struct consume_run *run)
     pairs_default(&run->console.settings, "auto.offset.reset", cli_has(run->console.command, "--from-end") ? "latest" : "earliest");
     run->lines.follows = !receiver.stops_at_end;
     if (!receiver_open(&receiver)) return false;
+    warn_of_piped_commits(run);
     while (wants_more_records(run) && receiver_may_go_on(&receiver)) {
         rd_kafka_message_t *message = receiver_next(&receiver, CONSOLE_POLL_MS);
         if (!message) continue;
@@ -184,6 +212,11 @@ static bool consume_with_group(struct consume_run *run)
         if (console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
+    if (run->console.output_errno == EPIPE && run->lines.printed_count > 1)
+        cli_note(run->console.command,
+                 "the next program has ended early, but group %s commits all %lld records that have entered the pipe. To read them "
+                 "again, use skiff group reset",
+                 run->group, (long long)run->lines.printed_count - 1);
     bool is_cut_short = receiver.has_skipped || (receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count));
     bool is_decided = report_search(run, is_cut_short ? "the records behind the group's offsets" : NULL);
     return receiver_close(&receiver) && is_decided;

@@ -100,6 +100,30 @@ def test_ranges():
     same("--follow goes on until ^C", (["10-99\n", "new\n"], 130), (seen, tail.returncode))
 
 
+def test_far_records() -> None:
+    create("late")
+    for values, minutes_ago in (["early"], 50), (range(5000), 10), (["late"], 40):
+        send("late", 0, values, minutes_ago)
+    for options in (), ("--last", 5):
+        said = admin.run("consume", "late", "--until", "30m", *options).said
+        matches("--until says that it has not looked at all records", "^0 early\n.*stopped before the end of the log", said)
+
+
+def test_group_in_pipe() -> None:
+    create("piped")
+    for _ in range(3):
+        send("piped", 0, ["x" * 1000] * 100)
+    said = admin.run("consume", "piped", "-g", "copier", "-n", 1, "--json").said
+    matches("a copy with a group is warned beforehand", "^0 .*group copier commits each record that enters the pipe", said)
+    command = admin.command("consume", "piped", "-g", "head", "-e")
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+        reader.stdout.readline()
+        reader.stdout.close()
+        errors = reader.stderr.read()
+    left = len(admin.lines("consume", "piped", "-g", "head", "-e"))
+    matches("a pipe that closes is told what is committed", f"ended early, but group head commits all {300 - left} records", errors)
+
+
 def test_lost_records():
     """The reader waits for its full pipe, so it has fetched only a part when the topic is replaced."""
     create("replaced")
@@ -191,7 +215,17 @@ def test_rights():
     matches("but nothing is sent", "^1 .*nothing was sent", admin.run("produce", "orders", "{}", "--encode", "--registry", dead).said)
 
 
-for test in (test_produce, test_ranges, test_lost_records, test_transactions, test_schemas, test_decoding, test_rights):
+for test in (
+    test_produce,
+    test_ranges,
+    test_far_records,
+    test_group_in_pipe,
+    test_lost_records,
+    test_transactions,
+    test_schemas,
+    test_decoding,
+    test_rights,
+):
     test()
 node.stop()
 finish()
