@@ -156,6 +156,9 @@ static bool change_deleted(struct tool *tool, const struct delete_topics_respons
     tool_print(tool, "%s: undeleted, partitions %d\n", name, topic->partitions);
     if (topic->incomplete_partitions > 0)
         cli_note(command, "%d of them had no complete replica, and may lack records", topic->incomplete_partitions);
+    if (may_mislead)
+        cli_note(command, "consumers that assign partitions themselves cannot be checked. Their positions may not fit this topic, so that "
+                          "they skip records: restart them, and reset the offsets that they keep outside Kafka");
     if (topic->offline_partitions > 0)
         cli_note(command, "%d of them stay offline until a broker that has their records runs", topic->offline_partitions);
     return topic->incomplete_partitions == 0 || undelete_lower_offsets(tool, name, topic->offline_partitions);

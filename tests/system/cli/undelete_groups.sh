@@ -66,7 +66,7 @@ says "and purged" 'status 0' purge orders --id "$(topic deleted | awk -v old="$i
 says "the consumer is in the way" 'running consumers of group running could skip records.* status 1' undelete orders
 stop_consumer
 must "it has left" await 20 group_is running 'Empty|does not exist'
-says "the older one comes back" 'orders: undeleted.* status 0' undelete orders
+says "the older one comes back, with a warning about consumers without a group" 'assign partitions themselves.* status 0' undelete orders
 start_consumer running
 must "the consumer reads that one" await 60 grep -qx 110 "$work/read"
 same "from its start" "$(seq 40; seq 101 110)" "$(<"$work/read")"
