@@ -49,11 +49,25 @@ static struct share_run *runs_of_outcome(const struct queue *queue, int64_t from
     return runs;
 }
 
+/* Retention does not wait for a delay, so even a group without lag can lose records to it. */
+static void skip_deleted_records(struct queue *queue, int64_t log_start)
+{
+    struct queues *queues = queue->queues;
+    int64_t count = share_window_skip_to(&queue->window, log_start);
+    if (count == 0 || (queue->delay_ms == 0 && !queue->heeds_headers)) return;
+    const struct image_topic *topic = image_topic_by_id(queues->options.image, queue->key.topic_id);
+    if (!topic) return;
+    log_line_limited(env_logger(queues->env), &queues->deletion_log, env_now_us(queues->env), "delayed records that were deleted", "queues",
+                     "share group %.*s has missed %lld offsets of %s-%d below %lld, which were deleted before their delivery. The topic "
+                     "delays records: keep its retention above the longest delay",
+                     SLICE_ARG(queue->key.group), (long long)count, topic->name, queue->key.partition, (long long)log_start);
+}
+
 /* A start beyond the end of the log waits for the log to get there, as in Kafka. */
 static void on_queue_chunk_read(struct queue *queue, const struct read_wish *wish, const struct read_outcome *outcome)
 {
     struct queues *queues = queue->queues;
-    share_window_skip_to(&queue->window, outcome->log_start);
+    skip_deleted_records(queue, outcome->log_start);
     if (outcome->error && outcome->log_start <= wish->offset) queue->pause_until_us = env_now_us(queues->env) + READ_PAUSE_US;
     if (outcome->error && outcome->error != KAFKA_OFFSET_OUT_OF_RANGE)
         LIST_FOR_EACH (&queue->fetchers, node) share_part_stop_fetching(CONTAINER_OF(node, struct share_part, in_fetchers), outcome->error);
@@ -83,7 +97,7 @@ static void follow_start_of_log(struct queue *queue, int64_t now_us)
     struct replica_info info;
     if (replica_manager_info(queue->queues->options.replicas, queue->key.topic_id, queue->key.partition, &info) &&
         (info.role == PARTITION_LEADER || MUTANT("share_follows_failed_replica")))
-        share_window_skip_to(&queue->window, info.log_start);
+        skip_deleted_records(queue, info.log_start);
     else if (now_us - queue->chunk.read_us > FOREIGN_CHUNK_US)
         queue_drop_chunk(queue);
 }

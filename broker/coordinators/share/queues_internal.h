@@ -26,7 +26,7 @@ struct queues {
     struct soon work;
     struct share_counters counters;
     uint64_t letter_count, lost_letter_count;
-    struct log_limit state_log, letter_log;
+    struct log_limit state_log, letter_log, deletion_log;
     bool is_stopped;
 };
 

@@ -14,3 +14,5 @@ matches "a dead-letter topic that could never be created is refused" "Topic name
   "$("$tools/skiff" configs --bootstrap-server "$bootstrap" --alter --group workers --add-config errors.deadletterqueue.topic.name=dlq.a/b 2>&1)"
 check "a missing dead-letter topic does not hold the group up" member rejected dlq.missing
 check "the log names the records without a dead letter" await 10 grep -q "gives up offsets 0-3 .* there is no such topic" "$work/cluster/0/log"
+check "delayed records are deleted" member deleted_while_delayed
+check "which the log reports" await 10 grep -q "has missed 4 offsets .* above the longest delay" "$work/cluster/0/log"

@@ -70,6 +70,15 @@ def rejected(dead_letter_topic: str) -> None:
                 lambda answer: answer["Groups"][0]["Topics"][0]["Partitions"][0]["StartOffset"] == 4)
 
 
+def deleted_while_delayed() -> None:
+    """Four records are deleted while they wait for their delay, and then a member fetches."""
+    setting = {"Name": "share.delay.ms", "Value": "86400000"}
+    PEER.insist("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 2, "ResourceName": NAME, "Configs": [setting]}]})
+    begin_at_0()
+    PEER.insist("DeleteRecords", 2, {"Topics": [{"Name": NAME, "Partitions": [{"PartitionIndex": 0, "Offset": 4}]}], "TimeoutMs": 30000})
+    Member("m").send("ShareFetch", {**LIMITS, "MaxWaitMs": 500, "MaxRecords": 6, **acks(PEER, topic=NAME)})
+
+
 if __name__ == "__main__":
     PEER, NAME = Peer(sys.argv[1]), f"jobs-{os.getpid()}"
     PEER.insist("FindCoordinator", 3, {"Key": NAME})  # creates the topic of the coordinators

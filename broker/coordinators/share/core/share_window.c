@@ -158,23 +158,26 @@ void share_window_forget_delays(struct share_window *window)
         if (window->spans[i].state == DELIVERY_AVAILABLE) window->spans[i].until_ms = 0;
 }
 
-static void archive_spans(struct share_window *window, int64_t first, int64_t last, enum delivery_state state)
+static int64_t archive_spans(struct share_window *window, int64_t first, int64_t last, enum delivery_state state)
 {
     struct share_progress changes = {0};
+    int64_t count = 0;
     for (int64_t offset = max_i64(first, window->start); offset <= last;) {
         struct share_span *span = spans_cut(window, offset, last);
         offset = span->last + 1;
         if (span->state != state) continue;
+        count += span_size(span);
         span->state = DELIVERY_ARCHIVED;
         span->until_ms = 0;
         spans_note(&changes, span);
     }
     spans_tidy(window, &changes);
+    return count;
 }
 
-void share_window_skip_to(struct share_window *window, int64_t log_start)
+int64_t share_window_skip_to(struct share_window *window, int64_t log_start)
 {
-    if (log_start > window->start) archive_spans(window, window->start, log_start - 1, DELIVERY_AVAILABLE);
+    return log_start > window->start ? archive_spans(window, window->start, log_start - 1, DELIVERY_AVAILABLE) : 0;
 }
 
 bool share_window_is_in_use(const struct share_window *window)
@@ -196,7 +199,7 @@ const struct share_span *share_window_dead_letters(const struct share_window *wi
 
 void share_window_archive(struct share_window *window, int64_t first, int64_t last)
 {
-    archive_spans(window, first, last, DELIVERY_ARCHIVING);
+    (void)archive_spans(window, first, last, DELIVERY_ARCHIVING);
 }
 
 /* ---- saving ---- */

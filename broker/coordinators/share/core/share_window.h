@@ -111,8 +111,8 @@ void share_window_tick(struct share_window *window, const struct share_rules *ru
 int64_t share_window_deadline(const struct share_window *window);
 /* The rules for delays have changed, so the records are looked at again. */
 void share_window_forget_delays(struct share_window *window);
-/* The log begins at `log_start` now. Members keep what they have. */
-void share_window_skip_to(struct share_window *window, int64_t log_start);
+/* The log begins at `log_start` now. Members keep what they have. Returns the number of offsets that were still to be delivered. */
+int64_t share_window_skip_to(struct share_window *window, int64_t log_start);
 /* Whether a member has a record, or a dead letter is to be written. */
 bool share_window_is_in_use(const struct share_window *window);
 
