@@ -91,7 +91,10 @@ final class TransactionCases {
         Copier(Lab lab, String input, String output, String protocol) {
             this.output = output;
             producer = transactional(lab, output);
-            consumer = lab.consumer("group.id", output, "group.protocol", protocol, "max.poll.records", "50");
+            // Java does not send LeaveGroup again if the coordinator has moved. The successor then waits for this session to expire.
+            consumer = protocol.equals("classic")
+                    ? lab.consumer("group.id", output, "group.protocol", protocol, "max.poll.records", "50", "session.timeout.ms", "15000")
+                    : lab.consumer("group.id", output, "group.protocol", protocol, "max.poll.records", "50");
             consumer.subscribe(Collections.singleton(input));
         }
 
