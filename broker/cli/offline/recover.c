@@ -25,7 +25,7 @@
 #define QUESTION_TIMEOUT_MS  2000
 
 static const char USAGE[] =
-    "usage: skiff recover --config FILE [--lost ID,...] [--from DIR] [--dry-run] [--yes]\n\n"
+    "usage: skiff recover --config FILE [--lost ID,...|none] [--from DIR] [--dry-run] [--yes]\n\n"
     "For a cluster that has lost the disks of half of its voters or more, or whose metadata has gone back in time. Makes a\n"
     "new quorum from the metadata of this stopped node, with this node as its only voter. Shows first what is kept.\n";
 
@@ -86,11 +86,12 @@ static int choose_lost_nodes(struct recover_run *run)
     const struct raft_voters *voters = &run->status.membership.current;
     struct slice rest = slice_str(run->lost_text), word;
     int64_t id = 0;
+    if (slice_equal_str(rest, "none")) return CLI_OK;
     for (uint32_t i = 0; !run->lost_text && !raft_rollback(run->recovery.raft) && i < voters->count; i++)
         if (voters->voters[i].id != run->raft_config.node_id) run->lost[run->lost_count++] = voters->voters[i].id;
     while (str_split(&rest, ',', &word)) {
         if (!str_parse_i64(str_trim(word), &id) || id < 0 || id > INT32_MAX || run->lost_count == BROKERS_MAX)
-            return cli_misused(run->command, "--lost %s: give node ids with commas between them", run->lost_text);
+            return cli_misused(run->command, "--lost %s: give node ids with commas between them, or none", run->lost_text);
         run->lost[run->lost_count++] = (int32_t)id;
     }
     return CLI_OK;
@@ -161,6 +162,14 @@ static void print_loss_report(void)
                  "  over once the lost one has left it alone for half a minute.\n\n");
 }
 
+static void print_access_report(const struct image *image)
+{
+    (void)printf(
+        "Access: this metadata has %u ACLs, %u SCRAM credentials and %u delegation tokens. Changes that it lacks are undone:\n"
+        "  deleted ACLs and users, old passwords and expired tokens can be valid again, and new ACLs that deny can be missing.\n\n",
+        map_count(&image->acls.entries), map_count(&image->scram_users[0]) + map_count(&image->scram_users[1]), map_count(&image->tokens));
+}
+
 static void print_recovery_report(const struct recover_run *run)
 {
     char voters[200], when[32] = "?";
@@ -179,9 +188,12 @@ static void print_recovery_report(const struct recover_run *run)
         print_rollback_report(run, raft_rollback(run->recovery.raft));
     else
         print_loss_report();
+    print_access_report(&run->image);
     (void)printf("Taken for lost (--lost):");
     for (uint32_t i = 0; i < run->lost_count; i++) (void)printf("%s node %d", i ? "," : "", run->lost[i]);
     (void)printf("%s.\n", run->lost_count ? "" : " no node");
+    if (run->lost_count > 0 && !run->lost_text)
+        (void)printf("  If some of them still have their records, name only the others with --lost, or give --lost none.\n");
     recover_report_partitions(&run->image, &run->config, (struct node_ids){run->lost, run->lost_count});
     (void)printf("\n");
     (void)fflush(stdout);
@@ -196,6 +208,13 @@ static bool ask_to_recover(const struct recover_run *run)
     return fgets(line, sizeof line, stdin) && slice_equal_str(str_trim(slice_str(line)), expected);
 }
 
+static const char *advice_on_other_nodes(const struct recover_run *run)
+{
+    if (raft_rollback(run->recovery.raft)) return "Restart the clients, and look at what was set aside: skiff doctor";
+    return run->lost_count > 0 ? "Start empty nodes under the ids of the lost ones."
+                               : "Keep the data of all nodes. A partition gets its leader when its in-sync replicas run.";
+}
+
 static int write_new_quorum(struct recover_run *run)
 {
     struct writer state;
@@ -207,13 +226,13 @@ static int write_new_quorum(struct recover_run *run)
     writer_deinit(&state);
     if (err != ERR_OK)
         return cli_failed(run->command, "cannot write to %s: %s: fix that, and run this again", run->dirs.controller, err_text(err));
-    (void)printf("Node %d is now the only voter of generation %u. Next:\n"
-                 "  1. Start it, and then restart the other surviving nodes.\n"
-                 "  2. %s\n"
-                 "  3. Give the controllers their votes: skiff quorum add ID... --bootstrap-server HOST:PORT\n",
-                 run->raft_config.node_id, generation,
-                 raft_rollback(run->recovery.raft) ? "Restart the clients, and look at what was set aside: skiff doctor"
-                                                   : "Start empty nodes under the ids of the lost ones.");
+    (void)printf(
+        "Node %d is now the only voter of generation %u. Next:\n"
+        "  1. Start it, and then restart the other surviving nodes.\n"
+        "  2. %s\n"
+        "  3. Give the controllers their votes: skiff quorum add ID... --bootstrap-server HOST:PORT\n"
+        "  4. Repeat the changes of ACLs, users and tokens that this metadata lacks. The audit logs of the controllers list them.\n",
+        run->raft_config.node_id, generation, advice_on_other_nodes(run));
     return CLI_OK;
 }
 
@@ -277,7 +296,7 @@ int command_recover(int argc, char **argv)
     const char *client_config = NULL;
     const struct cli_option options[] = {
         {"--config", "FILE", "the server.properties of this node", .text = &file},
-        {"--lost", "ID,...", "nodes whose records are gone (all other voters; after a rollback none)", .text = &lost},
+        {"--lost", "ID,...", "nodes whose records are gone, or none (all other voters; after a rollback none)", .text = &lost},
         {"--from", "DIR", "after a rollback: keep this copy of another node's metadata", .text = &from},
         {"--dry-run", NULL, "only show what would be kept and lost", .flag = &is_dry},
         {"--yes", NULL, "do not ask", .flag = &is_confirmed},

@@ -7,7 +7,7 @@
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 recover() { "$skiff" recover --config "$(config_of "$1")" "${@:2}"; }
-typed() { recover 0 <<<"$1"; }
+typed() { recover 0 --lost none <<<"$1"; }
 write() { seq "$2" "$3" | kcat -q -b "$bootstrap" -P -t "$1" -p "${4:-0}" -X acks=all; } # TOPIC FIRST LAST [PARTITION]
 has_records() { [[ $(timeout 20 kcat -q -b "$bootstrap" -C -e -t "$1") == "$(seq "$2")" ]]; }
 has_ended() { ! "$probe" versions "$(address_of "$1")"; }
@@ -44,8 +44,12 @@ report=$(recover 0 --dry-run)
 echo "# ${report//$'\n'/$'\n'# }"
 matches "the report has the last entry and its age" 'up to entry [0-9]+ \(term [0-9]+\), written .* 0 h [0-9] min ago' "$report"
 same "and the partitions without a replica" 2 "$(grep -cE '^single-[0-2] +[12] +none +all' <<<"$report")"
+matches "it warns that revoked access can return" 'Access: this metadata has 0 ACLs.*deleted ACLs and users.*can be valid again' "$report"
+matches "it says how to keep the other voters' records" 'Taken for lost \(--lost\): node 1, node 2.*--lost none' "$report"
+check "with --lost none no partition is given up" lacks 'node 1|offline|usage|give node ids' recover 0 --lost none --dry-run
 check "yes is no confirmation" fails_with 'nothing was changed' typed yes
-must "the right words are" shows 'only voter of generation 1' typed 'recover node 0'
+report=$(typed 'recover node 0')
+matches "the right words are" 'only voter of generation 1.*Keep the data of all nodes.*Repeat the changes of ACLs' "$report"
 cluster restart 0
 check "the broker that ran all the time ends, and says why" await 30 has_logged 3 'replaced by .skiff recover.: start it again'
 await 30 has_ended 3
