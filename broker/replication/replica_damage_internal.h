@@ -16,6 +16,8 @@ void repairs_destroy(struct repairs *repairs);
 void replica_repair_init(const struct replica *replica);
 /* The error for a client that asks for damaged records. */
 enum kafka_error replica_damage_error(const struct replica *replica);
+/* Whether idempotent producers must wait for a repair: the log may have batches of theirs that it would not recognize in a retry. */
+bool replica_awaits_producers(const struct replica *replica);
 /* Whether the replica wants another one to lead, because of damage. */
 bool replica_is_resigning(const struct replica *replica);
 /* Iterates over the replicas that may be damaged. *at begins at 0. */

@@ -3,6 +3,7 @@
  * meanwhile, so that the batches of a producer keep their order. */
 #include "broker/replication/batch_check_internal.h"
 #include "broker/replication/core/producer_gaps.h"
+#include "broker/replication/replica_damage_internal.h"
 #include "broker/replication/replica_deleted.h"
 #include "broker/replication/replica_doubt_internal.h"
 #include "broker/replication/replica_group_commit_internal.h"
@@ -552,6 +553,10 @@ static enum kafka_error check_append(const struct replica *replica, struct produ
     /* This replica was a follower before, and its truncation has not ended. */
     if (plog_is_busy(replica->log)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (replica_owes_marker(replica)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (part->producer_id >= 0 && replica_awaits_producers(replica)) {
+        explain_produce(part, "The leader is repairing a corrupt segment, and cannot recognize retries until then. Send the batch again.");
+        return KAFKA_NOT_ENOUGH_REPLICAS;
+    }
     bool is_beginning = part->producer_id >= 0 && !plog_knows_producer(replica->log, part->producer_id);
     if (!is_beginning) return KAFKA_NONE;
     if (follows_refused_batch(part)) return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;

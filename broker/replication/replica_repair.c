@@ -29,6 +29,7 @@
 #define FAILED_ROUNDS_MAX    5 /* then the operator is told, and a leader resigns */
 #define RESIGN_US            ((int64_t)10 * 1000000)
 #define RESIGN_AGAIN_US      ((int64_t)60 * 1000000)
+#define PRODUCERS_WAIT_US    ((int64_t)300 * 1000000) /* by default, no client retries a batch for longer */
 
 struct repair_ticket {
     struct topic_id_partition target; /* key in the map */
@@ -38,6 +39,8 @@ struct repair_ticket {
     bool has_hope; /* in the last round an in-sync replica may have had the records of a flaw that stayed */
     bool is_resigning;
     int64_t resigned_us;
+    int64_t producers_known_us; /* the last time at which the state of the producers was seen to be right, or the ticket's beginning */
+    bool risks_duplicates;      /* that state may be wrong, and idempotent producers no longer wait for it */
 };
 
 struct repairs {
@@ -94,7 +97,8 @@ static void on_log_suspect(void *repairs, struct uuid topic_id, int32_t partitio
     struct repair_ticket *ticket = map_get(&r->tickets, MAP_KEY(&target));
     if (!ticket) {
         ticket = mem_alloc(sizeof *ticket);
-        *ticket = (struct repair_ticket){.target = target, .due_us = now_us, .resigned_us = now_us - RESIGN_AGAIN_US};
+        *ticket = (struct repair_ticket){
+            .target = target, .due_us = now_us, .resigned_us = now_us - RESIGN_AGAIN_US, .producers_known_us = now_us};
         map_put(&r->tickets, MAP_KEY(&ticket->target), ticket);
     }
     ticket->due_us = min_i64(ticket->due_us, now_us + ROUND_PAUSE_US.first);
@@ -132,6 +136,25 @@ static void update_resignation(struct repairs *r, struct repair_ticket *ticket, 
     ticket->is_resigning = resigns;
 }
 
+static bool is_repair_hopeless(const struct repair_ticket *ticket)
+{
+    return ticket->failed_rounds >= FAILED_ROUNDS_MAX && !ticket->has_hope;
+}
+
+/* Most producers are idempotent. If they waited for a repair that cannot succeed, one bad batch would stop all writes. */
+static void update_producer_wait(struct repair_ticket *ticket, const struct replica *replica, int64_t now_us)
+{
+    bool is_known = !plog_doubts_producers(replica->log);
+    if (is_known) ticket->producers_known_us = now_us;
+    bool risks = !is_known && (is_repair_hopeless(ticket) || now_us - ticket->producers_known_us >= PRODUCERS_WAIT_US);
+    if (risks && !ticket->risks_duplicates)
+        log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
+                 "%s: the state of the producers came from a damaged segment, which is still not repaired. As a leader, this replica "
+                 "accepts idempotent producers again: a retry of a batch in that segment can be stored twice",
+                 REPLICA_NAME(replica));
+    ticket->risks_duplicates = risks;
+}
+
 static void end_repair_round(struct repairs *r, const struct replica *replica, int64_t now_us)
 {
     struct repair_ticket *ticket = r->ticket;
@@ -141,6 +164,7 @@ static void end_repair_round(struct repairs *r, const struct replica *replica, i
     ticket->has_hope = r->has_hope;
     if (replica) disk_log_flush(replica->disk); /* a damaged segment may have been closed */
     if (has_failed && ticket->failed_rounds == FAILED_ROUNDS_MAX) tell_unrepaired(replica, &flaw);
+    if (replica) update_producer_wait(ticket, replica, now_us);
     update_resignation(r, ticket, replica, now_us);
     ticket->due_us = now_us + backoff_after(ROUND_PAUSE_US, ticket->has_news ? 0 : ticket->rounds);
     ticket->rounds++;
@@ -375,8 +399,14 @@ void replica_repair_init(const struct replica *replica)
 enum kafka_error replica_damage_error(const struct replica *replica)
 {
     const struct repair_ticket *ticket = map_get(&replica->manager->repairs->tickets, MAP_KEY(&replica->target));
-    bool is_lost = ticket && ticket->failed_rounds >= FAILED_ROUNDS_MAX && !ticket->has_hope;
-    return is_lost ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR;
+    return ticket && is_repair_hopeless(ticket) ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR;
+}
+
+bool replica_awaits_producers(const struct replica *replica)
+{
+    if (!plog_doubts_producers(replica->log)) return false;
+    const struct repair_ticket *ticket = map_get(&replica->manager->repairs->tickets, MAP_KEY(&replica->target));
+    return ticket && !ticket->risks_duplicates;
 }
 
 bool replica_is_resigning(const struct replica *replica)

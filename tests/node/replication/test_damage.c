@@ -3,6 +3,7 @@
 
 #include "broker/replication/replica_damage_internal.h"
 #include "common/metrics.h"
+#include "tests/node/fixture/await.h"
 #include "tests/support/suite.h"
 
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #define BATCHES      10 /* in each, of one record */
 #define BATCH_BYTES  76
 #define IN_RECORD    70
+
+#define IN_PRODUCER_ID 50
 
 static void produce_segments(struct fixture *f)
 {
@@ -269,6 +272,48 @@ START_TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leader
 }
 END_TEST
 
+/* The offset, or minus the error code. */
+static int64_t send_as_producer(struct fixture *f)
+{
+    struct buf *batch = batch_of_producer(1, 7, 0);
+    const struct produce_response_partition_responses *answer = fixture_produce(f, 9, "events", -1, batch)->responses->partition_responses;
+    buf_unref(batch);
+    return answer->error_code ? -answer->error_code : answer->base_offset;
+}
+
+enum { COPY_COMES, COPY_NEVER_COMES, NO_OTHER_REPLICA, REPAIR_CASES };
+
+/* The leader reads a wrong producer id at its start. Its marks of compaction keep it from using the follower's copy. */
+START_TEST(i_dup_a_retry_waits_for_the_repair_of_its_batch_while_that_can_succeed)
+{
+    const char *marks = "/data/events-0/compacted-51-0-51-51-0";
+    int32_t count = _i == NO_OTHER_REPLICA ? 1 : 2;
+    struct fixture *f = start_with_segments(SMALL, count, count);
+    struct sim_node *leader = f->nodes[0].host.node;
+    CHECK_EQ(send_as_producer(f), 50);
+    fixture_fill(f, "events", -1, 1, batch_of_value(1, 1700000001000, "value"));
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    CHECK(sim_disk_flip_bit(leader, "/data/events-0/00000000000000000050.log", IN_PRODUCER_ID, 4));
+    sim_disk_write(leader, "/data/events-0/00000000000000000051.snapshot", "", 0);
+    sim_disk_write(leader, "/data/events-0/00000000000000000050.skipped", "", 0);
+    sim_disk_write(leader, marks, "", 0);
+    lead_after_restart(f);
+    if (_i != NO_OTHER_REPLICA) CHECK_EQ(send_as_producer(f), -KAFKA_NOT_ENOUGH_REPLICAS);
+    fixture_fill(f, "events", -1, 1, fixture_batch("value"));
+    if (_i == COPY_COMES) {
+        sim_disk_write(f->nodes[1].host.node, marks, "", 0);
+        restart_rotten_node(f, 1);
+        AWAIT(damage_metric(f, 0, "damaged_replicas") == 0);
+    }
+    for (int waited_s = 0; _i == COPY_NEVER_COMES && waited_s < 330; waited_s += 55) {
+        CHECK_EQ(send_as_producer(f), -KAFKA_NOT_ENOUGH_REPLICAS);
+        sim_run_for(f->sim, 55 * SIM_SECOND);
+    }
+    CHECK_EQ(send_as_producer(f), _i == COPY_COMES ? 50 : 53);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it)
 {
     const char *path = "/data/events-0/leader-epoch-checkpoint";
@@ -328,6 +373,7 @@ int main(void)
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
         TEST(a_batch_without_records_is_repaired_too),
         TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leadership),
+        TEST_LOOP(i_dup_a_retry_waits_for_the_repair_of_its_batch_while_that_can_succeed, 0, REPAIR_CASES),
         TEST_LOOP(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it, 0, 2),
         TEST(an_inspection_that_cannot_read_leaves_the_directory_online),
         TEST(one_check_of_retention_reads_the_ages_of_all_old_segments_from_the_disk),
