@@ -158,6 +158,14 @@ static void write_owner_object(struct tier_owner *owner, enum store_access acces
                  store_access_text(access));
         env_mark(owner_env(owner), "a cluster took the object store over");
     }
+    /* Nothing tells a restart of all brokers from a clone whose original is stopped. */
+    if (access == STORE_ACCESS_OWNER && facts->own.generation < facts->first_generation) {
+        log_line(env_logger(owner_env(owner)), LOG_INFO, "tier",
+                 "no other cluster has used the object store since this broker started, so this cluster writes and deletes there from now "
+                 "on. If it is a copy of a stopped cluster, stop it now, and give it another remote.log.storage.url. The original then "
+                 "needs `skiff store take-over`");
+        env_mark(owner_env(owner), "a cluster resumed an idle object store");
+    }
     struct buf *body = tier_encode(&message.base);
     owner->call = (struct store_call){.verb = STORE_PUT,
                                       .is_awaited = true,

@@ -213,6 +213,27 @@ START_TEST(o_owner_a_clone_does_not_get_ahead_of_its_living_original)
 }
 END_TEST
 
+START_TEST(a_clone_of_a_stopped_cluster_says_that_it_takes_the_store_and_the_original_keeps_out)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    produce_and_offload(10);
+    struct fixture *clone = fixture_add_nodes(f->sim, "clone", settings, 1);
+    sim_net_partition(f->sim, 1, 4);
+    AWAIT(asked_image()->store_owner.next_generation == 0);
+    sim_node_crash(f->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_disk_keep_copy(f->nodes[0].host.node);
+    sim_disk_put_copy_of(clone->nodes[0].host.node, f->nodes[0].host.node);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a cluster resumed an idle object store"), 0);
+    sim_node_start(clone->nodes[0].host.node);
+    AWAIT(changes_by(&clone->nodes[0]) > 0);
+    sim_node_start(f->nodes[0].host.node);
+    AWAIT(sim_mark_count(f->sim, "a broker kept out of the object store") > 0);
+    ck_assert_uint_eq(sim_mark_count(f->sim, "a cluster resumed an idle object store"), 1);
+    fixture_end(f);
+    mem_free(clone);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -225,6 +246,7 @@ int main(void)
         TEST_LOOP(o_owner_an_older_owner_object_needs_no_command, 0, 2),
         TEST_LOOP(o_owner_after_recover_one_late_write_is_no_sign_of_life, 0, 2),
         TEST(o_owner_a_clone_does_not_get_ahead_of_its_living_original),
+        TEST(a_clone_of_a_stopped_cluster_says_that_it_takes_the_store_and_the_original_keeps_out),
     };
     return check_main("tier_owner", tests, COUNT_OF(tests), NULL, NULL);
 }
