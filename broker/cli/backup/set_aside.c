@@ -1,7 +1,10 @@
 /* Produces records that were set aside again, at the end of their partition. Keys, values, headers and timestamps stay; offsets are new.
  *
  * The files are read twice: first for damage and for the markers of transactions, then for the records. After each request a file in the
- * directory gets the offset up to which they are restored, so that a second run does not produce them again. */
+ * directory gets the offset up to which they are restored, so that a second run does not produce them again.
+ *
+ * While a request is under way, that file also has its producer and sequence number. After an interruption the next run makes the same
+ * batch, and sends it with these. The leader then takes it for a retry. */
 #include "broker/cli/backup/set_aside.h"
 
 #include "broker/cli/backup/repack.h"
@@ -18,7 +21,7 @@
 #include <unistd.h>
 
 #define ASIDE_MERGED_MAX    ((size_t)256 << 10) /* each batch costs a flush on every replica */
-#define ASIDE_PROGRESS_SIZE 21                  /* 20 digits and a newline */
+#define ASIDE_PROGRESS_SIZE 84                  /* four lines of 20 characters */
 
 /* The markers of one producer that the second reading has not passed yet. */
 struct aside_markers {
@@ -41,6 +44,8 @@ struct aside_restore {
     struct repack merged;
     int64_t producer_id;
     int16_t producer_epoch;
+    int64_t first_sequence; /* of this run */
+    bool is_resumed;        /* the producer is that of a run that ended during a request */
     struct buf *sending;
     int64_t first_offset; /* the new one of the first record */
     int64_t restored, aborted, undecided, earlier;
@@ -145,10 +150,14 @@ static enum attempt step_get_producer_id(struct job *job, void *context)
 
 /* ---- how far it got ---- */
 
-static bool save_aside_progress(struct job *job, const struct aside_restore *r)
+static int32_t next_aside_sequence(const struct aside_restore *r) { return (int32_t)((r->first_sequence + r->restored) & INT32_MAX); }
+
+/* The second line repeats the first while a request is under way. Earlier releases rewrite only the first, which voids the others. */
+static bool save_aside_progress(struct job *job, const struct aside_restore *r, bool is_sending)
 {
     char text[ASIDE_PROGRESS_SIZE + 1];
-    (void)snprintf(text, sizeof text, "%020lld\n", (long long)r->done_end);
+    (void)snprintf(text, sizeof text, "%020lld\n%020lld\n%020lld\n%09d %010d\n", (long long)r->done_end,
+                   is_sending ? (long long)r->done_end : -1, (long long)r->producer_id, r->producer_epoch, next_aside_sequence(r));
     if (pwrite(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) == ASIDE_PROGRESS_SIZE && os_sync(r->progress_fd) == 0) return true;
     return job_fail(job, "cannot note the progress in %s: %s", job->options->directory, strerror(errno));
 }
@@ -162,8 +171,16 @@ static bool open_aside_progress(struct job *job, struct aside_restore *r)
     if (r->progress_fd < 0) return job_fail(job, "cannot write %s: %s. Run this as the node's user", path, strerror(errno));
     if (flock(r->progress_fd, LOCK_EX | LOCK_NB) != 0) return job_fail(job, "another process restores these records: %s is locked", path);
     if (pread(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) < 0) return job_fail(job, "cannot read %s: %s", path, strerror(errno));
-    r->done_end = strtoll(text, NULL, 10);
-    return save_aside_progress(job, r);
+    char *rest = text;
+    r->done_end = strtoll(rest, &rest, 10);
+    r->is_resumed = strlen(text) == ASIDE_PROGRESS_SIZE && strtoll(rest, &rest, 10) == r->done_end;
+    if (!r->is_resumed) return save_aside_progress(job, r, false);
+    r->producer_id = strtoll(rest, &rest, 10);
+    r->producer_epoch = (int16_t)strtol(rest, &rest, 10);
+    r->first_sequence = strtoll(rest, NULL, 10) & INT32_MAX;
+    (void)fprintf(stderr, "note: an earlier run ended during a request, which is sent again. If the partition has forgotten that run's "
+                          "producer (producer.id.expiration.ms, one day by default), the request's records may appear twice.\n");
+    return true;
 }
 
 /* ---- producing ---- */
@@ -176,6 +193,10 @@ static enum attempt step_produce_aside(struct job *job, void *context)
     struct produce_response_partition_responses *got;
     if (!job_find_leader(job, &r->route, partition.index)) return ATTEMPT_AGAIN;
     int16_t error = admin_produce(job->client, r->route.leaders[partition.index].id, partition, &batch, 1, true, &got);
+    if (error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
+        return JOB_GIVE_UP(job,
+                           "%s-%d has lost records that were restored. To restore all of them again, remove the file restored-to-* in %s",
+                           r->route.name, partition.index, job->options->directory);
     if (got && r->restored == 0) r->first_offset = got->base_offset;
     return job_outcome(job, error);
 }
@@ -186,15 +207,16 @@ static bool produce_aside_batch(struct job *job, struct aside_restore *r, struct
     struct record_batch batch;
     if (!bytes) return true;
     record_batch_stamp(bytes->data, 0, -1);
-    record_batch_set_producer(bytes->data, bytes->size, r->producer_id, r->producer_epoch, (int32_t)(r->restored & INT32_MAX));
+    record_batch_set_producer(bytes->data, bytes->size, r->producer_id, r->producer_epoch, next_aside_sequence(r));
     r->sending = bytes;
-    bool ok = record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && job_run(job, step_produce_aside, r);
+    bool ok =
+        record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && save_aside_progress(job, r, true) && job_run(job, step_produce_aside, r);
     if (ok) {
         r->restored += batch.count;
         r->done_end = end;
     }
     buf_unref(bytes);
-    return ok && save_aside_progress(job, r);
+    return ok && save_aside_progress(job, r, false);
 }
 
 static bool produce_merged(struct job *job, struct aside_restore *r)
@@ -262,7 +284,7 @@ bool set_aside_restore(const struct backup_options *options)
     bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
                     job_run(&job, step_name_aside_topic, &r.aside) && job_run(&job, step_find_aside_topic, &r) &&
                     (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
-                    job_run(&job, step_get_producer_id, &r);
+                    (r.is_resumed || job_run(&job, step_get_producer_id, &r));
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) (options->is_json ? put_aside_result : print_aside_result)(&r);
     FILE *advice = options->is_json ? stderr : stdout;

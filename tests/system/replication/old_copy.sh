@@ -84,6 +84,24 @@ must "another topic is made" "$tools/admin" "$bootstrap" create other 1 1
 matches "a transaction without its marker is left out" "Restored 3 records to other-0.*Left out 2 of transactions that had not ended" \
   "$(set_aside "${restore[@]}" "$work/open" --topic other)"
 
+# The follower hangs in its append, so the leader stores the request and does not answer it.
+must "a third topic is made" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --topic resumed --replica-assignment 1:2 \
+  --config min.insync.replicas=2
+must "and takes a record" kcat -b "$bootstrap" -P -t resumed -X acks=all <<<before
+SKIFF_FAULT=$work/fault LD_PRELOAD=$tools/disk-fault.so must "its follower gets a disk that can hang" cluster restart 2 --wait
+must "and is in sync" await 30 shows 'isr=.,.' "$probe" topic "$(address_of 0)" resumed
+echo "pwritev -1 /resumed-0/" >"$work/fault"
+"$tools/skiff" set-aside "${restore[@]}" "$aside" --topic resumed &>/dev/null &
+running=$!
+background+=("$running")
+must "a restore has sent its records" await 30 grep -qr txn-2 "$work/cluster/1/data/resumed-0"
+{ kill -KILL "$running" && wait "$running"; } 2>/dev/null
+cluster kill 2
+must "the follower comes back" cluster restart 2 --wait
+matches "the next run repeats the request" "ended during a request.*Restored 5 records to resumed-0, from offset 1 on.*status 0" \
+  "$(set_aside "${restore[@]}" "$aside" --topic resumed)"
+same "and each record is there once" "$(echo before; seq -f plain-%g 3; seq -f txn-%g 2)" "$(kcat -q -b "$bootstrap" -C -e -t resumed)"
+
 # As recovery leaves a directory: the bytes from a bad batch on.
 cp -a "$aside" "$work/bad"
 rm "$work"/bad/restored-to-*
