@@ -17,6 +17,8 @@
 /* Records are private: only the user who made the backup may read it. */
 #define DIRECTORY_MODE 0700
 #define FILE_MODE      0600
+/* Not a field of the manifest, because earlier releases refuse fields that they do not know. */
+#define SPLIT_NOTE_FILE "partial-transactions"
 
 /* A path inside the backup, on the heap. */
 PRINTF_LIKE(2, 3) static char *archive_path(const struct job *job, const char *format, ...)
@@ -141,8 +143,17 @@ static bool write_manifest(struct job *job, const Skiff__Backup *backup)
     return ok;
 }
 
+static bool write_split_note(struct job *job)
+{
+    struct archive_file out = {.path = archive_path(job, SPLIT_NOTE_FILE)};
+    bool ok = create_archive_file(job, &out) && archive_file_sync(job, &out);
+    archive_file_deinit(&out);
+    return ok;
+}
+
 bool archive_finish(struct job *job, const Skiff__Backup *backup)
 {
+    if (job->may_split_transactions && !write_split_note(job)) return false;
     for (size_t t = 0; t < backup->n_topics; t++)
         if (!sync_archive_directory(job, archive_path(job, "records/%s", backup->topics[t]->name))) return false;
     return sync_archive_directory(job, archive_path(job, "records")) && sync_archive_directory(job, archive_path(job, ".")) &&
@@ -204,6 +215,9 @@ Skiff__Backup *archive_read_manifest(struct job *job)
     struct archive_input in = {.path = archive_path(job, "manifest")};
     Skiff__Backup *backup = load_manifest(job, &in) ? manifest_decode(job, slice_make(in.bytes, (size_t)in.size)) : NULL;
     close_archive_input(&in);
+    char *note = archive_path(job, SPLIT_NOTE_FILE);
+    job->may_split_transactions = access(note, F_OK) == 0;
+    mem_free(note);
     return backup;
 }
 

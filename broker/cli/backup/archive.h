@@ -1,6 +1,7 @@
 /* The files of a backup, in the directory of the job's options. Main thread.
  *
  *   records/TOPIC/PARTITION    record batches as in a log, but no empty ones
+ *   partial-transactions       empty; exists if the backup may have only a part of a transaction
  *   manifest                   everything else, and the size and checksum of each file (manifest.h)
  *
  * The manifest gets its name last, when every other byte and name is durable. So a backup that has a manifest was finished.

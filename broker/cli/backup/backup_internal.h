@@ -22,6 +22,8 @@ bool committed_restore(struct job *job, const Skiff__BackupTopic *topic);
 /* Notes in the manifest where each partition starts and ends now. */
 bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
 bool save_records(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
+/* Whether all partitions are known to end still where the manifest says. */
+bool save_has_current_ends(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route);
 
 /* restore_records.c */
 /* Fills the empty partitions of a new topic. */

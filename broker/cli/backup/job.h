@@ -19,7 +19,9 @@ struct job {
     struct store_reader *store; /* NULL: the source is no object store */
     uint64_t connects;          /* how often the brokers were looked up */
     const char *cluster_id;
-    int32_t incomplete_count; /* partitions that are known to lack records, and are restored all the same */
+    int32_t incomplete_count;            /* partitions that are known to lack records, and are restored all the same */
+    bool has_transactions;               /* records of committed transactions were read */
+    bool may_split_transactions;         /* the source of the records may have only some partitions' part of a transaction */
     struct progress *progress;           /* of the topic that is being copied or checked, or NULL */
     int64_t offsets_done, offsets_total; /* of its finished partitions, and of all */
     char reason[1024];

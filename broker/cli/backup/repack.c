@@ -93,6 +93,7 @@ bool repack_without_txn(struct job *job, const struct record_batch *batch, archi
 {
     struct record_batch plain;
     struct buf *bytes = buf_copy(batch->bytes);
+    job->has_transactions = true;
     record_batch_clear_transactional(bytes->data, bytes->size);
     bool ok = record_batch_parse(buf_slice(bytes), &plain) == ERR_OK && take(job, context, &plain);
     buf_unref(bytes);

@@ -361,11 +361,17 @@ static bool restore_topics(struct job *job, const Skiff__Backup *backup, const s
            job_fail(job, "all records are restored, but not the offsets above: set them with skiff group reset GROUP --from-file");
 }
 
+/* In an object store, each partition ends where its last upload did. */
+static bool may_have_split_transactions(const struct job *job) { return job->store ? job->has_transactions : job->may_split_transactions; }
+
 static bool end_restore(struct job *job, bool ok, const char *success)
 {
     if (ok && job->incomplete_count > 0)
         ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
                       job->incomplete_count);
+    if (ok && may_have_split_transactions(job))
+        success = ARENA_TEXT(&job->arena, "%s The partitions were saved up to different times, so a transaction may be there only in part.",
+                             success);
     if (ok)
         job_print_done(job, success);
     else

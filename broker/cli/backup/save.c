@@ -7,7 +7,10 @@
  * 3. The end of every partition. A consumer commits after it has read a record, and after it has written what it makes of the record. So
  *    whatever led to an offset of phase 2 lies below these ends.
  *
- * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c). */
+ * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c).
+ *
+ * 5. The ends again, if there were transactions. Phase 3 notes one end after the other, so a transaction may lie below one of them and
+ *    beyond another. Phase 4 has waited for its end. So if no partition has grown, every transaction is whole. */
 #include "broker/cli/backup/backup_internal.h"
 #include "common/assert.h"
 #include "common/version.h"
@@ -104,6 +107,8 @@ static bool save_topics(struct job *job, Skiff__Backup *backup)
         if (!is_saved) return false;
         manifest_print_topic(job, "saved", backup->topics[t]);
     }
+    for (size_t t = 0; job->has_transactions && !job->may_split_transactions && t < backup->n_topics; t++)
+        job->may_split_transactions = !save_has_current_ends(job, backup->topics[t], &routes[t]);
     return true;
 }
 
@@ -124,8 +129,12 @@ bool backup_save(const struct backup_options *options)
     job_init(&job, options);
     bool ok = make_backup(&job);
     if (ok) (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
+    const char *outcome = job.may_split_transactions
+                              ? "finished, but records were written meanwhile, so it may have only a part of a transaction. For whole "
+                                "transactions, stop the producers during a backup"
+                              : "complete";
     if (ok)
-        job_print_done(&job, ARENA_TEXT(&job.arena, "The backup in %s is complete.", options->directory));
+        job_print_done(&job, ARENA_TEXT(&job.arena, "The backup in %s is %s.", options->directory, outcome));
     else
         (void)fprintf(stderr, "skiff backup: %s\n", job.reason);
     job_deinit(&job);

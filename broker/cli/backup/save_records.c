@@ -68,6 +68,21 @@ bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_
     return true;
 }
 
+static enum attempt step_ask_current_end(struct job *job, void *context)
+{
+    struct download *d = context;
+    return ask_log_offset(job, d, OFFSETS_LATEST, &d->next_offset);
+}
+
+bool save_has_current_ends(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route)
+{
+    for (int32_t p = 0; p < route->count; p++) {
+        struct download d = {.topic = topic, .route = route, .partition = p};
+        if (!job_run(job, step_ask_current_end, &d) || d.next_offset != topic->partitions[p]->end_offset) return false;
+    }
+    return true;
+}
+
 /* ---- records ------------------------------------------------------------------------------------------------------- */
 
 static bool begin_download(struct job *job, struct download *d)
