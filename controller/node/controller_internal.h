@@ -48,7 +48,8 @@ struct operation_kind {
     void (*decide)(struct operation *operation);
     /* Optional: called when the records are replayed. */
     void (*committed)(struct operation *operation, int64_t now_us);
-    /* The answer waits until the active brokers have applied the records. */
+    /* The answer waits until the active brokers have applied the records. Without records it waits until a majority has confirmed that
+     * this controller is still the active one. */
     bool waits_for_brokers;
 };
 
@@ -56,6 +57,7 @@ enum operation_state {
     OPERATION_WAITING,   /* for locks */
     OPERATION_PROPOSED,  /* its batches go through the log, one after the other */
     OPERATION_COMMITTED, /* the brokers apply it */
+    OPERATION_UNCONFIRMED, /* it has no records, and was decided on an image that may be outdated */
 };
 
 struct operation {
@@ -79,6 +81,7 @@ struct operation {
     uint32_t batch_count, batch_next;
     int64_t index, term;  /* of the batch that was proposed last; 0: no batch is on its way */
     int64_t answer_by_us; /* OPERATION_COMMITTED: it waits no longer than this */
+    int64_t decided_us;   /* OPERATION_UNCONFIRMED */
     uint64_t connection;  /* the one that the request came on */
     int64_t broker_id;    /* the broker that the request is about */
     int64_t forgotten_epoch; /* of a registration: cluster_forgotten_epoch() */
@@ -128,9 +131,10 @@ struct controller_node {
     struct locks locks;
     struct quotas quotas;                     /* for partitions that clients create and delete */
     struct list waiting, proposed, committed; /* struct operation */
+    struct list unconfirmed;                  /* the same */
     struct list held;                         /* struct held_request: waits for evidence, for other brokers or for the office */
     struct list dials;                        /* struct dial */
-    struct env_timer session_timer, balance_timer, answer_timer, retry_timer;
+    struct env_timer session_timer, balance_timer, answer_timer, retry_timer, confirm_timer;
     int64_t session_timer_us; /* when it is to fire */
     bool is_balance_due;      /* balance_timer runs */
     bool has_failed;          /* the log holds a record that this version cannot replay: the image is void */
@@ -169,6 +173,7 @@ void operations_on_applied(struct controller_node *node, int64_t now_us);
 void operations_drop_all(struct controller_node *node);
 void operations_on_retry(struct env_timer *timer, int64_t now_us);
 void operations_on_answer_time(struct env_timer *timer, int64_t now_us);
+void operations_on_confirm_time(struct env_timer *timer, int64_t now_us);
 /* For locks(). */
 void operation_lock_brokers(struct operation *operation, enum lock_mode mode);
 void operation_lock_all_brokers(struct operation *operation); /* exclusively */

@@ -265,6 +265,7 @@ static void init_state(struct controller_node *node)
     list_init(&node->waiting);
     list_init(&node->proposed);
     list_init(&node->committed);
+    list_init(&node->unconfirmed);
     list_init(&node->held);
     list_init(&node->dials);
     env_timer_init(&node->session_timer, sessions_on_timer);
@@ -273,6 +274,7 @@ static void init_state(struct controller_node *node)
     env_timer_init(&node->voter_timer, voters_on_timer);
     env_timer_init(&node->election_timer, on_election_overdue);
     env_timer_init(&node->retry_timer, operations_on_retry);
+    env_timer_init(&node->confirm_timer, operations_on_confirm_time);
     node->leader.id = RAFT_NOBODY;
 }
 

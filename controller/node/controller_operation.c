@@ -2,18 +2,20 @@
  *
  *   submit --> WAITING --locks--> decide --> PROPOSED --last batch replayed--> COMMITTED --brokers have applied it--> answered
  *                 |                  |           |                                 (kinds that wait for brokers; 1 s at most)
- *                 |                  +-- no records: answered
+ *                 |                  +-- no records: answered; those kinds are first UNCONFIRMED, until a majority answers a heartbeat
  *                 +------------------------------+-- office lost: NOT_CONTROLLER
  *
  * An operation of several steps goes from PROPOSED back to decide. Operations that wait start in the order in which they came, so that none
  * starves. */
 #include "common/assert.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "controller/node/controller_internal.h"
 #include "proto/pb.h"
 
 #define APPLIED_WAIT_US  1000000 /* a broker that is about to die must not hold an answer for a whole session */
 #define PROPOSED_BYTES   (1 << 20) /* batches of an operation share a round trip and a flush up to about this size */
+#define CONFIRM_CHECK_US 3000      /* the early heartbeats have usually been answered by then */
 #define PROPOSE_RETRY_US 10000   /* the reasons why Raft does not take an entry are over soon */
 
 static void propose_operation(struct operation *operation);
@@ -132,6 +134,35 @@ static bool is_too_large(const struct operation *operation)
     return false;
 }
 
+/* A controller that has been replaced may not know it yet. It would answer that there is no ACL to delete, although its successor has
+ * created one. With records, the commit proves that the image was current. Without, a majority must still follow (Raft's read index). */
+static void answer_when_confirmed(struct operation *operation)
+{
+    struct controller_node *node = operation->controller;
+    operation->decided_us = env_now_us(node->env);
+    raft_node_confirm(node->raft);
+    if (raft_node_confirmed_us(node->raft) >= operation->decided_us || MUTANT("replaced_controller_answers")) {
+        operation_answer(operation);
+        return;
+    }
+    if (list_is_empty(&node->unconfirmed)) env_timer_set(node->env, &node->confirm_timer, operation->decided_us + CONFIRM_CHECK_US);
+    move_to(operation, &node->unconfirmed, OPERATION_UNCONFIRMED);
+}
+
+void operations_on_confirm_time(struct env_timer *timer, int64_t now_us)
+{
+    struct controller_node *node = CONTAINER_OF(timer, struct controller_node, confirm_timer);
+    for (struct list_node *first; (first = list_first(&node->unconfirmed));) {
+        struct operation *operation = CONTAINER_OF(first, struct operation, node);
+        if (raft_node_confirmed_us(node->raft) < operation->decided_us) {
+            env_timer_set(node->env, timer, now_us + CONFIRM_CHECK_US);
+            return;
+        }
+        list_remove(first); /* an answer may end a connection, and that leads back to the operations */
+        operation_answer(operation);
+    }
+}
+
 static void decide(struct operation *operation)
 {
     operation->records.announce |= operation->kind->waits_for_brokers;
@@ -148,6 +179,8 @@ static void decide(struct operation *operation)
     unlock_operation(operation);
     if (operation->batch_count)
         refuse_operation(operation, KAFKA_POLICY_VIOLATION, "The request would change too much metadata at once.");
+    else if (operation->kind->waits_for_brokers)
+        answer_when_confirmed(operation);
     else
         operation_answer(operation);
 }
@@ -281,10 +314,13 @@ void operations_drop_all(struct controller_node *node)
         refuse_operation(operation, KAFKA_NOT_CONTROLLER, "");
     }
     while ((first = list_first(&node->waiting))) refuse_operation(CONTAINER_OF(first, struct operation, node), KAFKA_NOT_CONTROLLER, "");
+    while ((first = list_first(&node->unconfirmed)))
+        refuse_operation(CONTAINER_OF(first, struct operation, node), KAFKA_NOT_CONTROLLER, "");
     /* These are committed. It is no failure that some broker has not applied them yet. */
     while ((first = list_first(&node->committed))) operation_answer(CONTAINER_OF(first, struct operation, node));
     env_timer_clear(node->env, &node->answer_timer);
     env_timer_clear(node->env, &node->retry_timer);
+    env_timer_clear(node->env, &node->confirm_timer);
 }
 
 /* ---- keys ------------------------------------------------------------------------------------------------------------ */

@@ -258,8 +258,8 @@ void raft_node_process(struct raft_node *node, const struct raft_event *event)
     if (actions.snapshot_installed) node->must_load = true;
     env_timer_set(node->env, &node->timer, actions.deadline_us);
     env_at_turn_end(node->env, &node->turn_end);
-    /* These two commit nothing, and their caller is not called back. */
-    if (event->type != RAFT_PROPOSE && event->type != RAFT_CHANGE) apply_raft(node);
+    /* These commit nothing, and their caller is not called back. */
+    if (event->type != RAFT_PROPOSE && event->type != RAFT_CHANGE && event->type != RAFT_CONFIRM) apply_raft(node);
 }
 
 static void on_raft_turn_end(struct env_turn_end *turn_end, int64_t now_us)
@@ -663,6 +663,12 @@ enum err raft_node_propose(struct raft_node *node, struct buf *bytes, int64_t *i
     *index = before + 1;
     *term = raft_term(node->raft);
     return ERR_OK;
+}
+
+void raft_node_confirm(struct raft_node *node)
+{
+    struct raft_event event = raft_node_event(node, RAFT_CONFIRM);
+    raft_node_process(node, &event);
 }
 
 void raft_node_transfer(struct raft_node *node)

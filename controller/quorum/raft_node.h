@@ -137,6 +137,8 @@ NODISCARD enum err raft_node_propose(struct raft_node *node, struct buf *bytes, 
 
 /* Takes a request with one of the keys 20000-20019 from the controller's listener. Return the result from on_request(). */
 enum request_progress raft_node_on_request(struct raft_node *node, struct request *request);
+/* Makes raft_node_confirmed_us() reach the present time soon, if a majority still follows this node. A single voter's does at once. */
+void raft_node_confirm(struct raft_node *node);
 /* Hands leadership to the best follower, if this node leads; otherwise does nothing. */
 void raft_node_transfer(struct raft_node *node);
 /* That node or its kernel no longer answers. This counts as a broken connection: a follower campaigns, and gets no vote from controllers

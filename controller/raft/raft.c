@@ -516,6 +516,9 @@ static void dispatch_raft(struct raft *raft, const struct raft_event *event)
     case RAFT_ASK: raft_send_probe(raft, event->node_id); break;
     case RAFT_LISTED: raft_birth_set_listed(raft, event->listed); break;
     case RAFT_ROLLED_BACK: raft_rollback_take(raft, event->rollback); break;
+    case RAFT_CONFIRM:
+        if (raft->role == RAFT_LEADER) raft_leader_confirm(raft);
+        break;
     }
 }
 

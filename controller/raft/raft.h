@@ -263,6 +263,7 @@ enum raft_event_type {
     RAFT_LISTED,             /* the node ids behind all seeds are known: an unborn node takes them for config.listed */
     RAFT_ASK,                /* a probe shall go to `node_id`, which may be a seed */
     RAFT_ROLLED_BACK,        /* the owner has found proof of a rollback */
+    RAFT_CONFIRM,            /* the owner waits for raft_confirmed_us() to reach this time: the next heartbeats leave early */
 };
 
 struct raft_event {

@@ -306,6 +306,14 @@ void raft_leader_tick(struct raft *raft)
     raft_change_consider(raft);
 }
 
+/* The short delay lets many requests share one round of heartbeats. */
+void raft_leader_confirm(struct raft *raft)
+{
+    ASSERT(raft->role == RAFT_LEADER);
+    int64_t *deadline_us = &raft->state.leader.heartbeat_deadline_us;
+    *deadline_us = min_i64(*deadline_us, raft->now_us + raft->config.heartbeat_us / 50);
+}
+
 int64_t raft_leader_deadline(const struct raft *raft)
 {
     if (raft->state.leader.transfer_to == RAFT_NOBODY) return raft->state.leader.heartbeat_deadline_us;

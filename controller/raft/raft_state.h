@@ -266,6 +266,7 @@ void raft_leader_tick(struct raft *raft);
 void raft_leader_persisted(struct raft *raft);
 int64_t raft_leader_propose(struct raft *raft, struct buf *bytes);
 void raft_leader_replicate(struct raft *raft);
+void raft_leader_confirm(struct raft *raft);
 void raft_leader_on_append_answer(struct raft *raft, const struct raft_message *message);
 void raft_leader_on_heartbeat_answer(struct raft *raft, const struct raft_message *message);
 void raft_leader_on_snapshot_answer(struct raft *raft, const struct raft_message *message);

@@ -2,6 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "proto/errors.h"
+#include "tests/node/fixture/await.h"
 #include "tests/support/suite.h"
 
 static const struct image_partition *partition_seen_by(const struct fixture *f, int32_t node)
@@ -95,12 +96,53 @@ START_TEST(a_leader_judges_offsets_again_when_its_controller_only_paused)
 }
 END_TEST
 
+static int32_t active_controller_but(const struct fixture *f, int32_t other)
+{
+    for (int32_t i = 0; i < f->node_count; i++)
+        if (i != other && controller_node_is_leader(f->nodes[i].controller)) return i;
+    return -1;
+}
+
+static bool has_acl(const struct fixture *f, int32_t node)
+{
+    return map_count(&controller_node_image(f->nodes[node].controller)->acls.entries) > 0;
+}
+
+/* In the image of the replaced controller there is no ACL to delete. */
+START_TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_takes_for_needless)
+{
+    struct fixture *f = fixture_create_nodes(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS", 3);
+    const struct slice name = SLICE_LITERAL("idle"), user = SLICE_LITERAL("User:former"), host = SLICE_LITERAL("*");
+    struct create_acls_request_creations acl = {ACL_TOPIC, name, ACL_LITERAL, user, host, ACL_READ, ACL_ALLOW};
+    struct delete_acls_request_filters filter = {ACL_TOPIC, name, ACL_LITERAL, user, host, ACL_READ, ACL_ALLOW};
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    absent = active_controller_but(f, -1);
+    int32_t next = (absent + 1) % 3;
+    sim_net_partition(f->sim, 1u << absent, 7u & ~(1u << absent));
+    AWAIT(active_controller_but(f, absent) >= 0);
+    fixture_connect_to(f, next);
+    caller_send(&f->caller, API_CREATE_ACLS, 1, &(struct create_acls_request){&acl, 1});
+    AWAIT(has_acl(f, next));
+    fixture_connect_to(f, absent);
+    caller_send(&f->caller, API_DELETE_ACLS, 1, &(struct delete_acls_request){&filter, 1});
+    sim_run_for(f->sim, 50 * SIM_MS);
+    ck_assert(controller_node_is_leader(f->nodes[absent].controller));
+    sim_net_heal(f->sim);
+    const struct delete_acls_response *response = caller_answer(&f->caller);
+    ck_assert_int_eq(response->filter_results[0].error_code, KAFKA_NONE);
+    ck_assert(!has_acl(f, active_controller_but(f, absent)));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(p_isr_an_idle_replica_is_back_in_sync_after_a_gap_in_its_network, 0, 12),
         TEST_LOOP(a_replaced_leader_does_not_judge_offsets_and_sequences, 0, 9),
         TEST_LOOP(a_leader_judges_offsets_again_when_its_controller_only_paused, 0, 3),
+        TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_takes_for_needless),
     };
     return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
 }

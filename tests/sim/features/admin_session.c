@@ -101,7 +101,7 @@ static void check_change_response(struct admin_session *session, int16_t error)
     struct metadata_history *history = session->history;
     struct object_change *change = &history->changes[session->change];
     /* A broker refuses some requests by its own image. */
-    const int64_t index = error ? min_i64(session->node_index, session->leaders_index) : session->leaders_index;
+    const int64_t index = error ? min_i64(session->node_index, session->leaders_index) : session->committed_index;
     change->is_open = may_be_repeated(session);
     if (error == KAFKA_THROTTLING_QUOTA_EXCEEDED && cluster_has(session->cluster, WITH(ADMIN))) return;
     if (!metadata_history_check_response(history, change, index, error, session_api(session))) return;
@@ -170,6 +170,7 @@ void session_send(struct admin_session *session, int16_t api_key, int16_t versio
     session->sent_us = sim_now_us(cluster->sim);
     session->node_index = max_i64(image ? image->index : 0, session->is_direct ? 0 : session->node->start_index);
     session->leaders_index = cluster_leaders_index(cluster);
+    session->committed_index = cluster->checker.truth_index;
     session->controller_id = image ? image->controller_id : NO_BROKER;
     struct channel **channel = &session->channels[session->node->index][session->is_direct];
     if (!*channel)

@@ -34,6 +34,7 @@ struct admin_session {
     uint32_t object, argument; /* for the check */
     int64_t sent_us;
     int64_t node_index, leaders_index; /* the oldest metadata by which the target, or an active controller, may respond */
+    int64_t committed_index;           /* the oldest by which a change may be acknowledged */
     int32_t controller_id;             /* as the target knew it */
     session_check_fn *check;
     size_t change;    /* in the history; SIZE_MAX: none */
