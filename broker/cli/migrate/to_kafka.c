@@ -156,6 +156,12 @@ static void export_partition(const struct exporting *out, const struct image_top
     if (record.isr_count == 0)
         findings_refuse(out->findings, "no replica of %s-%d is known to have all its records: elect a leader for it first", topic->name,
                         index);
+    /* Kafka would elect any of them, and the others would cut their logs to its length. */
+    if (p->has_crashed_elr)
+        findings_refuse(out->findings,
+                        "the replicas of %s-%d may have lost unflushed records in a crash: start Skiff on all nodes, and let it elect the "
+                        "longest log",
+                        topic->name, index);
     if (image_reassignment_get(out->image, topic->id, index))
         findings_refuse(out->findings, "%s-%d is being reassigned: wait until that finishes, or cancel it", topic->name, index);
     kraft_snapshot_add(out->snapshot, KMSG_PARTITION_RECORD, PARTITION_VERSION, &record);

@@ -353,6 +353,19 @@ START_TEST(an_export_is_refused_while_a_deleted_topic_is_kept)
 }
 END_TEST
 
+START_TEST(an_export_is_refused_until_crashed_replicas_have_compared_their_logs)
+{
+    struct kraft_snapshot exported;
+    ck_assert(adopt_written());
+    image_topic_by_id(&image, TOPIC_ID)->partitions->has_crashed_elr = true;
+    kraft_snapshot_begin(&exported, 13, 0, NULL);
+    translate_to_kafka(&image, &exported, &findings);
+    (void)kraft_snapshot_end(&exported, &arena);
+    ck_assert_ptr_nonnull(strstr(refusals(), "t-0 may have lost unflushed records"));
+    writer_deinit(&exported.bytes);
+}
+END_TEST
+
 /* ---- the files of controllers ---- */
 
 static const Skiff__Handover *handover_of(int32_t id, uint8_t directory, int64_t term, int64_t index)
@@ -403,6 +416,7 @@ int main(void)
         TEST(a_hole_between_snapshot_and_segment_is_refused),
         TEST(an_export_is_adopted_as_it_was),
         TEST(an_export_is_refused_while_a_deleted_topic_is_kept),
+        TEST(an_export_is_refused_until_crashed_replicas_have_compared_their_logs),
         TEST_LOOP(a_later_term_wins_over_a_longer_log, 0, 3),
         TEST(a_controller_with_a_new_disk_is_no_voter),
     };
