@@ -37,6 +37,15 @@ static void give_up_claims(struct log_dir *dir, const char *what)
     dir->meta.broker_epoch = -1;
 }
 
+static void tell_bad_journal_end(const struct log_dir *dir)
+{
+    log_line(env_logger(dir->env), LOG_WARN, "log",
+             "the last write to %s/" JOURNAL_FILE " has a wrong checksum, and is skipped. Usually a crash has interrupted it, and its "
+             "records were never acknowledged. If the disk has corrupted it instead, its records may be lost on this node: check the disk",
+             dir->path);
+    env_mark(dir->env, "recovery skipped the last frame of a journal");
+}
+
 /* A journal with another directory's id has outlived its meta.properties. Nothing tells whether the logs have changed since, so its
  * records are not written to them. One that cannot be read stops no start: usually it has been retired. */
 static enum err rescue_unnamed_journal(struct log_dir *dir, struct journal_copy *copy, char *reason, size_t reason_size)
@@ -82,6 +91,7 @@ enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, st
     }
     journal_contents_parse(contents, slice_make(copy->bytes, got), log_dir_journal_identity(dir));
     if (contents->is_damaged) give_up_claims(dir, "damaged or from another time");
+    if (contents->has_bad_end) tell_bad_journal_end(dir);
     return ERR_OK;
 }
 

@@ -158,6 +158,14 @@ static int order_of_entries(const void *left, const void *right)
     return order ? order : order_of_i64(a->next_offset, b->next_offset);
 }
 
+/* Whether the head of a frame with this position is in its place. That of an earlier lap has a lower position. */
+static bool has_frame_head(struct slice file, int64_t position, const struct journal_frame *before)
+{
+    struct journal_frame frame = {.position = -1};
+    (void)parse_journal_frame(file, (size_t)(position % before->ring_bytes), before->identity, &frame);
+    return frame.position == position;
+}
+
 /* A frame is written only when the one before it is durable. So the newest whole frame proves that all from its `released` on were whole
  * once. After a missing one, the search goes on block by block. */
 void journal_contents_parse(struct journal_contents *contents, struct slice file, struct journal_identity identity)
@@ -172,6 +180,7 @@ void journal_contents_parse(struct journal_contents *contents, struct slice file
         contents->is_damaged |= !is_good;
         position = is_good ? journal_frame_next(&frame) : position + (int64_t)ENV_BLOCK;
     }
+    contents->has_bad_end = newest.position >= 0 && has_frame_head(file, journal_frame_next(&newest), &newest);
     if (contents->count > 0) qsort(contents->entries, contents->count, sizeof *contents->entries, order_of_entries);
 }
 

@@ -59,7 +59,8 @@ struct journal_contents {
     struct journal_entry *entries; /* by log; those of a log by generation and offset. They point into the bytes of the file. */
     size_t count;
     int64_t batch_bytes;
-    bool is_damaged; /* a frame that was durable is wrong or missing. A torn last frame is no damage. */
+    bool is_damaged;  /* a frame that was durable is wrong or missing. A torn last frame is no damage. */
+    bool has_bad_end; /* a frame begins after the last whole one. It is torn, or corrupt: nothing tells which */
 };
 void journal_contents_parse(struct journal_contents *contents, struct slice file, struct journal_identity identity);
 void journal_contents_deinit(struct journal_contents *contents);

@@ -216,6 +216,22 @@ START_TEST(j_lost_a_rotten_frame_before_a_good_one_is_no_torn_end)
 }
 END_TEST
 
+/* Without `_i` the last frame is whole. */
+START_TEST(a_bad_last_frame_is_reported)
+{
+    start_and_fill();
+    rig_cut_power(rig, SIM_DISK_DROP_ALL);
+    struct buf *journal = rig_read_file(rig, RIG_JOURNAL);
+    size_t last = 0;
+    for (size_t at = 0; at < journal->size; at += ENV_BLOCK)
+        if (memcmp(journal->data + at, "SKJ1", 4) == 0) last = at;
+    buf_unref(journal);
+    if (_i) CHECK(sim_disk_flip_bit(rig->host.node, RIG_JOURNAL, (int64_t)last + 200, 3));
+    CHECK(rig_start(rig));
+    CHECK_EQ((int)marks("recovery skipped the last frame of a journal"), _i);
+}
+END_TEST
+
 START_TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back)
 {
     start_and_fill();
@@ -509,6 +525,7 @@ int main(void)
         TEST(j_lost_a_journal_of_an_earlier_start_proves_nothing),
         TEST(j_lost_a_missing_journal_proves_nothing),
         TEST(j_lost_a_rotten_frame_before_a_good_one_is_no_torn_end),
+        TEST_LOOP(a_bad_last_frame_is_reported, 0, 2),
         TEST(j_lost_an_older_log_is_completed_if_the_journal_reaches_back),
         TEST_LOOP(j_lost_an_older_log_that_the_journal_does_not_continue_is_damaged, 0, 3),
         TEST(j_lost_entries_that_do_not_continue_their_log_are_set_aside),
