@@ -140,7 +140,10 @@ static void look_at_property(struct reading *reading, const struct property *pro
     const char *swallowed = NULL;
     reading->settings++;
     if (setting) reading->known++;
-    if (!setting && !reading->first[0]) (void)snprintf(reading->first, sizeof reading->first, "%.*s", SLICE_ARG(property->key));
+    if (!setting && !reading->first[0]) {
+        struct slice shown = config_secret_in_key(property->key) ? SLICE_LITERAL("a secret without \"=\"") : property->key;
+        (void)snprintf(reading->first, sizeof reading->first, "%.*s", SLICE_ARG(shown));
+    }
     if (!setting && reading->is_strict && is_slip(property->key))
         reading->is_refused = !refuse_start("%s:%d: there is no setting %.*s; did you mean %s?", reading->path, property->line,
                                             SLICE_ARG(property->key), setting_nearest(config_table, CONFIG_COUNT, property->key)->name);

@@ -15,6 +15,9 @@
 #define CONFIG_ARENA_MAX (4u << 20) /* far above any real file; config_load checks the size */
 #define CONFIG_FILE_MAX  (1u << 20)
 
+#define SECRET_SLIP_MAX     2   /* letters that are wrong, missing or too many in the name of a secret */
+#define LISTENER_PREFIX_MAX 256 /* of listener.name.LISTENER.MECHANISM. */
+
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 const struct setting config_table[CONFIG_COUNT] = {
@@ -122,6 +125,13 @@ static bool note_family(struct config *config, const char *where, struct slice k
 
 static void note_unknown(struct config *config, const char *where, struct slice key)
 {
+    const char *secret = config_secret_in_key(key);
+    if (secret) {
+        config->has_unknown_name = true;
+        warn_config(config, "%s: this name is no setting, and is not shown because it may contain a secret; did you mean %s=VALUE?", where,
+                    secret);
+        return;
+    }
     if (note_family(config, where, key)) return;
     const struct setting *nearest = setting_nearest(config_table, CONFIG_COUNT, key);
     config->has_unknown_name = true;
@@ -207,6 +217,31 @@ static size_t size_before_secret(struct slice text, const char *sign)
     return 0;
 }
 
+/* The setting whose name begins `text`, perhaps misspelt, if its value is a secret and more follows the name. */
+static const struct setting *find_leading_secret(struct slice text)
+{
+    const struct setting *found = NULL;
+    unsigned least = SECRET_SLIP_MAX + 1;
+    for (const struct setting *setting = config_table; setting < config_table + CONFIG_COUNT; setting++) {
+        size_t size = setting->type == SETTING_PASSWORD ? strlen(setting->name) : 0;
+        for (size_t n = size - SECRET_SLIP_MAX; size > 0 && n <= size + SECRET_SLIP_MAX && n < text.n; n++) {
+            unsigned distance = str_distance(slice_make(text.p, n), slice_str(setting->name));
+            if (distance < least) least = distance, found = setting;
+        }
+    }
+    return found && !setting_nearest(config_table, CONFIG_COUNT, text) ? found : NULL;
+}
+
+const char *config_secret_in_key(struct slice key)
+{
+    size_t end = str_begins_with(key, "listener.name.") ? min_size(key.n, LISTENER_PREFIX_MAX) : min_size(key.n, 1);
+    for (size_t at = 0; at < end; at++) {
+        const struct setting *setting = at == 0 || key.p[at - 1] == '.' ? find_leading_secret(slice_make(key.p + at, key.n - at)) : NULL;
+        if (setting) return setting->name;
+    }
+    return NULL;
+}
+
 static enum err set_config(struct config *config, const char *where, struct slice key, struct slice text)
 {
     const struct setting *setting = find_any_setting(key);
@@ -270,9 +305,11 @@ enum err config_load(struct config *config, const char *file, struct slice text)
 enum err config_override(struct config *config, const char *assignment)
 {
     struct slice rest = slice_str(assignment), key;
-    size_t shown = size_before_secret(rest, "");
+    size_t size = size_before_secret(rest, "");
+    struct slice shown = slice_make(assignment, size ? size : strcspn(assignment, ": \t"));
+    const char *secret = config_secret_in_key(shown);
     if (!str_split(&rest, '=', &key) || slice_is_null(rest) || memchr(key.p, ':', key.n))
-        return fail_config(config, "--override %.*s: give it as key=value", (int)(shown ? shown : strcspn(assignment, ": \t")), assignment);
+        return fail_config(config, "--override %.*s: give it as key=value", SLICE_ARG(secret ? slice_str(secret) : shown));
     return set_config(config, "--override", str_trim(key), str_trim(rest));
 }
 
@@ -427,6 +464,8 @@ enum err config_finish(struct config *config)
     if (err) return err;
     finish_old_listeners(config);
     finish_zookeeper(config);
+    if (config->values[CONFIG_CONTROLLER_QUORUM_VOTERS].text.n > 0 && config->values[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS].text.n > 0)
+        warn_config(config, "controller.quorum.bootstrap.servers has no effect beside controller.quorum.voters: remove one of the two");
     if (!is_known_authorizer(config_text(config, CONFIG_AUTHORIZER_CLASS_NAME)))
         return fail_config(config,
                            "authorizer.class.name=%s: Java classes cannot be loaded. For Kafka's own ACLs write " STANDARD_AUTHORIZER,

@@ -84,6 +84,8 @@ static inline size_t config_budget(const struct config *config, enum budget budg
 
 /* What somebody meant otherwise who wrote this value into a file: quotes around it, a comment behind it. NULL: nothing. */
 const char *config_slip(struct slice text);
+/* For an unknown key that may contain a secret because its "=" is missing: the name to show in its place. Otherwise NULL. */
+const char *config_secret_in_key(struct slice key);
 
 /* Each of these can be set under several names. */
 int64_t config_retention_ms(const struct config *config);

@@ -129,6 +129,32 @@ START_TEST(an_unknown_name_is_a_warning_with_the_nearest_one)
 }
 END_TEST
 
+static const char *const glued_secrets[][2] = {
+    {"ssl.key.paswordhidden", "ssl.key.password"},
+    {"ssl.keystore.passwrod-hidden==", "ssl.keystore.password"},
+    {"listener.name.outer.ssl.key.paswordhidden", "ssl.key.password"},
+    {"iceberg.catalog.tokenhidden", "iceberg.catalog.token"},
+    {"admin.http.oidc.client.secrethidden", "admin.http.oidc.client.secret"},
+};
+
+START_TEST(a_secret_without_its_equals_sign_is_not_shown)
+{
+    struct fixture *f = load(glued_secrets[_i][0], ERR_OK);
+    ck_assert_ptr_nonnull(strstr(f->warnings, glued_secrets[_i][1]));
+    if (!strchr(glued_secrets[_i][0], '=')) ck_assert_int_eq(config_override(&f->config, glued_secrets[_i][0]), ERR_INVALID);
+    ck_assert_msg(!strstr(f->warnings, "hidden") && !strstr(f->config.error, "hidden"), "%s%s", f->warnings, f->config.error);
+    unload(f);
+}
+END_TEST
+
+START_TEST(bootstrap_servers_beside_voters_are_a_warning)
+{
+    struct fixture *f = load("controller.quorum.voters=1@a:9093\ncontroller.quorum.bootstrap.servers=b:9093\n", ERR_OK);
+    ck_assert_ptr_nonnull(strstr(f->warnings, "controller.quorum.bootstrap.servers has no effect"));
+    unload(f);
+}
+END_TEST
+
 START_TEST(internal_names_of_kafka_are_known)
 {
     struct fixture *f = load("unstable.api.versions.enable=true\nserver.max.startup.time.ms=1000\nlog.initial.task.delay.ms=500\n"
@@ -289,6 +315,8 @@ int main(void)
         TEST(settings_of_security_count_for_their_listener),
         TEST(internal_names_of_kafka_are_known),
         TEST(an_unknown_name_is_a_warning_with_the_nearest_one),
+        TEST_LOOP(a_secret_without_its_equals_sign_is_not_shown, 0, COUNT_OF(glued_secrets)),
+        TEST(bootstrap_servers_beside_voters_are_a_warning),
         TEST_LOOP(a_wrong_value_names_its_place_and_what_is_allowed, 0, (int)(sizeof wrong / sizeof *wrong)),
         TEST(an_authorizer_that_is_not_there_stops_the_start),
         TEST(overrides_win),
