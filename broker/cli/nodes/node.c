@@ -44,6 +44,8 @@ static bool is_node_removal_confirmed(const struct cli_command *command, const s
     const struct view_node *node = is_confirmed ? view_node(&view, job->id) : NULL;
     struct slice needing = node ? node_list_deleted_topics(client, node->id) : SLICE_NULL;
     if (needing.n) cli_note(command, "these deleted topics can then no longer be undeleted: %.*s", SLICE_ARG(needing));
+    struct slice warning = node ? node_warn_of_vote(&view, node) : SLICE_NULL;
+    if (warning.n) cli_note(command, "%.*s", SLICE_ARG(warning));
     if (node)
         is_confirmed = confirm_on_terminal(command, client, "move %lld replica(s) off node %d%s, and remove it from the cluster",
                                            (long long)node->replicas, node->id, node->is_voter ? ", take its vote" : "");

@@ -50,6 +50,17 @@ struct slice node_check_quorum(const struct cluster_view *view, const struct vie
                         node->id, voting, voters);
 }
 
+struct slice node_warn_of_vote(const struct cluster_view *view, const struct view_node *node)
+{
+    int32_t voters = 0;
+    for (size_t i = 0; i < view->node_count; i++) voters += view->nodes[i].is_voter;
+    if (!node->is_voter || voters != 3) return SLICE_NULL;
+    return arena_printf(client_arena(view->client),
+                        "Without node %d the quorum has 2 voters, and stops when either fails. To avoid that, first give another "
+                        "controller a vote with skiff quorum add.",
+                        node->id);
+}
+
 struct slice node_check_job(const struct cluster_view *view, const struct node_job *job)
 {
     struct arena *arena = client_arena(view->client);

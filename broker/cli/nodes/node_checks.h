@@ -18,6 +18,8 @@ struct node_work {
 struct slice node_check_job(const struct cluster_view *view, const struct node_job *job);
 /* Why the quorum cannot do without this node; null if it can. */
 struct slice node_check_quorum(const struct cluster_view *view, const struct view_node *node);
+/* A warning if the quorum would no longer tolerate a failure without this node; otherwise null. */
+struct slice node_warn_of_vote(const struct cluster_view *view, const struct view_node *node);
 /* The deleted topics of which this broker has the only copy of a partition; null if there are none. A drain does not move them. */
 struct slice node_list_deleted_topics(struct client *client, int32_t broker_id);
 /* Plans the whole drain as the controller would. Needs view_load_min_isr(). */

@@ -155,6 +155,8 @@ static enum round_end check_node_job(struct run *run, const struct view_node *no
     if (needing.n)
         node_progress_say(&run->progress, "notice", "These deleted topics cannot be undeleted without broker %d: %.*s.", job->id,
                           SLICE_ARG(needing));
+    struct slice warning = node && job->action == NODE_REMOVE ? node_warn_of_vote(&run->view, node) : SLICE_NULL;
+    if (warning.n) node_progress_say(&run->progress, "notice", "%.*s", SLICE_ARG(warning));
     announce_work(run, work);
     run->is_checked = true;
     if (!job->is_dry_run) return ROUND_WORKING;
@@ -171,6 +173,9 @@ static enum round_end finish_removal(struct run *run)
         node_progress_say(&run->progress, "notice",
                           "The quorum has %d voter(s) now, and can lose %d. skiff quorum add gives a controller a vote.", voters,
                           (voters - 1) / 2);
+    if (run->is_checked)
+        node_progress_say(&run->progress, "notice",
+                          "Disable the service of node %d. A removed broker exits with status 1, also at each start.", run->job->id);
     node_progress_say(&run->progress, "done", "Node %d %s.", run->job->id,
                       run->is_checked ? "is removed from the cluster" : "is not in the cluster, so there is nothing to remove");
     return ROUND_DONE;

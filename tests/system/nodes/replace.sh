@@ -61,7 +61,8 @@ must "node 0 stops" cluster stop 0
 must "and is down" await 60 is_state 0 down
 check "a voter that the majority needs is not removed" fails_with 1 "only 1 of 2 voters would run" node remove 2
 must "node 0 is back" start_nodes 0
-must "voter 2 is removed while it runs" shows "The quorum has 2 voter" node remove 2
+check "a dry run warns before one of three voters goes" shows "Without node 2 the quorum has 2 voters" node remove 2 --dry-run
+matches "voter 2 is removed while it runs" "The quorum has 2 voter.*Disable the service of node 2.*is removed" "$(node remove 2)"
 check "with its vote" listed "[(i, x['voter']) for i, x in n.items()] == [(0, True), (1, True), (4, False), (5, False)]"
 check "its replicas are in the open directory" shows single-0 ls "$open"
 check "and none in the cordoned one" lacks "single|pairs|stream" ls "$closed"
