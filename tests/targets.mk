@@ -7,6 +7,7 @@
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
 #   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
 #   STATIC_RUN                             scripts of test-static, which find build/static-{amd64,arm64}/skiff
+#   UPGRADE_RUN                            scripts of test-upgrade
 #   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
@@ -55,6 +56,10 @@ test-deploy: ## long: playbooks on hosts that it boots (root), packages, the run
 	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
 	@tests/run.py --name $@ -t 3600 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
+
+test-upgrade: ## long: the scripts of the last release run on this program
+	@$(call PREPARE,long)
+	@tests/run.py --name $@ -t 3600 --scripts-per-core 2 $(UPGRADE_RUN)
 
 test-containers: ## long: the image in Docker, the chart on Kubernetes (root, micromamba)
 	@$(call PREPARE,long) image

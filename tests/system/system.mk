@@ -2,7 +2,7 @@
 system = $(foreach name,$1,$(or $(sort $(wildcard tests/system/$(name).sh)),$(error tests/system/$(name).sh is not there)))
 stores = $(patsubst %,tests/system/store/%.py,$1)
 NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data runbook/installed \
-              soak/soak link/life tier/any_s3)
+              released/scripts soak/soak link/life tier/any_s3)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
                 $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
 
@@ -28,7 +28,9 @@ COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAF
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
-LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN)
+UPGRADE_RUN += $(call system,released/chart_values)
+LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
+          $(UPGRADE_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
@@ -51,6 +53,14 @@ CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
                 console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
 ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh' $(call system,cli/send_again)
+
+# The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
+of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
+UPGRADE_RUN += $(call of_release,$(addprefix cli/,apply controller_configs grammar move records reports tool_inputs topic_apply) \
+                 cli/undelete cli/verbs dashboard/routes http/http http/in_sync registry/logins registry/checked_topics link/selection \
+                 $(addprefix process/,check_config supervised) doctor/diagnoses faults/faults verify/verdict)
+UPGRADE_RUN += 'tests/system/released/scripts.sh tests/compat/tutorial/fast.sh'
+STATIC_RUN += $(call of_release,$(addprefix packages/,python node))
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))
 $(foreach name,handlers/request_limits net/hostile,$(call tool, tests/system/$(name).c, $(WIRE) $(ARCHIVES)))
