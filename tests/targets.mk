@@ -57,7 +57,7 @@ test-deploy: ## long: playbooks on hosts that it boots (root), packages, the run
 	@tests/run.py --name $@ -t 3600 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
 
-test-upgrade: ## long: the scripts of the last release run on this program
+test-upgrade: ## long: a secured cluster of the last release is upgraded, and that release's scripts run on this program
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 2 $(UPGRADE_RUN)
 

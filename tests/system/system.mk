@@ -28,7 +28,7 @@ COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAF
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
-UPGRADE_RUN += $(call system,released/chart_values)
+UPGRADE_RUN += $(call system,released/site_upgrade released/chart_values)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
           $(UPGRADE_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))

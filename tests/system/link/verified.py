@@ -4,7 +4,8 @@ from rig import finish, matches
 from verifier import Verifier
 
 east, west = (Cluster(name, 3, {"min.insync.replicas": 2}).start() for name in ("east", "west"))
-verifier = Verifier(east, west)
+verifier = Verifier("moving", "--bootstrap-server", east.address, "--move-to", west.address)
+verifier.await_records()
 west.create_link("dr", east)
 for cluster in (east, west):
     cluster.kill_leader(verifier.topic + "-in", verifier.await_records)
