@@ -102,7 +102,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
 LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static test-readme compat oracle \
-                compat-clients compat-suites soak link-soak power-cuts test-upgrade
+                compat-clients compat-suites soak link-soak power-cuts test-upgrade test-scale
 INSTALLING_GOALS := check long nightly compat-all $(LONG_TARGETS)
 ifneq ($(filter-out clean help version long-list long-status deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
 ifeq ($(wildcard build/tools-found),)

@@ -7,7 +7,7 @@
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
 #   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
 #   STATIC_RUN                             scripts of test-static, which find build/static-{amd64,arm64}/skiff
-#   UPGRADE_RUN                            scripts of test-upgrade
+#   UPGRADE_RUN, SCALE_RUN                 scripts of test-upgrade and test-scale
 #   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
@@ -60,6 +60,10 @@ test-deploy: ## long: playbooks on hosts that it boots (root), packages, the run
 test-upgrade: ## long: a secured cluster of the last release is upgraded, and that release's scripts run on this program
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 3600 --scripts-per-core 2 $(UPGRADE_RUN)
+
+test-scale: ## long: thirty nodes with 3,000 partitions: kills, a drained rack, a rolling restart
+	@$(call PREPARE,tests)
+	@tests/run.py --name $@ -t 10800 $(SCALE_RUN)
 
 test-containers: ## long: the image in Docker, the chart on Kubernetes (root, micromamba)
 	@$(call PREPARE,long) image

@@ -29,8 +29,9 @@ CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_tr
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
 UPGRADE_RUN += $(call system,released/site_upgrade released/chart_values)
+SCALE_RUN += $(call system,scale/thirty_nodes)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
-          $(UPGRADE_RUN)
+          $(UPGRADE_RUN) $(SCALE_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
