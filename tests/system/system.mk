@@ -59,9 +59,10 @@ ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh' $(call sy
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
 UPGRADE_RUN += $(call of_release,$(addprefix cli/,apply controller_configs grammar move records reports tool_inputs topic_apply) \
                  cli/undelete cli/verbs dashboard/routes http/http http/in_sync registry/logins registry/checked_topics link/selection \
-                 $(addprefix process/,check_config supervised) doctor/diagnoses faults/faults verify/verdict)
+                 $(addprefix process/,check_config nodes supervised) backup/round_trip doctor/diagnoses faults/faults \
+                 nodes/add_and_drain verify/verdict)
 UPGRADE_RUN += 'tests/system/released/scripts.sh tests/compat/tutorial/fast.sh'
-STATIC_RUN += $(call of_release,$(addprefix packages/,python node))
+STATIC_RUN += $(call of_release,$(addprefix packages/,python node java))
 
 $(foreach name,disks/produce_once net/bad_input,$(call tool, tests/system/$(name).c, $(WIRE)))
 $(foreach name,handlers/request_limits net/hostile,$(call tool, tests/system/$(name).c, $(WIRE) $(ARCHIVES)))
