@@ -24,7 +24,7 @@ says "two of one name need an id" '2 deleted topics have this name.* status 1' u
 says "which must be one" 'is not a topic id.* status 2' undelete orders --id 7
 says "an unknown name is refused" 'no deleted topic of this name is kept.* status 1' undelete other
 
-says "the topic comes back" '^orders: undeleted, partitions 1 status 0' undelete orders --id="$id"
+says "the topic comes back" '^orders: undeleted, partitions 1 .*consumers that assign partitions .* status 0' undelete orders --id="$id"
 check "with its settings" await 20 shows 'retention.ms=123456789' run topics --describe --topic orders
 same "the group goes on where it was" "3 4 5" "$(read_as readers 3)"
 
