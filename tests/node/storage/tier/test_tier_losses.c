@@ -1,6 +1,8 @@
 /* Whole nodes with a tiered topic, when the store is not what the metadata says: it has lost objects, forbids calls, or is ahead. */
 #include "tests/node/storage/tier/tier_client.h"
 
+#include "broker/replication/replica_internal.h"
+
 static size_t count_objects(const char *ending, bool deletes)
 {
     char prefix[STORE_KEY_MAX];
@@ -374,6 +376,8 @@ static void start_old_copy(bool is_recovered)
     f->nodes[0].before_start = is_recovered ? fixture_recover_node : NULL;
     sim_node_start(f->nodes[0].host.node);
     AWAIT(fixture_is_active(f) && replica_on(0).role == PARTITION_LEADER);
+    /* While the leader empties its log to begin at the store's end, producers get a retriable error. */
+    AWAIT(!plog_is_busy(replica_find(replicas_with(f->nodes[0].broker, topic_id, 0), topic_id, 0)->log));
     ask_node(0);
 }
 
