@@ -54,6 +54,7 @@ has_numbers() { tool console-consumer --topic "$1" --from-beginning --max-messag
 start_verify() {
   # As the manual advises: a connection that is opened just as a pod goes away gets no answer at all.
   { cat "${SKIFF_COMMAND_CONFIG:-/dev/null}" && echo socket.connection.setup.timeout.ms=3000; } >verify.properties
+  rm -f verify.json # the wait below can begin before the shell has emptied the output of an earlier start
   "$skiff" verify --bootstrap-server "$bootstrap" --command-config verify.properties --json --rate 100 >verify.json 2>verify.log &
   verify_pid=$!
   must "skiff verify runs" await 90 grep -q '"records_copied":[1-9]' verify.json

@@ -19,6 +19,7 @@ export XDG_DATA_HOME=$work/home
 
 set_hosts() { printf '%s\n' "$@" >/etc/hosts; } # LINE...
 start_node() { # NAME ARGUMENT...: sets `node`, and `address` to what the node prints
+  rm -f "$work/$1.out" # the wait below can begin before the shell has emptied the output of an earlier start
   "$skiff" server --print-bootstrap --override "log.dirs=$work/$1" "${@:2}" </dev/null >"$work/$1.out" 2>"$work/$1.log" &
   node=$! background+=($!)
   must "$1: the node starts" await 20 test -s "$work/$1.out"

@@ -7,6 +7,7 @@
 command -v qemu-x86_64 >/dev/null || skip_all "qemu-x86_64 is not installed"
 
 run_on() { # MODEL: each run reads the checksums that the one before has written
+  rm -f "$work/log" # the wait below can begin before the shell has emptied the output of an earlier start
   qemu-x86_64 -cpu "$1" "$skiff" server --config "$work/cluster/0/server.properties" >"$work/log" 2>&1 &
   local pid=$!
   background+=("$pid")
