@@ -467,7 +467,7 @@ struct plog_aborted {
     size_t count;
 };
 /* The aborted transactions that overlap the batches of a read below the last stable offset. ERR_AGAIN as in plog_read(). ERR_CORRUPT: an
- * index is doubted (damage.h). */
+ * index is doubted, or the state of the producers from which it was made (damage.h). */
 NODISCARD enum err plog_find_aborted(struct plog *log, struct plog_read *read, struct plog_aborted *found);
 
 /* Asserts the rules above, as far as that is cheap. SKIFF_VERIFY builds also check each segment. */

@@ -153,9 +153,20 @@ static bool collect_aborted(struct slice entries, int64_t from, int64_t end, str
     return false;
 }
 
+/* A skipped marker joins two transactions, and a skipped batch lets one begin too late. Neither changes the outcome of records behind the
+ * damaged segments, so those can be read even if no repair ever comes. Once all is patched, the new state is only moments away. */
+static bool may_misjudge_txns(const struct plog *log, int64_t from)
+{
+    if (!plog_doubts_producers(log)) return false;
+    int64_t base_offset = log->segments[plog_segment_at(log, from)]->base_offset;
+    return base_offset <= log->skipped_from || plog_next_damaged(log, base_offset) >= 0 || plog_next_damaged(log, log->skipped_from) < 0;
+}
+
 enum err plog_list_aborted(struct plog *log, int64_t from, int64_t end, struct plog_want *want, struct ended_txn **txns, size_t *count)
 {
+    bool may_misjudge = may_misjudge_txns(log, from);
     for (uint32_t i = plog_segment_at(log, from); log->txns && i < log->segment_count; i++) {
+        if (may_misjudge && log->segments[i]->next_offset > log->skipped_from) return ERR_CORRUPT;
         enum err err = log->segments[i]->aborts ? load_aborts_to_read(log, log->segments[i], want) : ERR_OK;
         if (err || collect_aborted(segment_aborts(log->segments[i]), from, end, txns, count)) return err;
     }

@@ -355,6 +355,39 @@ START_TEST(i_repl_the_power_fails_while_the_producers_are_made_again)
 }
 END_TEST
 
+/* The cut skips the marker of a committed transaction, so the abort of the next one seems to end both. */
+START_TEST(t_g1a_no_outcome_is_reported_for_a_transaction_whose_marker_was_skipped)
+{
+    int64_t before = 0, behind = 7;
+    begin_txn_log(1, false);
+    k->bench.config.index_interval_bytes = 4096;
+    plog_configure(k->bench.log, &k->bench.config);
+    play_txns("3a | 0b");
+    int64_t position = plog_active(k->bench.log)->size;
+    play_txns("0c 3+ 0d 0e 0f");
+    CHECK(sim_disk_flip_bit(k->bench.host.node, FILE_OF("01", ".log"), position + RECORD_BATCH_MAGIC_AT, 0));
+    play_txns("| 0g 0h");
+    CHECK_EQ(env_unlink(k->bench.host.env, FILE_OF("07", ".snapshot")), ERR_OK);
+    play_txns("< 3i 3- |");
+    CHECK(plog_doubts_producers(k->bench.log));
+    CHECK_EQ(read_committed_once(k->bench.log, &before), ERR_CORRUPT);
+    while (behind < k->end) CHECK_EQ(read_committed_once(k->bench.log, &behind), ERR_OK);
+    keyed_destroy(k);
+}
+END_TEST
+
+START_TEST(t_g1a_a_patched_transaction_is_not_read_before_the_producers_are_made_again)
+{
+    int64_t offset = 1;
+    skip_batches_and_patch(0);
+    play_txns("3i 3+");
+    CHECK_EQ(read_committed_once(k->bench.log, &offset), ERR_CORRUPT);
+    CHECK_EQ(await_txn_care(plog_remake_producers(k->bench.log, &care)), ERR_OK);
+    check_remade_producers();
+    keyed_destroy(k);
+}
+END_TEST
+
 START_TEST(a_flaw_blocks_the_new_index_until_its_records_are_deleted)
 {
     begin_three_segments();
@@ -510,6 +543,8 @@ int main(void)
         TEST(t_g1a_a_patch_brings_back_aborted_records_that_were_cleaned),
         TEST_LOOP(i_repl_skipped_batches_count_after_their_repair_beside_appends, 0, 6),
         TEST_LOOP(i_repl_the_power_fails_while_the_producers_are_made_again, 0, SIM_DISK_OUTCOME_COUNT),
+        TEST(t_g1a_no_outcome_is_reported_for_a_transaction_whose_marker_was_skipped),
+        TEST(t_g1a_a_patched_transaction_is_not_read_before_the_producers_are_made_again),
         TEST(a_flaw_blocks_the_new_index_until_its_records_are_deleted),
         TEST_LOOP(t_g1a_the_disk_is_full_when_the_segment_is_closed, 0, 2),
         TEST(t_lso_after_a_clean_stop_a_deletion_and_an_unclean_cut),
