@@ -12,6 +12,7 @@
  * resigns, but only if an in-sync replica has just sent the records: one that is silent may be dead. */
 #include "broker/replication/replica_damage_internal.h"
 
+#include "broker/replication/replica_cleaner_internal.h"
 #include "broker/replication/replica_peers_internal.h"
 #include "broker/storage/log/log_clean.h"
 #include "common/backoff.h"
@@ -57,7 +58,8 @@ struct repairs {
     size_t next_peer; /* for that flaw, in partition.replicas */
     int32_t peer_id;
     bool has_hope, has_tried_producers;
-    bool has_successor; /* an in-sync replica has answered with records */
+    bool may_lack_tombstones; /* that peer may have removed tombstones of the flaw that this log has not applied */
+    bool has_successor;       /* an in-sync replica has answered with records */
     struct peer_call question, fetch;
 };
 
@@ -150,7 +152,8 @@ static void update_producer_wait(struct repair_ticket *ticket, const struct repl
     if (risks && !ticket->risks_duplicates)
         log_line(env_logger(replica->manager->env), LOG_ERROR, "replica",
                  "%s: the state of the producers came from a damaged segment, which is still not repaired. As a leader, this replica "
-                 "accepts idempotent producers again: a retry of a batch in that segment can be stored twice",
+                 "accepts idempotent producers again: a retry of a batch in that segment can be stored twice. If the partition has "
+                 "transactions, consumers with read_committed cannot read that segment until the damaged records are repaired or deleted",
                  REPLICA_NAME(replica));
     ticket->risks_duplicates = risks;
 }
@@ -179,6 +182,17 @@ static void end_repair_round(struct repairs *r, const struct replica *replica, i
 
 /* ---- one flaw ---- */
 
+/* The replicas wait for each other before they remove a tombstone (C-AGREE), so this takes a log from an old copy of a disk. */
+static void warn_of_lost_tombstones(const struct repairs *r, const struct replica *replica)
+{
+    env_mark(r->manager->env, "a repair may have lost a tombstone");
+    log_line(env_logger(r->manager->env), LOG_ERROR, "replica",
+             "%s: broker %d has already removed the tombstones of these offsets, but this replica may not have applied them. If it leads, "
+             "deleted keys can return. While the other replicas are in sync, stop this node, move the partition's directory out of "
+             "log.dirs, and start the node: it then copies the partition again",
+             REPLICA_NAME(replica), r->peer_id);
+}
+
 static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us)
 {
     (void)now_us;
@@ -197,6 +211,7 @@ static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us
     if (err) return;
     log_line(env_logger(r->manager->env), LOG_INFO, "replica", "%s: offsets %lld to %lld in %020lld.log are repaired from broker %d",
              REPLICA_NAME(replica), (long long)r->flaw.offset, (long long)care->next_offset - 1, (long long)r->flaw.segment, r->peer_id);
+    if (r->may_lack_tombstones) warn_of_lost_tombstones(r, replica);
     r->repaired += care->next_offset == r->flaw.next_offset;
     r->next_peer = 0;
     if (r->ticket->failed_rounds > 0) r->ticket->rounds = 0;
@@ -270,7 +285,11 @@ static void on_peer_cleaned_end(struct peer_call *call, const void *response, in
     struct repairs *r = CONTAINER_OF(call, struct repairs, question);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     const Skiff__CleanerResponse *cleaner = replica_cleaner_response(response);
-    if (replica && cleaner && cleaner->cleaned_end >= plog_purged_end(replica->log) && fetch_flaw_from_peer(r, replica)) return;
+    if (replica && cleaner) {
+        int64_t purged_end = plog_purged_end(replica->log), applied_end = max_i64(plog_cleaned_end(replica->log), purged_end);
+        r->may_lack_tombstones = max_i64(r->flaw.offset, applied_end) < min_i64(r->flaw.next_offset, cleaner->purged_end);
+        if ((r->flaw.offset >= purged_end || cleaner->cleaned_end >= purged_end) && fetch_flaw_from_peer(r, replica)) return;
+    }
     if (replica) take_repair_answer(r, replica, NULL);
     continue_round_soon(r);
 }
@@ -291,8 +310,9 @@ static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *repl
     for (; !is_asked && r->next_peer < p->replica_count; r->next_peer++) {
         r->peer_id = p->replicas[r->next_peer].id;
         if (r->next_peer == p->local || !image_is_active(r->manager->image, r->peer_id)) continue;
-        bool is_purged = r->flaw.offset < plog_purged_end(replica->log);
-        is_asked = is_purged ? ask_peer_cleaned_end(r, replica) : fetch_flaw_from_peer(r, replica);
+        bool may_be_purged = r->flaw.offset < plog_purged_end(replica->log) || replica_is_cleanable(replica);
+        r->may_lack_tombstones = false;
+        is_asked = may_be_purged ? ask_peer_cleaned_end(r, replica) : fetch_flaw_from_peer(r, replica);
     }
     return is_asked;
 }

@@ -17,6 +17,7 @@
 #define IN_RECORD    70
 
 #define IN_PRODUCER_ID 50
+#define RESOURCE_TOPIC 2
 
 static void produce_segments(struct fixture *f)
 {
@@ -272,6 +273,22 @@ START_TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leader
 }
 END_TEST
 
+/* Node 1 has removed tombstones. Only with `_i` has node 0 applied them, as it would unless its disk is an old copy. */
+START_TEST(a_repair_warns_if_the_copy_lacks_tombstones_that_were_not_applied_here)
+{
+    struct fixture *f = start_with_segments(SCRUBBED "log.cleaner.backoff.ms=3600000\n", 2, 2);
+    CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_TOPIC, "events", "cleanup.policy", 0, "compact"), KAFKA_NONE);
+    sim_disk_write(f->nodes[1].host.node, "/data/events-0/compacted-20-0-20-20-0", "", 0);
+    restart_rotten_node(f, 1);
+    if (_i) sim_disk_write(f->nodes[0].host.node, "/data/events-0/compacted-20-0-20-0-0", "", 0);
+    lead_after_restart(f);
+    rot_batch(f, 0, 3, IN_RECORD);
+    AWAIT(damage_metric(f, 0, "damage_repaired_total") == 1);
+    CHECK(sim_mark_count(f->sim, "a repair may have lost a tombstone") == (_i ? 0 : 1));
+    fixture_end(f);
+}
+END_TEST
+
 /* The offset, or minus the error code. */
 static int64_t send_as_producer(struct fixture *f)
 {
@@ -373,6 +390,7 @@ int main(void)
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
         TEST(a_batch_without_records_is_repaired_too),
         TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leadership),
+        TEST_LOOP(a_repair_warns_if_the_copy_lacks_tombstones_that_were_not_applied_here, 0, 2),
         TEST_LOOP(i_dup_a_retry_waits_for_the_repair_of_its_batch_while_that_can_succeed, 0, REPAIR_CASES),
         TEST_LOOP(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it, 0, 2),
         TEST(an_inspection_that_cannot_read_leaves_the_directory_online),
