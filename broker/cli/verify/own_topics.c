@@ -27,7 +27,9 @@ static bool with_topic_admin(struct verifier *v, int timeout_ms, bool (*act)(con
     return is_done;
 }
 
-static bool await_topic_results(const struct topic_admin *admin, const char *action,
+/* `done_before` is the error for a request that was carried out and then repeated, as after a change of the controller. Nobody else can
+ * have caused it, because the names are random. */
+static bool await_topic_results(const struct topic_admin *admin, const char *action, rd_kafka_resp_err_t done_before,
                                 const rd_kafka_topic_result_t **(*results_of)(const rd_kafka_event_t *, size_t *))
 {
     const struct rdkafka *rd = admin->v->rd;
@@ -35,8 +37,10 @@ static bool await_topic_results(const struct topic_admin *admin, const char *act
     rd_kafka_event_t *event = rd->queue_poll(admin->queue, -1);
     bool is_good = verifier_check(admin->v, action, rd->event_error(event), rd->event_error_string(event));
     const rd_kafka_topic_result_t **results = is_good ? results_of(event, &count) : NULL;
-    for (size_t i = 0; i < count && is_good; i++)
-        is_good = verifier_check(admin->v, action, rd->topic_result_error(results[i]), rd->topic_result_error_string(results[i]));
+    for (size_t i = 0; i < count && is_good; i++) {
+        rd_kafka_resp_err_t error = rd->topic_result_error(results[i]);
+        is_good = error == done_before || verifier_check(admin->v, action, error, rd->topic_result_error_string(results[i]));
+    }
     rd->event_destroy(event);
     return is_good;
 }
@@ -58,7 +62,7 @@ static bool create_own_topics(const struct topic_admin *admin)
     }
     v->rd->CreateTopics(admin->handle, topics, JUDGE_TOPICS, admin->options, admin->queue);
     for (size_t i = 0; i < JUDGE_TOPICS; i++) v->rd->NewTopic_destroy(topics[i]);
-    return await_topic_results(admin, "create topics", v->rd->CreateTopics_result_topics);
+    return await_topic_results(admin, "create topics", RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS, v->rd->CreateTopics_result_topics);
 }
 
 static void delete_own_group(const struct topic_admin *admin, const char *name)
@@ -77,7 +81,8 @@ static bool delete_own_topics(const struct topic_admin *admin)
     for (size_t i = 0; i < JUDGE_TOPICS; i++) topics[i] = v->rd->DeleteTopic_new(v->topics[i]);
     v->rd->DeleteTopics(admin->handle, topics, JUDGE_TOPICS, admin->options, admin->queue);
     for (size_t i = 0; i < JUDGE_TOPICS; i++) v->rd->DeleteTopic_destroy(topics[i]);
-    if (!await_topic_results(admin, "delete topics", v->rd->DeleteTopics_result_topics)) return false;
+    if (!await_topic_results(admin, "delete topics", RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, v->rd->DeleteTopics_result_topics))
+        return false;
     delete_own_group(admin, v->group);
     delete_own_group(admin, v->pipeline);
     return true;

@@ -385,6 +385,16 @@ def bad_input(node):
     same("no refused rule is kept", (200, {"faults": []}), node.http("GET", "/faults"))
 
 
+def verifier_repeats_admin_requests(node):
+    """A request that was carried out is sent again when the controller changes."""
+    with (
+        node.fault(api="CreateTopics", error_after="TOPIC_ALREADY_EXISTS", any_error=True),
+        node.fault(api="DeleteTopics", error_after="UNKNOWN_TOPIC_OR_PARTITION", any_error=True),
+    ):
+        status, said = node.tool("verify", "--duration", "1s")
+    check("skiff verify accepts that its own request came before", status == 0 and "could not be deleted" not in said, said)
+
+
 def most_rules(node):
     for _ in range(256):
         node.run("add", close=True)
@@ -409,7 +419,9 @@ def one_node():
     for case in (new_rules_meet_waiting_fetches, new_rules_meet_waiting_members, new_rules_meet_waiting_share_fetches):
         case(node)
     taken_fetches_that_meet_no_fault(node)
-    for case in (counting, every_listed_error, classic_group, consumer_group, transactions, most_rules, warnings):
+    for case in (counting, every_listed_error, classic_group, consumer_group, transactions, verifier_repeats_admin_requests):
+        case(node)
+    for case in (most_rules, warnings):
         case(node)
     rule = node.run("add", hang=True)
     hanging = [client.send(PING) for client in on_each_shard(node)]
