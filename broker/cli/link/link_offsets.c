@@ -281,9 +281,33 @@ static bool is_group_moved(const struct verdict_group *group)
     return false;
 }
 
-static int32_t node_of_group(struct link_cluster *cluster, const struct verdict_group *group)
+/* Brokers do not relay FindCoordinator, so this looks for the broker that lists the group. Returns `last` if none does yet. */
+static int32_t find_relayed_coordinator(struct link_cluster *cluster, struct slice group, int32_t last)
 {
-    return cluster->via ? link_cluster_node(cluster, group->coordinator) : CLIENT_COORDINATOR;
+    if (!link_cluster_load(cluster)) return last;
+    CODEC_EACH (broker, cluster->view.metadata, brokers) {
+        struct arena_mark mark = arena_mark(client_arena(cluster->client));
+        struct list_groups_response *response;
+        bool is_listed = false;
+        (void)admin_list_groups(cluster->client, link_cluster_node(cluster, broker->node_id), &response);
+        for (int32_t i = 0; response && i < response->groups_count; i++) is_listed |= slice_equal(response->groups[i].group_id, group);
+        arena_rewind(client_arena(cluster->client), mark);
+        if (is_listed && broker->node_id != last) return broker->node_id;
+    }
+    return last;
+}
+
+/* One of the two requests is NULL. Without a broker in between, the client follows the coordinator by itself. */
+static int16_t commit_at_coordinator(struct link_cluster *cluster, const struct verdict_group *group,
+                                     const struct offset_commit_request *commit, const struct alter_share_group_offsets_request *shares)
+{
+    struct client *client = cluster->client;
+    int64_t began_us = client_now_us(client);
+    for (int32_t broker = group->coordinator;; broker = find_relayed_coordinator(cluster, group->name, broker)) {
+        int32_t node = cluster->via ? link_cluster_node(cluster, broker) : CLIENT_COORDINATOR;
+        int16_t error = (int16_t)(commit ? admin_send_commit(client, node, commit) : admin_send_share_commit(client, node, shares));
+        if (!cluster->via || !kafka_error_is_retriable(error) || !client_may_try_again(client, began_us)) return error;
+    }
 }
 
 static void judge_group_commit(struct group_setter *setter, const struct verdict_group *group, int16_t error)
@@ -298,7 +322,8 @@ static void judge_group_commit(struct group_setter *setter, const struct verdict
     else
         link_lines_add(&setter->reasons, ARENA_TEXT(setter->run->arena, "group %.*s cannot be set: %s", SLICE_ARG(group->name),
                                                     has_members ? "stop its consumers" : client_reason(client)));
-    setter->has_given_up = !has_members && client_failure(client); /* each further group would wait as long */
+    /* Each further group would wait as long. */
+    setter->has_given_up = !has_members && (client_failure(client) || (setter->cluster->via && kafka_error_is_retriable(error)));
 }
 
 static void send_commit_round(struct group_setter *setter, struct commit_round *round)
@@ -307,8 +332,7 @@ static void send_commit_round(struct group_setter *setter, struct commit_round *
     admin_send_commits(cluster->client, round->coordinators, round->requests, round->count, round->is_done);
     for (size_t i = 0; i < round->count && !setter->has_given_up; i++)
         if (!round->is_done[i])
-            judge_group_commit(setter, round->groups[i],
-                               admin_send_commit(cluster->client, node_of_group(cluster, round->groups[i]), &round->requests[i]));
+            judge_group_commit(setter, round->groups[i], commit_at_coordinator(cluster, round->groups[i], &round->requests[i], NULL));
     round->count = 0;
 }
 
@@ -322,7 +346,7 @@ bool link_offsets_commit(struct link_run *run, struct link_cluster *cluster, con
         if (group->is_blocked) {
             judge_group_commit(&setter, group, KAFKA_UNKNOWN_MEMBER_ID);
         } else if (shares.topics_count > 0) {
-            judge_group_commit(&setter, group, admin_send_share_commit(cluster->client, node_of_group(cluster, group), &shares));
+            judge_group_commit(&setter, group, commit_at_coordinator(cluster, group, NULL, &shares));
         } else if (round->requests[round->count].topics_count > 0) {
             round->coordinators[round->count] = group->coordinator;
             round->groups[round->count++] = group;

@@ -1,0 +1,75 @@
+"""See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
+
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import wire_cases
+from clusters import Cluster, batch
+from rig import eventually, finish, matches, same
+
+sys.path.append(str(Path(__file__).parents[1] / "faults"))
+from lossy_proxy import LossyProxy
+
+CASES = []
+OFFSET_COMMIT = b"\0\x08"
+
+
+def case(function):
+    CASES.append(function)
+    return function
+
+
+def linked_pair(name, options="", east=None, west=None):
+    """The link dr copies all topics. The topic orders has six records in the first of its two partitions."""
+    east, west = (east or Cluster(name + "-east")).start(), (west or Cluster(name + "-west")).start()
+    east.create("orders", partitions=2)
+    east.write("orders", batch(*"abcdef"))
+    west.create_link("dr", east, "--topic * " + options)
+    assert west.has_copy_of(east, "orders")
+    return east, west
+
+
+class CommitProxy(LossyProxy):
+    """Calls a function before it passes an OffsetCommit on."""
+
+    before_commit = None
+
+    def forward(self, source, target, passes):
+        def holds_commit(frame):
+            if self.before_commit and frame[4:6] == OFFSET_COMMIT and source.getsockname() == self.listener.getsockname():
+                self.before_commit()
+            return passes(frame)
+
+        super().forward(source, target, holds_commit)
+
+
+@case
+def moved_coordinator():
+    east = Cluster("moved-east", 2)
+    proxies = [CommitProxy(node.ports["PLAINTEXT"]) for node in east.nodes]
+    for node, proxy in zip(east.nodes, proxies, strict=True):
+        node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    east, west = linked_pair("moved", east=east)
+    west.link("failover dr")
+    east.write("orders", batch("uncopied"))
+    east.commit("billing", "orders", 7)
+    first = east.partitions("__consumer_offsets")[0]["LeaderId"]
+
+    def move():
+        topics = [{"Name": "__consumer_offsets", "Partitions": [{"PartitionIndex": 0, "Replicas": [1 - first]}]}]
+        east.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
+        request = wire_cases.committed(0, group="billing", topic="orders")(None, 5)
+        assert eventually(lambda: east.peers[first].ask("OffsetFetch", 5, request)["ErrorCode"])
+
+    proxies[first].before_commit = move
+    matches("reverse finds a coordinator that has moved", "^0: .*reversed link", west.link("reverse dr --set-aside"))
+    same("and sets its group back", 6, east.committed("billing", "orders")[0])
+    return east, west
+
+
+with ThreadPoolExecutor(5) as pool:
+    for clusters in pool.map(lambda function: function(), CASES):
+        for cluster in clusters:
+            cluster.kill()
+finish()
