@@ -210,6 +210,14 @@ static void count_repeats_and_skips(const struct offset_place *at, struct verdic
         offset->skips += max_i64(log->gaps.at[i].end - max_i64(log->gaps.at[i].start, max_i64(done, next)), 0);
 }
 
+/* A share group also remembers which records above its start are acknowledged. Setting the start clears that, even to the same value. */
+static bool has_void_acknowledgements(const struct offset_place *at)
+{
+    if (!at->reader->key.group->is_share || at->verdict->step <= STEP_FAILOVER || at->log->cut == VERDICT_NONE) return false;
+    bool is_drill = at->verdict->step == STEP_FOLLOW && at->is_linked;
+    return is_drill || at->log->log_end > at->log->cut + at->reader->key.topic->was_own; /* the batch that ends a link has no records */
+}
+
 static void plan_offset(const struct offset_place *at, struct verdict_offset *offset)
 {
     enum verdict_step step = at->verdict->step;
@@ -221,7 +229,8 @@ static void plan_offset(const struct offset_place *at, struct verdict_offset *of
     ASSERT_IMPLIES(step < STEP_FAILOVER && is_consumers_own(at, offset), offset->after >= offset->before);
     /* The link would never lower an offset that a consumer has committed. */
     bool is_handed_over = step >= STEP_FOLLOW && at->is_linked && !at->reader->key.group->is_share && is_consumers_own(at, offset);
-    offset->needs_commit = step >= STEP_FAILOVER && offset->after != VERDICT_NONE && (offset->after != offset->before || is_handed_over);
+    offset->needs_commit = step >= STEP_FAILOVER && offset->after != VERDICT_NONE &&
+                           (offset->after != offset->before || is_handed_over || has_void_acknowledgements(at));
 }
 
 static struct offset_place place_of_reader(const struct verdict *verdict, const struct verdict_reader *reader)

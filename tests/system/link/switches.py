@@ -7,6 +7,7 @@ from pathlib import Path
 import wire_cases
 from clusters import Cluster, batch
 from rig import eventually, finish, matches, same
+from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
@@ -65,6 +66,34 @@ def moved_coordinator():
     proxies[first].before_commit = move
     matches("reverse finds a coordinator that has moved", "^0: .*reversed link", west.link("reverse dr --set-aside"))
     same("and sets its group back", 6, east.committed("billing", "orders")[0])
+    return east, west
+
+
+def fetch_shared(cluster, member, *acknowledged):
+    """The offsets that a member of the share group gets."""
+    peer, answers = cluster.peers[0], []
+    peer.ids["orders"] = cluster.ask("Metadata", 12, wire_cases.metadata("orders"))["Topics"][0]["TopicId"]
+    session = {"GroupId": "workers", "MemberId": member, "ShareSessionEpoch": 0}
+    with peer.connect() as connection:
+        request = {**session, **LIMITS, "MaxWaitMs": 8000, "MaxRecords": 6, **acks(peer, topic="orders")}
+        peer.insist("ShareFetch", 1, request, lambda answer: answers.append(answer) or True, connection)
+        request = {**session, "ShareSessionEpoch": -1, **acks(peer, *acknowledged, topic="orders")}
+        peer.insist("ShareAcknowledge", 1, request, kept=connection)
+    ranges = answers[0]["Responses"][0]["Partitions"][0]["AcquiredRecords"]
+    return [offset for got in ranges for offset in range(got["FirstOffset"], got["LastOffset"] + 1)]
+
+
+@case
+def undone_drill():
+    east, west = linked_pair("drill")
+    east.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(0, "orders")})
+    west.await_copy("dr", east)
+    west.link("failover dr")
+    fetch_shared(west, "in-the-drill", (1, 5, ACCEPT))
+    matches("a drill is undone", "^0: ", west.link("follow dr"))
+    west.await_copy("dr", east)
+    west.link("failover dr")
+    same("a share group gets what it has acknowledged only in a drill", [0, 1, 2, 3, 4, 5], fetch_shared(west, "after-the-drill"))
     return east, west
 
 
