@@ -53,7 +53,8 @@ static void free_followed_names(struct link_run *run, const struct verdict *verd
     Skiff__Link open = *link;
     MAP_FOR_EACH (&run->source.view.by_name, const struct metadata_response_topics, source) {
         const struct verdict_topic *topic = verdict_find_topic(verdict, source->name);
-        bool is_followed = topic && (topic->is_in_step || (topic->fate == TOPIC_NOT_COPIED && !source_topic(&run->own.view, source->name)));
+        /* If the drill has made a topic of that name here, the status reports that only as long as the link wants the name. */
+        bool is_followed = topic && (topic->is_in_step || topic->fate == TOPIC_NOT_COPIED);
         if (!is_followed && link_wants_topic(&open, source->name) &&
             link_patterns_match(before.ended_topics, before.n_ended_topics, source->name))
             PB_ADD(run->arena, link, ended_topics, arena_text(run->arena, source->name));

@@ -90,7 +90,10 @@ def undone_drill():
     west.await_copy("dr", east)
     west.link("failover dr")
     fetch_shared(west, "in-the-drill", (1, 5, ACCEPT))
+    for cluster in (east, west):
+        cluster.create("new")
     matches("a drill is undone", "^0: ", west.link("follow dr"))
+    west.reaches("a topic that the drill has made is in the way", "dr", "topic new is not copied: another topic")
     west.await_copy("dr", east)
     west.link("failover dr")
     same("a share group gets what it has acknowledged only in a drill", [0, 1, 2, 3, 4, 5], fetch_shared(west, "after-the-drill"))
