@@ -105,6 +105,7 @@ static struct verdict_group *take_group_listing(const struct offsets_reading *r,
     bool has_members = listed->state.n > 0 && !slice_equal_str(listed->state, "Empty") && !slice_equal_str(listed->state, "Dead");
     if (!r->is_source || group->coordinator == VERDICT_NONE) group->is_share = slice_equal_str(listed->protocol_type, "share");
     if (r->is_source) {
+        group->is_at_source = true;
         group->has_source_members = has_members;
         return group;
     }
@@ -358,10 +359,26 @@ bool link_offsets_commit(struct link_run *run, struct link_cluster *cluster, con
     return setter.reasons.count == 0 || link_run_refuse(run, what, &setter.reasons);
 }
 
+static void delete_planned_offsets(const struct link_run *run, const struct verdict_group *group)
+{
+    struct group_rows rows = {.arena = run->arena};
+    for (size_t r = 0; r < group->n_readers; r++)
+        for (int32_t i = 0; i < group->readers[r]->key.topic->count; i++)
+            if (group->readers[r]->offsets[i].needs_deletion) (void)group_rows_add(&rows, slice_str(group->readers[r]->key.topic->name), i);
+    if (rows.count == 0) return;
+    group_rows_sort(&rows);
+    int16_t error = group_delete_offsets(run->client, group->name, &rows);
+    for (size_t i = 0; !error && i < rows.count; i++) error = rows.at[i].error;
+    if (error)
+        link_print(run, "warning: group %.*s keeps offsets that it lacks at the source, because their deletion has failed: %s",
+                   SLICE_ARG(group->name), kafka_error_name(error));
+}
+
 bool link_offsets_commit_and_cut(struct link_run *run, struct link_cluster *cluster, const struct verdict *verdict,
                                  const Skiff__LinkChange *change, const char *what)
 {
     if (!link_offsets_commit(run, cluster, verdict, what)) return false;
+    MAP_FOR_EACH (&verdict->groups, const struct verdict_group, group) delete_planned_offsets(run, group);
     if (link_run_change(run, cluster, change)) return true;
     cli_note(run->command, "any groups in the list above have been set back already");
     return false;

@@ -160,7 +160,10 @@ static void print_judged_group(const struct link_run *run, const struct verdict 
             is_known &= offset->skips != VERDICT_NONE;
             repeats = saturating_add_i64(repeats, max_i64(offset->repeats, 0));
             skips = saturating_add_i64(skips, max_i64(offset->skips, 0));
-            if (!offset->needs_commit || offset->after == offset->before) continue;
+            if (offset->needs_deletion)
+                link_print(run, "group %.*s has no offset of %s-%d at the source, so its offset here is deleted", SLICE_ARG(group->name),
+                           topic->name, i);
+            if (offset->needs_deletion || !offset->needs_commit || offset->after == offset->before) continue;
             if (offset->before == VERDICT_NONE && offset->source == VERDICT_NONE && offset->last_seen == VERDICT_NONE)
                 backlog = saturating_add_i64(backlog, max_i64(topic->logs[i].end - offset->after, 0));
             link_print(run, "group %.*s is set to offset %lld of %s-%d%s, from %s", SLICE_ARG(group->name), (long long)offset->after,
@@ -244,7 +247,7 @@ static void put_judged_offsets(struct json *json, const struct verdict *verdict,
         json_put_text(json, "topic", slice_str(reader->key.topic->name));
         json_put_number(json, "partition", i);
         json_put_known(json, "before", offset->before);
-        json_put_known(json, "after", offset->after);
+        json_put_known(json, "after", offset->needs_deletion ? VERDICT_NONE : offset->after);
         json_put_known(json, "source", offset->source);
         json_put_known(json, "repeats", are_repeats_known ? offset->repeats : VERDICT_NONE);
         json_put_known(json, "repeats_at_least", offset->repeats);

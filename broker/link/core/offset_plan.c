@@ -218,6 +218,15 @@ static bool has_void_acknowledgements(const struct offset_place *at)
     return is_drill || at->log->log_end > at->log->cut + at->reader->key.topic->was_own; /* the batch that ends a link has no records */
 }
 
+/* A failover fills in missing offsets. If they outlasted a drill, the group would get old records after a promotion. */
+static bool is_left_by_drill(const struct offset_place *at, const struct verdict_offset *offset)
+{
+    const struct verdict_group *group = at->reader->key.group;
+    if (at->verdict->step != STEP_FOLLOW || !at->is_linked || at->reader->key.topic->fate != TOPIC_COPIED) return false;
+    return group->is_at_source && group->is_source_known && !group->is_share && offset->source == VERDICT_NONE &&
+           offset->before != VERDICT_NONE;
+}
+
 static void plan_offset(const struct offset_place *at, struct verdict_offset *offset)
 {
     enum verdict_step step = at->verdict->step;
@@ -227,6 +236,7 @@ static void plan_offset(const struct offset_place *at, struct verdict_offset *of
     if (step > STEP_FAILOVER) offset->after = offset_after_cut(at, offset);
     ASSERT_IMPLIES(step > STEP_FAILOVER, offset->after <= offset->before);
     ASSERT_IMPLIES(step < STEP_FAILOVER && is_consumers_own(at, offset), offset->after >= offset->before);
+    offset->needs_deletion = is_left_by_drill(at, offset);
     /* The link would never lower an offset that a consumer has committed. */
     bool is_handed_over = step >= STEP_FOLLOW && at->is_linked && !at->reader->key.group->is_share && is_consumers_own(at, offset);
     offset->needs_commit = step >= STEP_FAILOVER && offset->after != VERDICT_NONE &&

@@ -72,6 +72,7 @@ struct verdict_offset {
     int64_t repeats, skips; /* if the source's offsets are unknown, the group may repeat more */
     bool is_withdrawn;      /* it is a copy of an offset that the source has deleted */
     bool needs_commit;
+    bool needs_deletion; /* after that commit, which stays in effect if the deletion is refused */
 };
 
 /* The offsets of one group in one topic. */
@@ -88,6 +89,7 @@ struct verdict_group {
     struct slice name;
     bool is_share;
     bool has_members, has_source_members;
+    bool is_at_source;
     bool is_hidden;          /* the login may not read its offsets here */
     bool has_staged_offsets; /* in an open transaction here, for a topic that the step cuts */
     bool is_source_known, still_commits;

@@ -87,12 +87,14 @@ def fetch_shared(cluster, member, *acknowledged):
 def undone_drill():
     east, west = linked_pair("drill")
     east.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(0, "orders")})
+    east.commit("billing", "orders", 6)
     west.await_copy("dr", east)
     west.link("failover dr")
     fetch_shared(west, "in-the-drill", (1, 5, ACCEPT))
     for cluster in (east, west):
         cluster.create("new")
     matches("a drill is undone", "^0: ", west.link("follow dr"))
+    same("a group has only the source's offsets again", [6, -1], [west.committed("billing", "orders", i)[0] for i in range(2)])
     west.reaches("a topic that the drill has made is in the way", "dr", "topic new is not copied: another topic")
     west.await_copy("dr", east)
     west.link("failover dr")
