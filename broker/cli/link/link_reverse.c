@@ -6,18 +6,38 @@
 #define KEPT_TOPICS_MAX 200 /* in one request */
 #define NOT_REVERSED    "not reversed"
 
-/* `existing` is the other cluster's link of this name, which an earlier reversal of other topics has made, or NULL. */
+/* The other cluster's link keeps its options, and copies these topics too, even if it has ended for them before. */
+static Skiff__Link *widened_link(const struct link_run *run, const Skiff__Link *existing, char *const *patterns, size_t count)
+{
+    Skiff__Link *link = PB_NEW(run->arena, link);
+    *link = *existing;
+    link->n_topics = link->n_ended_topics = 0;
+    for (size_t i = 0; i < existing->n_topics; i++) PB_ADD(run->arena, link, topics, existing->topics[i]);
+    for (size_t i = 0; i < count; i++)
+        if (!link_patterns_match(link->topics, link->n_topics, slice_str(patterns[i]))) PB_ADD(run->arena, link, topics, patterns[i]);
+    for (size_t i = 0; i < existing->n_ended_topics; i++)
+        if (!link_patterns_match(patterns, count, slice_str(existing->ended_topics[i])))
+            PB_ADD(run->arena, link, ended_topics, existing->ended_topics[i]);
+    return link;
+}
+
+static bool selects_further_topics(const Skiff__Link *existing, const Skiff__Link *ours)
+{
+    for (size_t i = 0; !link_has_ended(existing) && i < existing->n_topics; i++)
+        if (!link_patterns_match(ours->topics, ours->n_topics, slice_str(existing->topics[i]))) return true;
+    return false;
+}
+
+/* `existing` is the other cluster's link of this name, or NULL. After a reversal of some topics, both clusters have one. */
 static Skiff__Link *reversed_link(const struct link_run *run, const Skiff__Link *existing)
 {
     Skiff__Link *link = PB_NEW(run->arena, link);
     bool is_partial = run->selection.pattern_count > 0;
-    *link = existing && is_partial ? *existing : *run->view.link;
+    *link = *run->view.link;
     if (is_partial) link->n_topics = 0;
     for (size_t i = 0; i < run->selection.pattern_count; i++) PB_ADD(run->arena, link, topics, run->selection.patterns[i]);
-    if (existing && is_partial) {
-        for (size_t i = 0; i < existing->n_topics; i++) PB_ADD(run->arena, link, topics, existing->topics[i]);
-        return link;
-    }
+    if (existing && (is_partial || selects_further_topics(existing, link)))
+        return widened_link(run, existing, link->topics, link->n_topics);
     link->n_ended_topics = link->n_upstream = link->n_settings = 0;
     link->replication_factor = link->is_paused = 0;
     link->source = link->config_path = pb_lend("");

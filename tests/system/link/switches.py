@@ -102,6 +102,17 @@ def undone_drill():
     return east, west
 
 
+@case
+def one_topic_there_and_back():
+    east, west = linked_pair("part", "--config retention.ms=-1")
+    options = west.status("dr")["options"]
+    for way_back in ("reverse dr", "reverse dr --topic orders"):
+        matches("one topic is switched", "^0: ", west.link("reverse dr --topic orders"))
+        matches("and switched back", "^0: ", east.link(way_back))
+        same(f"after `{way_back}` the standby's link is as before", options, west.status("dr")["options"])
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
