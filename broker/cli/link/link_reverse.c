@@ -1,5 +1,6 @@
 /* `skiff link reverse`. */
 #include "broker/cli/link/link_verdict_internal.h"
+#include "broker/link/core/settings.h"
 #include "common/checked.h"
 #include "controller/metadata/features.h"
 
@@ -147,6 +148,35 @@ static void keep_their_settings(struct link_run *run, const Skiff__LinkChange *c
     if (error) link_print(run, "warning: the other cluster's topics may get the values of this link's --config: %s", client_reason(client));
 }
 
+/* Whether the other cluster has records below the log starts here that are within its retention. */
+static bool has_older_records(struct link_run *run, const struct linked_view *topic, const struct verdict_topic *theirs)
+{
+    struct link_retention retention = {link_source_setting(topic->linked, "cleanup.policy"),
+                                       link_source_setting(topic->linked, "retention.ms"),
+                                       link_source_setting(topic->linked, "retention.bytes")};
+    const bool *expired = NULL;
+    for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++) {
+        if (topic->rows[i] && topic->rows[i]->log_start <= theirs->logs[i].source_start) continue;
+        if (!expired) expired = link_find_expired(run, topic, retention);
+        if (!expired[i]) return true;
+    }
+    return false;
+}
+
+/* --follow-start lets the source delete records of the standby. It is no consent that a standby which keeps less does so in return. */
+static bool would_delete_their_records(struct link_run *run, const struct verdict *verdict)
+{
+    const Skiff__Link *link = run->view.link, plain = {.follows_start = false};
+    if (link_setting_find(link->settings, link->n_settings, "retention.ms") ||
+        link_setting_find(link->settings, link->n_settings, "retention.bytes"))
+        return true;
+    LINKED_EACH (topic, &run->view) {
+        const struct verdict_topic *theirs = verdict_find_topic(verdict, slice_str(topic->name));
+        if (theirs && !link_follows_start(&plain, slice_str(topic->name)) && has_older_records(run, topic, theirs)) return true;
+    }
+    return false;
+}
+
 static bool turn_link(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct verdict *verdict)
 {
     struct link_lines losses = {0};
@@ -155,6 +185,14 @@ static bool turn_link(struct link_run *run, const struct link_view *theirs, Skif
     bool can_turn = may_set_aside(run, &losses) && link_offsets_can_be_set(run, verdict, NOT_REVERSED);
     link_report(run, verdict, NULL, !can_turn);
     if (!can_turn) return false;
+    if (change->link->follows_start && would_delete_their_records(run, verdict)) {
+        change->link->follows_start = false;
+        link_print(
+            run,
+            "warning: the reversed link has no --follow-start, because that could delete old records which only the other cluster keeps. "
+            "To allow that, run `skiff link alter %s --follow-start` there",
+            change->name);
+    }
     if (cli_has(run->command, "--dry-run")) {
         link_print(run, "dry run: nothing was changed");
         return true;

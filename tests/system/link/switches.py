@@ -113,6 +113,19 @@ def one_topic_there_and_back():
     return east, west
 
 
+@case
+def standby_that_keeps_less():
+    east, west = linked_pair("less", "--follow-start")
+    west.link("reverse dr")
+    same("a switch keeps --follow-start", True, east.status("dr")["options"]["follow_start"])
+    east.await_copy("dr", west)
+    east.link("failover dr")
+    east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 4)))
+    matches("unless that would delete the old site's records", "^0: .*has no --follow-start", east.link("reverse dr"))
+    same("which stay", (False, 0), (west.status("dr")["options"]["follow_start"], west.begin("orders")))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
