@@ -4,11 +4,13 @@
 #include "broker/link/offsets_internal.h"
 #include "proto/offset_origin.h"
 
-#define COMPARE_EVERY_US 60000000 /* offsets here can expire, or be deleted */
+#define COMPARE_EVERY_US       60000000 /* offsets here can expire, or be deleted */
+#define RENEWALS_PER_RETENTION 100
 
 struct group_commit {
     struct link_group *group;
-    bool is_start; /* it only fills in missing offsets */
+    bool is_start;   /* it only fills in missing offsets */
+    bool is_renewal; /* it also writes the copied offsets that have not changed */
     int32_t coordinator;
     struct offset_commit_request request;
     uint64_t hash, placed_hash;
@@ -40,6 +42,7 @@ static void end_group_commit(struct link_job *job, const struct group_commit *co
     else if (error)
         link_job_note(job, arena_explain(&job->arena, "group %s is not copied: %s", group->name, kafka_error_name(error)));
     group->copied_hash = commit->hash;
+    if (commit->is_renewal) group->renewed_us = link_now_us(job->link);
     group->compared_us = error ? 0 : link_now_us(job->link);
 }
 
@@ -102,7 +105,7 @@ static void send_group_commit(struct link_job *job, struct group_commit *commit)
 static void keep_differing_offset(struct link_job *job, struct group_commit *commit, struct slice topic,
                                   const struct offset_commit_request_partitions *wanted, int64_t here, bool is_copied)
 {
-    bool differs = here < wanted->committed_offset || (here > wanted->committed_offset && is_copied);
+    bool differs = here < wanted->committed_offset || (is_copied && (here > wanted->committed_offset || commit->is_renewal));
     if (commit->is_start ? here < 0 : differs)
         *CODEC_ADD_PARTITION(&job->arena, &commit->request, offset_commit_request, name, topic) = *wanted;
 }
@@ -251,11 +254,18 @@ static void plan_group_commit(struct link_job *job, struct group_commit *commit,
     }
 }
 
+/* Members keep the offsets of an idle group alive at the source. Here they age, and could expire just after a promotion. */
+static bool needs_offset_renewal(const struct link_job *job, const struct link_group *group)
+{
+    int64_t retention_us = config_number(job->link->links->options.config, CONFIG_OFFSETS_RETENTION_MINUTES) * 60000000;
+    return !group->is_share && (!group->renewed_us || link_now_us(job->link) - group->renewed_us > retention_us / RENEWALS_PER_RETENTION);
+}
+
 static bool is_commit_due(struct link_job *job, const struct group_commit *commit)
 {
     const struct link_group *group = commit->group;
     if (commit->is_start) return commit->placed_hash != group->placed_hash;
-    if (marks_old_offsets(job, commit)) return true;
+    if (commit->is_renewal || marks_old_offsets(job, commit)) return true;
     return commit->hash != group->copied_hash || offsets_of(job)->is_urgent || *job->problem || !group->compared_us ||
            link_now_us(job->link) - group->compared_us > COMPARE_EVERY_US;
 }
@@ -268,6 +278,7 @@ static void commit_groups_of(struct link_job *job, const struct snapshot *snapsh
         struct group_commit *commit = arena_alloc(&job->arena, sizeof *commit);
         *commit = (struct group_commit){map_get(&offsets_of(job)->groups, slice_str(moment->groups[i]->name)), .is_start = is_start};
         if (!commit->group || commit->group->is_share != moment->groups[i]->is_share) continue;
+        commit->is_renewal = !is_start && needs_offset_renewal(job, commit->group);
         plan_group_commit(job, commit, snapshot, moment, moment->groups[i]);
         if (commit->request.topics_count > 0 && is_commit_due(job, commit))
             link_job_call_own(job, job->link->links->node_id, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION,

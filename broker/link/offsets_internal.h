@@ -21,6 +21,7 @@ struct link_group {
     /* offsets_commit.c. The hashes are 0 until a commit has succeeded. */
     uint64_t copied_hash, placed_hash; /* of the offsets, and of their partitions */
     int64_t compared_us;
+    int64_t renewed_us; /* when all its copied offsets were last written; 0: not by this job */
 };
 
 enum source_rights { RIGHTS_UNKNOWN, RIGHTS_MISSING, RIGHTS_GRANTED };

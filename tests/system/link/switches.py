@@ -6,7 +6,7 @@ from pathlib import Path
 
 import wire_cases
 from clusters import Cluster, batch
-from rig import eventually, finish, matches, same
+from rig import check, eventually, finish, matches, same
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
@@ -123,6 +123,16 @@ def standby_that_keeps_less():
     east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 4)))
     matches("unless that would delete the old site's records", "^0: .*has no --follow-start", east.link("reverse dr"))
     same("which stay", (False, 0), (west.status("dr")["options"]["follow_start"], west.begin("orders")))
+    return east, west
+
+
+@case
+def idle_group():
+    east, west = linked_pair("idle", west=Cluster("idle-west", settings={"offsets.retention.minutes": 1}))
+    east.commit("billing", "orders", 6)
+    assert eventually(lambda: west.committed("billing", "orders")[0] == 6)
+    written = west.end("__consumer_offsets")
+    check("an offset that does not change is renewed before it expires", eventually(lambda: west.end("__consumer_offsets") > written, 50))
     return east, west
 
 
