@@ -47,6 +47,11 @@ bool link_job_check(struct link_job *job, int16_t error, const char *what, struc
     return !error;
 }
 
+void link_job_add_problem(struct link_job *job, struct slice text)
+{
+    if (job->findings.n_problems < JOB_NOTES_MAX) PB_ADD(&job->arena, &job->findings, problems, arena_text(&job->arena, text));
+}
+
 void link_job_note(struct link_job *job, struct slice text)
 {
     if (job->findings.n_notes < JOB_NOTES_MAX) PB_ADD(&job->arena, &job->findings, notes, arena_text(&job->arena, text));

@@ -25,6 +25,12 @@ static uint64_t hash_commit_offset(struct slice topic, const struct offset_commi
 
 /* ---- responses ---- */
 
+static const char *advice_on_commit_error(int16_t error)
+{
+    if (error == KAFKA_OFFSET_METADATA_TOO_LARGE) return ". Raise offset.metadata.max.bytes here";
+    return error == KAFKA_GROUP_ID_NOT_FOUND ? ". A group of another type has that name here, so delete that group" : "";
+}
+
 /* An error that will stay concerns only this group, and must not stop the others. */
 static void end_group_commit(struct link_job *job, const struct group_commit *commit, int16_t error)
 {
@@ -40,7 +46,8 @@ static void end_group_commit(struct link_job *job, const struct group_commit *co
     if (has_members)
         link_job_note(job, arena_explain(&job->arena, "group %s has members here, and keeps its own offsets", group->name));
     else if (error)
-        link_job_note(job, arena_explain(&job->arena, "group %s is not copied: %s", group->name, kafka_error_name(error)));
+        link_job_add_problem(job, arena_explain(&job->arena, "group %s is not copied: %s%s", group->name, kafka_error_name(error),
+                                                advice_on_commit_error(error)));
     group->copied_hash = commit->hash;
     if (commit->is_renewal) group->renewed_us = link_now_us(job->link);
     group->compared_us = error ? 0 : link_now_us(job->link);

@@ -114,7 +114,12 @@ static void on_topics_synced(struct link_job *job, void *context, const void *me
 {
     const struct update_features_response *response = message;
     (void)context;
-    if (response->error_code) link_job_note(job, response->error_message);
+    if (!response->error_code) return;
+    struct slice why = response->error_message.n > 0 ? response->error_message : slice_str(kafka_error_name(response->error_code));
+    if (CONTAINER_OF(job, struct topics_job, job)->new_partitions > 0)
+        link_job_add_problem(job, arena_printf(&job->arena, "a new topic or partition is not copied: %.*s", SLICE_ARG(why)));
+    else
+        link_job_note(job, why);
 }
 
 static bool has_settings_of(const struct link_topic *topic, const Skiff__LinkTopicChange *change)

@@ -153,6 +153,12 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
                             ? "warning: the groups may skip input whose output is missing"
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
     if (verdict->is_source_known) return;
+    for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
+        const char *name = before->ahead->topics[i];
+        if (!link_view_find(before, name) && link_selects(&run->selection, slice_str(name)) &&
+            link_wants_topic(before->link, slice_str(name)))
+            link_print(run, "%s: this cluster has no copy of that topic, so all its records may be lost", name);
+    }
     link_print(run, "a group that the link has never seen in a topic starts where its auto.offset.reset says: `latest` skips records");
     if (verdict->is_exact) return;
     LINKED_EACH (topic, before) {

@@ -106,6 +106,7 @@ static struct verdict_group *take_group_listing(const struct offsets_reading *r,
     if (!r->is_source || group->coordinator == VERDICT_NONE) group->is_share = slice_equal_str(listed->protocol_type, "share");
     if (r->is_source) {
         group->is_at_source = true;
+        group->has_other_type = group->is_share != slice_equal_str(listed->protocol_type, "share");
         group->has_source_members = has_members;
         return group;
     }
@@ -327,13 +328,26 @@ static void judge_group_commit(struct group_setter *setter, const struct verdict
     setter->has_given_up = !has_members && (client_failure(client) || (setter->cluster->via && kafka_error_is_retriable(error)));
 }
 
+/* The source may allow larger metadata than this cluster. A group without its offsets would skip records. */
+static void commit_single_group(struct group_setter *setter, const struct verdict_group *group, struct offset_commit_request *request)
+{
+    int16_t error = commit_at_coordinator(setter->cluster, group, request, NULL);
+    if (error == KAFKA_OFFSET_METADATA_TOO_LARGE) {
+        link_print(setter->run, "warning: group %.*s gets its offsets without their metadata, which exceeds offset.metadata.max.bytes",
+                   SLICE_ARG(group->name));
+        for (int32_t t = 0; t < request->topics_count; t++)
+            for (int32_t i = 0; i < request->topics[t].partitions_count; i++)
+                request->topics[t].partitions[i].committed_metadata = SLICE_NULL;
+        error = commit_at_coordinator(setter->cluster, group, request, NULL);
+    }
+    judge_group_commit(setter, group, error);
+}
+
 static void send_commit_round(struct group_setter *setter, struct commit_round *round)
 {
-    struct link_cluster *cluster = setter->cluster;
-    admin_send_commits(cluster->client, round->coordinators, round->requests, round->count, round->is_done);
+    admin_send_commits(setter->cluster->client, round->coordinators, round->requests, round->count, round->is_done);
     for (size_t i = 0; i < round->count && !setter->has_given_up; i++)
-        if (!round->is_done[i])
-            judge_group_commit(setter, round->groups[i], commit_at_coordinator(cluster, round->groups[i], &round->requests[i], NULL));
+        if (!round->is_done[i]) commit_single_group(setter, round->groups[i], &round->requests[i]);
     round->count = 0;
 }
 

@@ -50,6 +50,9 @@ static const char *describe_topic_fate(const struct link_run *run, const struct 
 static const char *describe_lost_offset(struct arena *arena, const struct difference *d)
 {
     const struct verdict_offset *offset = d->offset;
+    if (d->group->has_other_type)
+        return ARENA_TEXT(arena, "group %.*s is a share group only %s. After `skiff group delete %s` the link copies it anew",
+                          SLICE_ARG(d->group->name), d->group->is_share ? "here" : "at the source", link_shell_word(arena, d->group->name));
     if (offset->is_withdrawn)
         return ARENA_TEXT(arena,
                           "group %.*s has no offset of %s-%d at the source any more, but is at %lld here. To delete its offsets in that "

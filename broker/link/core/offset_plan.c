@@ -232,6 +232,7 @@ static void plan_offset(const struct offset_place *at, struct verdict_offset *of
     enum verdict_step step = at->verdict->step;
     if (step == STEP_PROMOTION_PLANNED) offset->after = offset_after_last_copy(at, offset);
     if (step == STEP_PROMOTION) offset->after = offset->before;
+    if (step <= STEP_PROMOTION && at->reader->key.group->has_other_type) offset->before = offset->after = VERDICT_NONE;
     if (step == STEP_FAILOVER) offset->after = offset_after_failover(at, offset);
     if (step > STEP_FAILOVER) offset->after = offset_after_cut(at, offset);
     ASSERT_IMPLIES(step > STEP_FAILOVER, offset->after <= offset->before);

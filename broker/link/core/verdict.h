@@ -90,6 +90,7 @@ struct verdict_group {
     bool is_share;
     bool has_members, has_source_members;
     bool is_at_source;
+    bool has_other_type;     /* it is a share group in only one of the clusters */
     bool is_hidden;          /* the login may not read its offsets here */
     bool has_staged_offsets; /* in an open transaction here, for a topic that the step cuts */
     bool is_source_known, still_commits;

@@ -136,6 +136,38 @@ def idle_group():
     return east, west
 
 
+def is_unhealthy(cluster, reason):
+    status = cluster.status("dr")
+    return status["health"] == "not healthy" and reason in str(status["reasons"])
+
+
+@case
+def refused_copies():
+    east, west = linked_pair("refused", west=Cluster("refused-west", settings={"offset.metadata.max.bytes": 1}))
+    east.commit("billing", "orders", 3)
+    check("a link is not healthy if a group is refused", eventually(lambda: is_unhealthy(west, "Raise offset.metadata.max.bytes")))
+    assert eventually(lambda: "is set to offset 3" in west.link("failover dr --exact --dry-run"))
+    west.create("a_b")
+    east.create("a.b")
+    check("nor if a topic is", eventually(lambda: is_unhealthy(west, "collides")))
+    matches("a failover leaves out metadata that is too large", "^0: .*without their metadata", west.link("failover dr --exact"))
+    same("and sets the group", 3, west.committed("billing", "orders")[0])
+    return east, west
+
+
+@case
+def group_of_another_type():
+    east, west = linked_pair("type")
+    east.commit("workers", "orders", 6)
+    west.await_copy("dr", east)
+    east.ask("DeleteGroups", 1, {"GroupsNames": ["workers"]})
+    east.ask("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(6, "orders")})
+    matches("a group that has become a share group is lost", "^1: .*lost: .*`skiff group delete workers`", west.link("promote dr"))
+    west.run("consumer-groups", "--delete", "--group", "workers")
+    matches("until its old copy is deleted", "^0: .*nothing is lost", west.link("promote dr"))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
