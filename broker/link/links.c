@@ -25,9 +25,18 @@ static void destroy_link_topic(struct link_topic *topic)
     mem_free(topic);
 }
 
+/* A single topic can be resumed in a paused link. Its records must not come without its groups. */
+static bool is_wholly_paused(const struct link *link)
+{
+    if (!link->options->is_paused) return false;
+    MAP_FOR_EACH (&link->topics, const struct link_topic, topic)
+        if (!topic->linked->is_paused && !topic->linked->has_ended) return false;
+    return true;
+}
+
 static void set_link_jobs(struct link *link, bool has_jobs)
 {
-    bool follows_source = has_jobs && !link->options->is_paused;
+    bool follows_source = has_jobs && !is_wholly_paused(link);
     if (has_jobs == (link->topics_job != NULL) && follows_source == (link->offsets_job != NULL)) return;
     if (link->topics_job) topics_job_destroy(link->topics_job);
     if (link->offsets_job) offsets_job_destroy(link->offsets_job);

@@ -238,7 +238,7 @@ static void plan_group_commit(struct link_job *job, struct group_commit *commit,
         const Skiff__LinkMomentOffset *theirs = group->offsets[i];
         struct slice topic = slice_str(moment->topics[theirs->topic]->name);
         const struct partition_progress *copy = find_commit_target(job, snapshot, topic, theirs->partition);
-        if (!copy) continue;
+        if (!copy || theirs->offset < 0) continue;
         /* A partition that is stuck, or has not been confirmed, may have other records than those that the group has read. */
         if (!commit->is_start && (copy->state != LINK_COPYING || copy->confirmed_us < snapshot->ended_us)) continue;
         struct offset_commit_request_partitions offset = {.partition_index = theirs->partition,

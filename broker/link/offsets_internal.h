@@ -7,12 +7,17 @@
 #include "controller/metadata/features.h"
 
 #define FIND_COORDINATOR_VERSION 2
+#define DESCRIBE_GROUPS_VERSION  2
 #define MOMENT_INTERVAL_US       5000000 /* at the least */
 
 /* A group of the source. */
 struct link_group {
     char *name;
     bool is_share;
+    /* offsets_members.c */
+    bool has_consumer_protocol; /* KIP-848 */
+    char *assigned;             /* the linked topics that its members read, with a comma after each; may be NULL */
+    int64_t described_us;       /* the last time outside a rebalance; 0: never */
     /* offsets_read.c, of this round. */
     int32_t source_coordinator; /* -1: unknown */
     struct slice state;
@@ -64,6 +69,18 @@ static inline bool link_stores_moments(const struct link *link)
 {
     return image_feature_level(link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_STANDBY;
 }
+
+static inline bool link_group_has_members(const struct link_group *group)
+{
+    return !slice_equal_str(group->state, "Empty") && !slice_equal_str(group->state, "Dead");
+}
+
+/* ---- offsets_members.c ---- */
+
+/* A step. It comes after the second look at the offsets, because a delay before that would make exact moments rarer. */
+void offsets_read_assignments(struct link_job *job);
+/* Adds the offset -1 to group->read for each topic that the members read without a commit. */
+void offsets_add_assigned_topics(struct link_job *job, const struct link_group *group);
 
 /* ---- steps of offsets_read.c, in this order ---- */
 

@@ -268,12 +268,25 @@ static void end_offsets_round(struct link_job *job)
 
 struct offsets_job *offsets_job_create(struct link *link)
 {
-    static link_step_fn *const steps[] = {await_linked_topics,       link_job_await_metadata,   begin_offsets_round,
-                                          offsets_read_groups,       offsets_list_transactions, offsets_list_ends,
-                                          offsets_read_groups_again, link_job_await_metadata,   offsets_end_snapshot,
-                                          await_source_ends,         offsets_note_choice,       offsets_commit_chosen,
-                                          offsets_commit_starts,     offsets_note_commit,       follow_log_starts,
-                                          drop_replaced_copies,      end_offsets_round,         NULL};
+    static link_step_fn *const steps[] = {await_linked_topics,
+                                          link_job_await_metadata,
+                                          begin_offsets_round,
+                                          offsets_read_groups,
+                                          offsets_list_transactions,
+                                          offsets_list_ends,
+                                          offsets_read_groups_again,
+                                          offsets_read_assignments,
+                                          link_job_await_metadata,
+                                          offsets_end_snapshot,
+                                          await_source_ends,
+                                          offsets_note_choice,
+                                          offsets_commit_chosen,
+                                          offsets_commit_starts,
+                                          offsets_note_commit,
+                                          follow_log_starts,
+                                          drop_replaced_copies,
+                                          end_offsets_round,
+                                          NULL};
     struct offsets_job *offsets = mem_alloc(sizeof *offsets);
     offsets->job = (struct link_job){.link = link, .subject = "group offsets", .steps = steps, .interval_us = OFFSETS_INTERVAL_US};
     offsets->began_us = offsets->exact_reached_us = link_now_us(link);

@@ -12,14 +12,14 @@
 #include "broker/link/offsets_internal.h"
 #include "common/mem.h"
 
-#define LIST_GROUPS_VERSION     5
-#define DESCRIBE_GROUPS_VERSION 2
-#define OFFSET_FETCH_VERSION    7 /* the first with require_stable */
-#define ASK_RIGHTS_EVERY_US     600000000
+#define LIST_GROUPS_VERSION  5
+#define OFFSET_FETCH_VERSION 7 /* the first with require_stable */
+#define ASK_RIGHTS_EVERY_US  600000000
 
 void offsets_forget_group(struct offsets_job *offsets, struct link_group *group)
 {
     (void)map_remove(&offsets->groups, slice_str(group->name));
+    mem_free(group->assigned);
     mem_free(group->name);
     mem_free(group);
 }
@@ -128,6 +128,7 @@ static void on_source_groups(struct link_job *job, void *broker_id, const void *
         }
         group->source_coordinator = *(const int32_t *)broker_id;
         group->state = listed->group_state;
+        group->has_consumer_protocol = slice_equal_str(listed->group_type, "consumer");
         group->is_share = slice_equal_str(listed->protocol_type, "share");
     }
 }
@@ -392,7 +393,7 @@ static void add_moment_group(struct link_job *job, const struct link_group *grou
     Skiff__LinkMoment *moment = offsets_of(job)->moment;
     Skiff__LinkMomentOffset **read = group->read->offsets;
     PB_ADD(&job->arena, moment, groups, group->read);
-    if (slice_equal_str(group->state, "Empty") || slice_equal_str(group->state, "Dead")) return;
+    if (!link_group_has_members(group)) return;
     for (size_t i = 0; i < group->read->n_offsets; i++)
         if (i == 0 || read[i]->topic != read[i - 1]->topic) note_active_group(job, group, slice_str(moment->topics[read[i]->topic]->name));
 }
@@ -403,9 +404,10 @@ void offsets_end_snapshot(struct link_job *job)
     struct snapshot *snapshot = offsets->taken;
     add_lacking_topics(job);
     MAP_FOR_EACH (&offsets->groups, struct link_group, group) {
+        offsets_add_assigned_topics(job, group);
         if (group->read->n_offsets > 0)
             add_moment_group(job, group);
-        else
+        else if (!group->described_us)
             offsets_forget_group(offsets, group);
     }
     if (offsets->moment->n_groups == 0)

@@ -75,8 +75,11 @@ static void take_moment_offsets(struct verdict *verdict, const Skiff__LinkMoment
             const Skiff__LinkMomentOffset *stored = listed->offsets[i];
             const struct verdict_topic *topic =
                 stored->topic < moment->n_topics ? verdict_find_topic(verdict, slice_str(moment->topics[stored->topic]->name)) : NULL;
-            if (!topic || !topic->is_in_step || stored->partition < 0 || stored->partition >= topic->count || stored->offset < 0) continue;
-            struct verdict_offset *offset = &verdict_open_reader(verdict, group, topic)->offsets[stored->partition];
+            if (!topic || !topic->is_in_step || stored->partition < 0 || stored->partition >= topic->count) continue;
+            struct verdict_reader *reader = verdict_open_reader(verdict, group, topic);
+            struct verdict_offset *offset = &reader->offsets[stored->partition];
+            reader->is_in_moment = true;
+            if (stored->offset < 0) continue;
             if (moment == verdict->moment) offset->moment = stored;
             if (moment == newest_moment(verdict)) offset->last_seen = stored->offset;
         }
@@ -248,16 +251,15 @@ static struct offset_place place_of_reader(const struct verdict *verdict, const 
 {
     const struct verdict_group *group = reader->key.group;
     struct offset_place at = {verdict, reader, .is_linked = link_wants_group(verdict->link, group->name), .is_running = group->has_members};
-    bool has_offsets = false, is_at_source = false, is_in_moment = false;
+    bool has_offsets = false, is_at_source = false;
     for (const struct verdict_offset *offset = reader->offsets; offset < reader->offsets + reader->key.topic->count; offset++) {
         at.is_running &= !offset->is_copied;
         has_offsets |= offset->before != VERDICT_NONE;
-        is_in_moment |= offset->moment || offset->last_seen != VERDICT_NONE;
         is_at_source |= offset->source != VERDICT_NONE;
     }
     at.is_running &= has_offsets || reader->is_assigned;
     /* Only a dry run asks the source, so the failover will not know of this group. */
-    if (verdict->step == STEP_FAILOVER && !has_offsets && !is_in_moment) at.is_linked = false;
+    if (verdict->step == STEP_FAILOVER && !has_offsets && !reader->is_in_moment) at.is_linked = false;
     /* A group that runs only here is no part of a drill. */
     if (verdict->step == STEP_FOLLOW && at.is_running && !is_at_source) at.is_linked = false;
     return at;

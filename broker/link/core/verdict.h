@@ -81,7 +81,8 @@ struct verdict_reader {
         struct verdict_group *group;
         const struct verdict_topic *topic;
     } key;
-    bool is_assigned; /* members here read the topic */
+    bool is_assigned;  /* members here read the topic */
+    bool is_in_moment; /* a conclusion: the group had offsets in the topic then, or members that read it */
     struct verdict_offset offsets[];
 };
 

@@ -1,5 +1,6 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
+import struct
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -133,6 +134,10 @@ def idle_group():
     assert eventually(lambda: west.committed("billing", "orders")[0] == 6)
     written = west.end("__consumer_offsets")
     check("an offset that does not change is renewed before it expires", eventually(lambda: west.end("__consumer_offsets") > written, 50))
+    west.link("pause dr")
+    west.link("resume dr --topic orders")
+    east.commit("late", "orders", 1)
+    check("a topic that is resumed alone gets its groups", eventually(lambda: west.committed("late", "orders")[0] == 1))
     return east, west
 
 
@@ -165,6 +170,25 @@ def group_of_another_type():
     matches("a group that has become a share group is lost", "^1: .*lost: .*`skiff group delete workers`", west.link("promote dr"))
     west.run("consumer-groups", "--delete", "--group", "workers")
     matches("until its old copy is deleted", "^0: .*nothing is lost", west.link("promote dr"))
+    return east, west
+
+
+@case
+def groups_without_commits():
+    long_sessions = {"group.consumer.session.timeout.ms": 300000, "group.consumer.max.session.timeout.ms": 300000}
+    east, west = linked_pair("silent", east=Cluster("silent-east", settings=long_sessions))
+    member = east.ask_coordinator("JoinGroup", 3, wire_cases.join("classic", session_ms=300000)(None, 3))
+    assignment = {"MemberId": member["MemberId"], "Assignment": struct.pack(">hih6siii", 0, 1, 6, b"orders", 1, 0, -1)}
+    ids = {"GroupId": "classic", "MemberId": member["MemberId"], "GenerationId": member["GenerationId"]}
+    east.ask("SyncGroup", 2, {**ids, "Assignments": [assignment]})
+    heartbeat = {"GroupId": "modern", "MemberId": "m", "RebalanceTimeoutMs": 300000, "SubscribedTopicNames": ["orders"]}
+    east.ask("ConsumerGroupHeartbeat", 1, {**heartbeat, "MemberEpoch": 0, "TopicPartitions": []})
+    eventually(lambda: len(west.verdict("failover dr --dry-run")[1]["offsets"]) == 4)
+    matches("members without a commit block a promotion", "^1: .*group classic has members", west.link("promote dr --dry-run"))
+    same("the link gives them no offset", -1, west.committed("classic", "orders")[0])
+    east.kill()
+    west.link("failover dr")
+    same("but a failover does", [0, 0], [west.committed(group, "orders")[0] for group in ("classic", "modern")])
     return east, west
 
 
