@@ -203,6 +203,29 @@ void link_acls_take_back(struct control *control, const Skiff__LinkChange *chang
     map_deinit(&topics);
 }
 
+void link_acls_adopt(struct control *control, const Skiff__LinkChange *change)
+{
+    if (change->n_acls == 0 || is_refused(feature_check_level(control, SKIFF_LEVEL_LINK_ACLS, "The ACLs of links"))) return;
+    Skiff__LinkAcls *stored = link_acls_read(control->image, change->name, control->arena), *note = PB_NEW(control->arena, link_acls);
+    uint64_t *hashes = arena_calloc(control->arena, change->n_acls, sizeof *hashes);
+    size_t count = 0;
+    struct map made;
+    for (size_t i = 0; i < change->n_acls; i++) {
+        struct acl acl = link_acl_of(change->acls[i]);
+        if (!acl_check(&acl) && acl_set_has(&control->image->acls, &acl)) hashes[count++] = link_acl_hash(&acl);
+    }
+    map_init(&made, image_seed(control->image));
+    link_acls_put_hashes(&made, stored->made, stored->n_made);
+    link_acls_put_hashes(&made, hashes, count);
+    MAP_FOR_EACH (&made, const uint64_t, hash) PB_ADD(control->arena, note, made, *hash);
+    for (size_t i = 0; i < stored->n_found; i++)
+        if (!has_hash(&made, stored->found[i])) PB_ADD(control->arena, note, found, stored->found[i]);
+    for (size_t i = 0; i < stored->n_kept; i++)
+        if (!has_hash(&made, stored->kept[i])) PB_ADD(control->arena, note, kept, stored->kept[i]);
+    write_acls_note(control, change->name, note);
+    map_deinit(&made);
+}
+
 void link_acls_forget(struct control *control, const char *link)
 {
     note_put_broker(control, NO_BROKER, acls_note_name(control, link), NULL);

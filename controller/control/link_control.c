@@ -209,6 +209,7 @@ static struct refusal put_link(const struct link_edit *edit)
     for (size_t i = 0; i < change->n_topics && !is_refused(refusal); i++) refusal = take(edit, change->topics[i], true);
     if (is_refused(refusal)) return refusal;
     link_offsets_on_cut(edit->control, change);
+    if (change->action == LINK_CREATE) link_acls_adopt(edit->control, change);
     if (change->action == LINK_ALTER) link_acls_take_back(edit->control, change);
     for (size_t i = 0; i < change->n_topics; i++) (void)take(edit, change->topics[i], false);
     if (edit->link) {

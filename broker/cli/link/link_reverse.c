@@ -1,5 +1,6 @@
 /* `skiff link reverse`. */
 #include "broker/cli/link/link_verdict_internal.h"
+#include "broker/link/core/acl_scope.h"
 #include "broker/link/core/settings.h"
 #include "common/checked.h"
 #include "controller/metadata/features.h"
@@ -177,7 +178,54 @@ static bool would_delete_their_records(struct link_run *run, const struct verdic
     return false;
 }
 
-static bool turn_link(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct verdict *verdict)
+/* Sets *acls to the cluster's valid ACLs, and adds them to the set. */
+static bool read_acl_set(struct link_cluster *cluster, struct acl_set *set, struct acl **acls, size_t *count)
+{
+    struct acl all = {ACL_ANY, ACL_ANY, ACL_ANY, .permission = ACL_ANY};
+    size_t found_count = 0;
+    int16_t error = admin_describe_acls(cluster->client, link_cluster_node(cluster, ANY_BROKER), &all, acls, &found_count);
+    for (size_t i = 0; !error && i < found_count; i++) {
+        if (acl_check(&(*acls)[i])) continue;
+        acl_set_add(set, &(*acls)[i]);
+        (*acls)[(*count)++] = (*acls)[i];
+    }
+    return !error || error == KAFKA_SECURITY_DISABLED;
+}
+
+/* A link withdraws only its own copies, and the other cluster has the originals. So the reversed link adopts those that both clusters
+ * have, unless they cover more than it copies. */
+static void hand_over_acls(struct link_run *run, const struct link_view *view, const struct verdict *verdict, Skiff__LinkChange *change)
+{
+    struct acl_scope scope = {.arena = run->arena, .link = change->link};
+    struct acl_set ours, theirs;
+    struct acl *own_acls = NULL, *their_acls = NULL;
+    size_t own_count = 0, their_count = 0;
+    acl_set_init(&ours, verdict->groups.seed);
+    acl_set_init(&theirs, verdict->groups.seed);
+    MAP_FOR_EACH (&run->source.view.by_name, const struct metadata_response_topics, topic) {
+        const struct linked_view *copy = link_view_find(view, arena_text(run->arena, topic->name));
+        const struct verdict_topic *reversed = verdict_find_topic(verdict, topic->name);
+        acl_scope_add_topic(&scope, topic->name, (reversed && reversed->is_in_step) || (copy && !copy->linked->has_ended));
+    }
+    bool is_known = read_acl_set(&run->own, &ours, &own_acls, &own_count) &&
+                    read_acl_set(&run->source, &theirs, &their_acls, &their_count) && acl_scope_choose(&scope, their_acls, their_count);
+    if (!is_known) link_print(run, "warning: the ACLs could not be compared, so the link will remove none that the other cluster has now");
+    for (size_t i = 0; is_known && i < scope.copied_count; i++) {
+        const struct acl *acl = &scope.copied[i];
+        bool is_shared = run->selection.pattern_count > 0 && acl->resource != ACL_TOPIC; /* with topics that are not reversed */
+        if (is_shared || !acl_set_has(&theirs, acl)) continue;
+        if (acl_set_has(&ours, acl))
+            PB_ADD(run->arena, change, acls, link_acl_message(acl, run->arena));
+        else
+            link_print(run, "warning: only the other cluster has the ACL %s, and the link will not remove it",
+                       link_acl_text(run->arena, acl));
+    }
+    acl_set_deinit(&ours);
+    acl_set_deinit(&theirs);
+}
+
+static bool turn_link(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct verdict *verdict,
+                      int32_t their_level)
 {
     struct link_lines losses = {0};
     if (!link_run_load_source(run) || !plan_reversal(run, theirs, change, &losses) || !judge_reversal(run, theirs, change, verdict))
@@ -193,6 +241,7 @@ static bool turn_link(struct link_run *run, const struct link_view *theirs, Skif
             "To allow that, run `skiff link alter %s --follow-start` there",
             change->name);
     }
+    if (change->link->copies_acls && their_level >= SKIFF_LEVEL_LINK_ACLS) hand_over_acls(run, theirs, verdict, change);
     if (cli_has(run->command, "--dry-run")) {
         link_print(run, "dry run: nothing was changed");
         return true;
@@ -229,7 +278,7 @@ bool link_reverse(struct link_run *run)
     if (!link_promote(run)) return false;
     verdict_init(&verdict, run->arena, STEP_REVERSAL, change->link, env_random64(client_env(run->client)));
     verdict.knows_origins = level >= SKIFF_LEVEL_STANDBY;
-    bool is_done = turn_link(run, &theirs, change, &verdict);
+    bool is_done = turn_link(run, &theirs, change, &verdict, level);
     verdict_deinit(&verdict);
     return is_done;
 }

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import wire_cases
 from clusters import Cluster, batch
-from rig import check, eventually, finish, matches, same
+from rig import AUTHORIZER, check, eventually, finish, matches, same
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
@@ -189,6 +189,27 @@ def groups_without_commits():
     east.kill()
     west.link("failover dr")
     same("but a failover does", [0, 0], [west.committed(group, "orders")[0] for group in ("classic", "modern")])
+    return east, west
+
+
+def edit_reader(cluster, verb, user, topic="orders"):
+    cluster.run("acls", verb, "--force", "--allow-principal", "User:" + user, "--operation", "Read", "--topic", topic)
+
+
+@case
+def revoked_after_a_switch():
+    east, west = (Cluster(name, settings={**AUTHORIZER, "super.users": "User:ANONYMOUS"}) for name in ("acls-east", "acls-west"))
+    linked_pair("acls", "--acls", east, west)
+    for user, topic in (("auditor", "*"), ("early", "orders"), ("late", "orders")):
+        edit_reader(east, "--add", user, topic)
+    assert eventually(lambda: "User:late" in west.run("acls", "--list"))
+    west.link("failover dr")
+    east.create("local")
+    edit_reader(west, "--remove", "early")
+    matches("reverse names a right that only the old site gives", "^0: .*only the other cluster .*User:early", west.link("reverse dr"))
+    edit_reader(west, "--remove", "late")
+    check("a right that is revoked after a switch goes at both sites", eventually(lambda: "User:late" not in east.run("acls", "--list")))
+    matches("the old site's own topics keep their readers", "User:auditor", east.run("acls", "--list", "--topic", "*"))
     return east, west
 
 
