@@ -125,7 +125,10 @@ static void compare_final_ends(struct promotion *p, const struct linked_view *to
         const Skiff__LinkProgress *theirs = stopped && i < stopped->count ? stopped->rows[i] : NULL;
         int64_t end = max_i64(ends->of[i], theirs ? theirs->log_end : 0), copied = i < topic->count ? topic->rows[i]->high_watermark : -1;
         if (p->is_read_only && !theirs)
-            link_lines_add(&p->reasons, ARENA_TEXT(p->run->arena, "%s-%d is not read-only at the source yet: try again", topic->name, i));
+            link_lines_add(&p->reasons, ARENA_TEXT(p->run->arena,
+                                                   "%s-%d is not read-only for this link at the source yet: try again. If another link was "
+                                                   "promoted before, first run `skiff link resume` with that link's name at the source",
+                                                   topic->name, i));
         else if (end != copied)
             link_lines_add(&p->reasons,
                            ARENA_TEXT(p->run->arena, "%s-%d ends at offset %lld at the source, and at %lld here: stop its producers",
