@@ -18,6 +18,7 @@ static bool is_expired(const struct group_shard *shard, const struct group *grou
     int64_t since_ms = offset.commit_ms;
     if (!group->type->unused_since(group, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
     if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
+    if (offset.is_copied) since_ms = max_i64(since_ms, offset.commit_ms); /* the group is in use at the source of a link */
     if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
         int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
         return stamp_age_ms(&shard->clock, offset.commit_ms) >= lasts_ms;

@@ -135,6 +135,21 @@ START_TEST(a_fetch_has_the_origin_only_if_it_asks)
 }
 END_TEST
 
+START_TEST(g_exp_a_copied_offset_outlives_the_members_of_a_drill)
+{
+    const int64_t day_ms = 86400000;
+    const char *member = stable_alone(&f, (struct joiner){.version = 3});
+    commit(&f, (struct committer){.member = member, .is_member = true, .generation = 1, .offset = 1});
+    leave(&f, member, NULL);
+    pass_ms(&f, 6 * day_ms);
+    ck_assert_int_eq(commit_error(offer(OFFSET_FROM_LINK, 2)), KAFKA_NONE);
+    pass_ms(&f, 6 * day_ms);
+    ck_assert_int_eq(fetched(&f, "t", 0), 2);
+    pass_ms(&f, 2 * day_ms);
+    ck_assert_ptr_null(find_group(&f, "g"));
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -144,6 +159,7 @@ int main(void)
         TEST(an_offset_of_a_deleted_topic_holds_nothing_back),
         TEST(a_link_that_has_ended_writes_nothing),
         TEST_LOOP(members_keep_a_link_only_from_their_topics, 0, 2),
+        TEST(g_exp_a_copied_offset_outlives_the_members_of_a_drill),
         TEST(a_snapshot_keeps_the_origin),
         TEST_LOOP(a_fetch_has_the_origin_only_if_it_asks, 0, 2),
     };
