@@ -120,12 +120,19 @@ bool replica_refuses_truncation(const struct replica *replica, int64_t offset, i
     /* The leader has committed at least as many records of its own since. Then fewer are set aside if its history stays. */
     if (leader_high_watermark >= p->high_watermark || MUTANT("follower_never_refuses")) return false;
     report_part(replica)->refusal = (struct log_refusal){.has_refused = true, .refused_epoch = p->leader_epoch};
+    replica_report_soon(m);
+    /* A link's cut empties a replica whose retention or compaction has passed that offset, and replicas differ in those. */
+    if (replica_link_state(replica) == LINK_CUTTING && leader_high_watermark == 0) {
+        log_line(env_logger(m->env), LOG_INFO, "replica",
+                 "%s: leader %d has emptied its log for the link's cut. This replica still has offsets %lld to %lld, and asks to lead",
+                 REPLICA_NAME(replica), p->leader_id, (long long)p->log_start, (long long)p->high_watermark - 1);
+        return true;
+    }
     env_mark(m->env, "a follower refused a truncation");
     log_line(env_logger(m->env), LOG_ERROR, "replica",
              "%s: leader %d lacks offsets %lld to %lld, which were committed. This replica keeps them, and asks the controller for another "
              "leader. Was broker %d started from an old copy of its disk?",
              REPLICA_NAME(replica), p->leader_id, (long long)offset, (long long)p->high_watermark - 1, p->leader_id);
-    replica_report_soon(m);
     return true;
 }
 

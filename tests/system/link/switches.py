@@ -70,6 +70,32 @@ def moved_coordinator():
     return east, west
 
 
+@case
+def cut_that_empties_only_the_leader():
+    east, west = linked_pair("emptied", west=Cluster("emptied-west", 3))
+    east.create("output")
+    east.commit("billing", "orders", 1)
+    west.await_copy("dr", east, "output")
+    assert eventually(lambda: (shown := west.link("failover dr --exact --dry-run")).startswith("0") and "aside" not in shown)
+    west.link("pause dr --topic output")  # so that no later moment is stored
+    west.reaches("the output is paused", "dr --topic output", "paused")
+    east.write("output", batch("missed"))
+    east.write("orders", batch("late"))
+    partition = west.partitions("orders")[0]
+    leader = west.nodes[partition["LeaderId"]]
+    follower = next(node for node in reversed(west.nodes) if node is not leader)
+    assert eventually(lambda: "orders 0 7" in Path(follower.settings["log.dirs"], "replication-offset-checkpoint").read_text())
+    follower.stop()
+    west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
+    with ThreadPoolExecutor(1) as operator:
+        failover = operator.submit(west.link, "failover dr --exact")
+        assert eventually(lambda: failover.done() or "They are set aside" in leader.log())
+        follower.launch()
+    matches("replicas with different log starts agree after a cut", "^0: ", failover.result())
+    matches("the longer log is kept, and its leader is not accused", r"INFO [^\n]*has emptied its log for the link's cut", follower.log())
+    return east, west
+
+
 def fetch_shared(cluster, member, *acknowledged):
     """The offsets that a member of the share group gets."""
     peer, answers = cluster.peers[0], []
