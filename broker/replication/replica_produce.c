@@ -651,7 +651,8 @@ static size_t collect_produce(const struct replica *replica, struct produce_part
                                                .size = part->records.n,
                                                .origin = origin_of_produced(part),
                                                .condition = part->request->condition,
-                                               .skips_flush = part->request->acks != -1};
+                                               .skips_flush = part->request->acks != -1,
+                                               .is_restored = part->request->is_restore};
         dequeue(part);
     }
     return count;

@@ -207,6 +207,7 @@ struct plog_batch {
     struct producer_origin origin;
     struct plog_condition condition;
     bool skips_flush; /* its producer does not wait for a flush, so it must be in the page cache at once to outlive the process */
+    bool is_restored; /* it may be larger than segment.bytes, which may have been lowered since the batch was first written */
     /* Out. */
     enum plog_verdict verdict;
     int64_t base_offset;    /* with APPENDED and DUPLICATE; otherwise -1 */

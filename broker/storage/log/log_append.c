@@ -225,7 +225,7 @@ static enum err lead_one(struct plog *log, struct group *group, struct plog_batc
 {
     struct record_batch head;
     parse_whole(batch, &head);
-    if ((int64_t)batch->size > log->config.segment_bytes) {
+    if ((int64_t)batch->size > log->config.segment_bytes && !batch->is_restored) {
         batch->verdict = PLOG_TOO_LARGE;
         return ERR_OK;
     }
