@@ -23,7 +23,7 @@ struct backup_options {
     bool is_without_offsets, is_json;
     /* For a restore. */
     int16_t replication_factor; /* 0: as it was */
-    bool may_expire;            /* records that are older than retention.ms are no reason to refuse */
+    bool may_expire;            /* records that retention or compaction will delete are no reason to refuse */
     const struct backup_setting *settings;
     size_t setting_count;
     /* For a restore from the object store of tiered storage. NULL: not given. */

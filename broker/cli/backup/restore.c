@@ -3,6 +3,7 @@
 #include "broker/cli/backup/backup_internal.h"
 #include "broker/cli/command/units.h"
 #include "common/array.h"
+#include "common/checked.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
 
@@ -119,7 +120,11 @@ static struct create_topics_request_topics plan_new_topic(struct job *job, const
         if (saved->settings[i]->is_own && !is_setting_of_tables(saved->settings[i]->name) &&
             !(restored->lacks_tiering && is_setting_of_tiering(saved->settings[i]->name)))
             put_new_setting(&topic, slice_str(saved->settings[i]->name), slice_str(saved->settings[i]->value));
-    for (size_t i = 0; i < options->setting_count; i++) put_new_setting(&topic, options->settings[i].name, options->settings[i].value);
+    for (size_t i = 0; i < options->setting_count; i++) {
+        struct arena *arena = job_scratch(job);
+        const char *name = arena_text(arena, options->settings[i].name), *value = arena_text(arena, options->settings[i].value);
+        put_new_setting(&topic, slice_str(name), slice_str(units_setting_value(arena, name, value)));
+    }
     return topic;
 }
 
@@ -173,12 +178,49 @@ static bool check_age(struct job *job, const Skiff__BackupTopic *saved, const st
     return true;
 }
 
-static bool was_topic_tiered(const Skiff__BackupTopic *saved)
+/* Empty if the source does not have it. */
+static const char *saved_setting(const Skiff__BackupTopic *saved, const char *name)
 {
     for (size_t i = 0; i < saved->n_settings; i++)
-        if (strcmp(saved->settings[i]->name, TIERED_SETTING) == 0) return strcmp(saved->settings[i]->value, "true") == 0;
+        if (strcmp(saved->settings[i]->name, name) == 0) return saved->settings[i]->value;
+    return "";
+}
+
+static bool is_setting_chosen(const struct job *job, const char *name)
+{
+    for (size_t i = 0; i < job->options->setting_count; i++)
+        if (slice_equal_str(job->options->settings[i].name, name)) return true;
     return false;
 }
+
+static int64_t retained_bytes_of(const char *policy, struct slice retention_bytes)
+{
+    int64_t bytes = -1;
+    return strstr(policy, "delete") && str_parse_i64(retention_bytes, &bytes) && bytes >= 0 ? bytes : INT64_MAX;
+}
+
+/* A default of this cluster may delete records that the saved topic has kept. */
+static bool check_new_defaults(struct job *job, const Skiff__BackupTopic *saved, const struct create_topics_response_topics *planned)
+{
+    const char *old_policy = saved_setting(saved, "cleanup.policy"),
+               *policy = job_printable(job, planned_setting(planned, "cleanup.policy"));
+    int64_t largest = 0, limit = retained_bytes_of(policy, planned_setting(planned, "retention.bytes"));
+    for (size_t p = 0; p < saved->n_partitions; p++) largest = max_i64(largest, saved->partitions[p]->bytes);
+    if (job->options->may_expire || largest == 0) return true;
+    if (strstr(policy, "compact") && !strstr(old_policy, "compact") && !is_setting_chosen(job, "cleanup.policy"))
+        return job_fail(job,
+                        "with its default cleanup.policy=%s the cluster would keep only the last record of each key: keep all with "
+                        "--topic %s --config cleanup.policy=delete, or accept that with --let-expire",
+                        policy, saved->name);
+    bool is_lower = limit < retained_bytes_of(old_policy, slice_str(saved_setting(saved, "retention.bytes")));
+    if (!is_lower || largest <= limit || is_setting_chosen(job, "retention.bytes")) return true;
+    return job_fail(job,
+                    "a partition has %lld bytes, and with retention.bytes=%lld the cluster would soon delete its oldest records: keep them "
+                    "with --config retention.bytes=-1, or accept that with --let-expire",
+                    (long long)largest, (long long)limit);
+}
+
+static bool was_topic_tiered(const Skiff__BackupTopic *saved) { return strcmp(saved_setting(saved, TIERED_SETTING), "true") == 0; }
 
 /* Asks whether the cluster would create a tiered topic at all. That needs no right which a restore does not need anyway. */
 static enum attempt step_try_tiering(struct job *job, void *context)
@@ -248,7 +290,7 @@ static enum attempt step_try_topic(struct job *job, void *context)
     if (!topic->is_tried) note_changed_settings(topic->saved, planned);
     topic->is_tried = true;
     plan_local_retention(job, topic, planned);
-    return check_age(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+    return check_age(job, topic->saved, planned) && check_new_defaults(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;
 }
 
 /* If an answer is lost, the next attempt finds the topic and fails: it cannot know who has created it. */

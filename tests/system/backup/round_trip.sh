@@ -20,7 +20,7 @@ fill() (
   raw trim emptied 6
   # These settings would refuse or change the records that the topics hold already.
   admin alter far cleanup.policy=compact message.timestamp.before.max.ms=1000
-  admin alter codecs max.message.bytes=1000 compression.type=gzip
+  admin alter codecs max.message.bytes=1000 compression.type=gzip segment.bytes=1048576
   raw commit readers far $((far + 4)) "a note"
   raw commit readers emptied 6 ""
   raw commit "other group" odd 2 größe
@@ -83,6 +83,13 @@ refuses "too few brokers" "use --replication-factor" restore "$saved" --replicat
 refuses "a setting without a value" "takes KEY=VALUE" restore "$saved" --config retention.ms
 refuses "an unknown setting" "INVALID_CONFIG" restore "$saved" --config retention=1
 refuses "records that would expire at once" "topic odd: .*--let-expire" restore "$saved" --config retention.ms=86400000
+refuses "also with a unit" "topic odd: .*retention.ms=86400000 " restore "$saved" --config retention.ms=1d
+default() { "$skiff" cluster config --bootstrap-server "$bootstrap" "$@"; }
+for setting in retention.bytes=1000 cleanup.policy=compact; do
+  must "the cluster gets another default" default "log.$setting"
+  refuses "records that $setting would delete" "topic codecs: .*$setting.*--let-expire" restore "$saved" --topic codecs
+  must "and loses it" default --unset "log.${setting%=*}"
+done
 must "another topic has a name of the backup" admin create stamped 1 3
 refuses "a topic that exists" "topic stamped: it exists" restore "$saved"
 kcat -b "$bootstrap" -G readers stamped 2>"$work/member" &
