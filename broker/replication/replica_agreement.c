@@ -151,10 +151,16 @@ void replica_agreement_on_restart(const struct replica *replica)
     if (agreement) agreement->restarted_end = agreement->missed_end;
 }
 
+bool replica_misses_tombstones(const struct replica *replica)
+{
+    const struct agreement *agreement = agreement_part(replica)->agreement;
+    return agreement && may_miss_tombstones(agreement, agreement->missed_end);
+}
+
 bool replica_ask_about_gaps(const struct replica *replica)
 {
     struct agreement *agreement = agreement_of(replica);
-    if (may_miss_tombstones(agreement, agreement->missed_end)) {
+    if (replica_misses_tombstones(replica)) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "cleaner",
                  "%s: the leader has removed tombstones below offset %lld that this log has not seen", REPLICA_NAME(replica),
                  (long long)agreement->missed_end);

@@ -221,6 +221,12 @@ bool replica_may_drop(const struct replica *replica, int64_t from)
     return replica_may_drop_committed(replica, from, maybe_committed_end(replica));
 }
 
+void replica_allow_drop(const struct replica *replica, struct removal_cause cause)
+{
+    aside_part(replica)->cause = cause;
+    replica_aside_forget(replica);
+}
+
 bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end)
 {
     int64_t end = replica->partition.log_end;
@@ -228,7 +234,6 @@ bool replica_may_drop_committed(const struct replica *replica, int64_t from, int
     bool needs_copy = from < committed_end || (from < end && follows_election_from_elr(replica, from));
     if (needs_copy && !set_range_aside(replica, from, end, from >= committed_end)) return false;
     struct removal_cause tail = {.reason = needs_copy ? REMOVE_SET_ASIDE : REMOVE_UNCOMMITTED, .offset = needs_copy ? from : committed_end};
-    aside_part(replica)->cause = from < end ? tail : cause_below(replica, from);
-    replica_aside_forget(replica);
+    replica_allow_drop(replica, from < end ? tail : cause_below(replica, from));
     return true;
 }

@@ -29,6 +29,8 @@ void replica_seek_agreement(const struct replica *replica, int64_t awaited_end);
 NODISCARD bool replica_ask_about_gaps(const struct replica *replica);
 void replica_answer_cleaner(const struct replica *replica, struct request *request, const Skiff__CleanerRequest *question);
 void replica_agreement_forget(const struct replica *replica);
+/* Whether the leader has answered that it has removed tombstones beyond the end of this log. */
+bool replica_misses_tombstones(const struct replica *replica);
 /* To be called when the log is emptied. That may be long after replica_ask_about_gaps() has asked for it: records are set aside first. */
 void replica_agreement_on_restart(const struct replica *replica);
 

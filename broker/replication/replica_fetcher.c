@@ -339,12 +339,28 @@ static void send_fetch(struct replica_fetcher *f)
 
 /* ---- the answer ---- */
 
+/* A new replica of a compacted log learns only at the first gap that tombstones were removed, and starts over. Until then it has nothing
+ * but what this leader has sent. */
+static bool is_unfinished_copy(const struct replica *replica, int64_t from)
+{
+    const struct partition *p = &replica->partition;
+    return fetcher_part(replica)->empty_in_epoch == p->leader_epoch + INT64_C(1) && from < p->log_end && !partition_is_vouched_for(p) &&
+           replica_misses_tombstones(replica);
+}
+
+static bool may_start_over(const struct replica *replica, int64_t offset)
+{
+    if (!replica_may_drop_missing(replica)) return false;
+    if (!is_unfinished_copy(replica, offset)) return replica_may_drop(replica, offset);
+    replica_allow_drop(replica, (struct removal_cause){.reason = REMOVE_AT_LEADER, .offset = offset});
+    return true;
+}
+
 static void start_over_at(const struct replica *replica, int64_t offset, int64_t leader_start)
 {
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     enum tier_restart restart = replica_tier_restart(replica, offset, leader_start);
-    if (restart == TIER_RESTART_PLAIN && !(replica_may_drop_missing(replica) && replica_may_drop(replica, offset)))
-        restart = TIER_RESTART_LATER;
+    if (restart == TIER_RESTART_PLAIN && !may_start_over(replica, offset)) restart = TIER_RESTART_LATER;
     if (restart == TIER_RESTART_LATER) delay(replica);
     if (restart == TIER_RESTART_PLAIN) {
         log_line(env_logger(replica->manager->env), LOG_INFO, "replica",
@@ -506,6 +522,7 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
         return;
     }
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
+    if (plog_size(replica->log) == 0) fetcher_part(replica)->empty_in_epoch = replica->partition.leader_epoch + INT64_C(1);
     enum err err = plog_append_follower(replica_use_log(replica), frame, (size_t)(part->records.p - frame->data), part->records.n,
                                         fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));

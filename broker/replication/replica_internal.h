@@ -246,6 +246,8 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
 /* The same, for a caller who knows better than the high watermark what was committed. */
 NODISCARD bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end);
+/* In place of replica_may_drop(), for a caller who has seen another copy of the records. */
+void replica_allow_drop(const struct replica *replica, struct removal_cause cause);
 /* Why the records may go for which replica_may_drop() has just returned true. */
 struct removal_cause replica_take_drop_cause(const struct replica *replica);
 /* As replica_may_drop(), for the records below `end`, whether they were committed or not. */

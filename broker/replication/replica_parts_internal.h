@@ -47,6 +47,7 @@ struct fetcher_part {
     int64_t delayed_until_us;
     bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
     uint32_t failures; /* in a row */
+    int64_t empty_in_epoch; /* 1 + the leader epoch in which the empty log has got its first records from a leader; 0: unknown */
 };
 
 struct admin_part {

@@ -32,6 +32,8 @@ lead_from() { # NODE TOPIC
 start_cleaning_cluster 3 --set replica.fetch.backoff.ms=100
 must "a topic that keeps its tombstones" admin create busy 1 3 cleanup.policy=compact "${eagerly[@]}"
 must "and one that does not" admin create purged 1 3 cleanup.policy=compact delete.retention.ms=0 "${eagerly[@]}"
+echo lasting:value >"$work/purged"
+must "its first batch will stay whole" send_keyed purged -l "$work/purged"
 must "both have records" eval 'write_round busy && write_round purged'
 check "tombstones go" await_slowly is_left purged live_records
 until_told write_round busy >"$work/writer" 2>&1 &
@@ -63,4 +65,5 @@ for node in 0 1 2; do
   check "it has the newest record of each key, and no other" await_slowly is_left busy newest_of_keys
   check "and no deleted key is back" await_slowly is_left purged live_records
 done
+prints_nothing "the empty node has set nothing aside" strays
 check "no node took a gap for damage" lacks 'damaged|cannot be compacted' cat "$work"/cluster/*/log
