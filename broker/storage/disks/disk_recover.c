@@ -171,7 +171,9 @@ static void keep_unclaimed(struct disks *disks, struct log_dir *dir, struct plog
 
 /* Two directories have a log of this name, for example because one of them was not mounted for a while. The directory with the higher
  * broker epoch was recovered first, and its log is kept. If both have the same epoch, or this one has given up its epoch because of
- * damage, nobody can tell which log is current. Then the replica counts as damaged. */
+ * damage, nobody can tell which log is current. Then the replica counts as damaged.
+ *
+ * The newer log may have begun empty after an unclean election, or its refill may be unfinished. The older one then raises the alert. */
 enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
                               int32_t partition)
 {
@@ -184,7 +186,9 @@ enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, 
         note_damaged(disks, dir, name, partition);
         return disks_set_log_aside(disks, dir, name, "Another log directory had this log, too.");
     }
-    return plog_set_aside(disks->env, dir->path, name);
+    char path[PATH_BYTES_MAX];
+    if (plog_continues_directory(kept->log, log_dir_entry(dir, name, path))) return plog_set_aside(disks->env, dir->path, name);
+    return disks_set_log_aside(disks, dir, name, "Another log directory had a newer log, which lacked records of this one.");
 }
 
 /* meta.properties alone does not tell: it has none of our keys either if it was lost, and the node has not registered since. */

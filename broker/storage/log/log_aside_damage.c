@@ -5,6 +5,8 @@
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/reader.h"
+#include "common/str.h"
 
 #include <stdio.h>
 
@@ -90,18 +92,18 @@ static enum err open_damaged_tail(struct plog *log, const struct segment *segmen
 }
 
 /* Goes from header to header, as `skiff set-aside` does. A rotten offset or epoch matches no log, so the directory then stays. */
-static enum err find_last_batch(struct plog *log, const struct segment *segment, int64_t position, struct aside_refill *refill)
+static enum err find_last_batch(struct env *env, const char *directory, int64_t base_offset, int64_t position, struct aside_refill *refill)
 {
     struct env_file *file = NULL;
     int64_t file_size = 0;
-    char *path = segment_path(log->directory, segment->base_offset, ".log");
-    enum err err = env_open(log->shared->env, path, ENV_OPEN_READ, &file);
+    char *path = segment_path(directory, base_offset, ".log");
+    enum err err = env_open(env, path, ENV_OPEN_READ, &file);
     if (!err) err = env_file_size(file, &file_size);
     for (size_t size = 0, got = 0; !err; position += (int64_t)size) {
         uint8_t header[RECORD_BATCH_HEADER];
         struct record_batch batch;
         size_t parsed_size = 0;
-        err = env_pread_wait(log->shared->env, file, header, sizeof header, position, &got);
+        err = env_pread_wait(env, file, header, sizeof header, position, &got);
         if (err || record_batch_peek_size(slice_make(header, got), &size) != ERR_OK || position + (int64_t)size > file_size) break;
         if (record_batch_parse_header(slice_make(header, got), &batch, &parsed_size) == ERR_OK && batch.base_offset >= refill->end)
             note_last_batch(refill, &batch);
@@ -142,8 +144,9 @@ static enum err set_cut_aside(struct plog *log, const struct plog_damage_cut *cu
                                 .first = cut->end,
                                 .refill = {plog_topic_id(log), plog_partition(log), cut->last_epoch, .committed_end = cut->committed_end}};
     for (uint32_t i = log->segment_count; !err && notes.refill.end == 0 && i-- > cut->kept_count;)
-        err = find_last_batch(log, log->segments[i], 0, &notes.refill);
-    if (!err && tail && notes.refill.end == 0) err = find_last_batch(log, damaged, damaged->size, &notes.refill);
+        err = find_last_batch(env, log->directory, log->segments[i]->base_offset, 0, &notes.refill);
+    if (!err && tail && notes.refill.end == 0)
+        err = find_last_batch(env, log->directory, damaged->base_offset, damaged->size, &notes.refill);
     if (!err) err = create_with_notes(env, directory, &notes);
     if (!err && tail) {
         char *path = segment_path(directory, cut->end, PLOG_ASIDE_DAMAGED);
@@ -169,6 +172,51 @@ enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut
     enum err err = set_cut_aside(log, cut, name);
     mem_free(name);
     return err;
+}
+
+/* ---- a second log of the same replica ---- */
+
+struct segment_search {
+    int64_t below, found; /* base offsets */
+};
+
+static void note_searched_segment(void *context, const char *name, bool is_directory)
+{
+    struct segment_search *search = context;
+    int64_t base = 0;
+    if (!is_directory && str_ends_with(name, ".log") && str_parse_i64(slice_make(name, strcspn(name, ".")), &base) && base < search->below)
+        search->found = max_i64(search->found, base);
+}
+
+/* The last field of the segment's offset index, or 0. It only shortens a search. */
+static int64_t read_last_indexed_position(struct env *env, const char *directory, int64_t base_offset)
+{
+    struct env_file *file = NULL;
+    uint8_t field[4] = {0};
+    int64_t size = 0;
+    size_t got = 0;
+    char *path = segment_path(directory, base_offset, ".index");
+    enum err err = env_open(env, path, ENV_OPEN_READ, &file);
+    if (!err) err = env_file_size(file, &size);
+    if (!err && size >= (int64_t)sizeof field) err = env_pread_wait(env, file, field, sizeof field, size - (int64_t)sizeof field, &got);
+    env_file_unref(file);
+    mem_free(path);
+    return err ? 0 : (int64_t)big_endian_load(field, sizeof field);
+}
+
+bool plog_continues_directory(const struct plog *log, const char *directory)
+{
+    struct env *env = log->shared->env;
+    struct aside_refill last = {0};
+    for (struct segment_search search = {.found = INT64_MAX}; last.end == 0;) {
+        search = (struct segment_search){.below = search.found, .found = -1};
+        if (env_list(env, directory, note_searched_segment, &search) != ERR_OK) return false;
+        if (search.found < 0) return true;
+        enum err err = find_last_batch(env, directory, search.found, read_last_indexed_position(env, directory, search.found), &last);
+        if (!err && last.end == 0) err = find_last_batch(env, directory, search.found, 0, &last);
+        if (err) return false;
+    }
+    return last.end <= plog_recorded_start(log) || (last.end <= plog_end(log) && plog_epoch_at(log, last.end - 1) == last.end_epoch);
 }
 
 /* ---- journal entries ---- */

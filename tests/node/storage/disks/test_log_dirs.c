@@ -488,9 +488,26 @@ START_TEST(of_a_log_under_both_of_its_names_the_newer_one_stays)
 }
 END_TEST
 
+/* A directory was away. "triple" was refilled, and "single" began again, with fewer or more records than it has lost. */
+START_TEST(the_older_of_two_logs_raises_the_alert_if_the_newer_lacks_its_records)
+{
+    struct fixture *f = create_filled(TWO_DIRS "unclean.leader.election.enable=true\n");
+    f->settings = "unclean.leader.election.enable=true\n";
+    restart_first(f);
+    fixture_connect(f);
+    fixture_fill(f, "single", -1, _i ? 7 : 2, fixture_batch("value"));
+    sim_run_for(f->sim, 6 * SIM_SECOND);
+    f->settings = TWO_DIRS;
+    restart_first(f);
+    CHECK_EQ(replica_manager_activity(first_replicas(f->broker)).set_aside_logs, 1);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
+        TEST_LOOP(the_older_of_two_logs_raises_the_alert_if_the_newer_lacks_its_records, 0, 2),
         TEST_LOOP(a_directory_that_is_offline_over_restarts_comes_back_with_its_replicas, 0, 2),
         TEST(a_replica_that_is_too_new_for_the_inventory_is_not_lost),
         TEST_LOOP(lost_replicas_are_refilled_and_never_lead_empty, 0, LOSS_COUNT),
