@@ -5,6 +5,7 @@
 #include "broker/storage/log/log.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/hidden_name.h"
 #include "common/map.h"
 
 #include <errno.h>
@@ -23,6 +24,7 @@ struct audited_dir {
     const char **partitions; /* paths, and NULL */
     int lock;                /* a descriptor, or -1 */
     bool has_meta, is_skiffs, has_journal, is_clean, is_in_use;
+    bool is_named; /* on the command line, and not just one of its partitions */
 };
 
 /* ---- what to check ---- */
@@ -52,6 +54,7 @@ static void find_dir_of_partition(struct audited_dir *dir, const char *path)
 static void find_partitions_of_dir(struct audited_dir *dir, const char **names)
 {
     size_t count = 0;
+    dir->is_named = true;
     for (dir->partitions = names; *names; names++) {
         struct slice topic;
         struct stat status;
@@ -158,17 +161,24 @@ static bool enter_audited_dir(struct audit *audit, struct audited_dir *dir)
 
 /* ---- checkpoints ---- */
 
+struct audited_offset {
+    const char *name; /* TOPIC-PARTITION */
+    int64_t offset;
+    int32_t partition;
+    bool is_hidden;
+};
+
 struct audited_checkpoint {
     struct arena *arena;
-    struct map offsets; /* TOPIC-PARTITION -> int64_t */
+    struct map offsets; /* struct audited_offset by name */
 };
 
 static void note_audited_offset(void *context, struct slice topic, int32_t partition, int64_t offset)
 {
     struct audited_checkpoint *checkpoint = context;
     struct slice name = arena_printf(checkpoint->arena, "%.*s-%d", SLICE_ARG(topic), partition);
-    int64_t *value = arena_alloc(checkpoint->arena, sizeof *value);
-    *value = offset;
+    struct audited_offset *value = arena_alloc(checkpoint->arena, sizeof *value);
+    *value = (struct audited_offset){(const char *)name.p, offset, partition, hidden_name_is(topic)};
     if (!map_get(&checkpoint->offsets, name)) map_put(&checkpoint->offsets, name, value);
 }
 
@@ -186,8 +196,28 @@ static struct map read_audited_checkpoint(struct audit *audit, const struct audi
 
 static int64_t audited_offset_of(const struct map *offsets, const char *path)
 {
-    const int64_t *offset = map_get(offsets, slice_str(last_name_of(path)));
-    return offset ? *offset : 0;
+    const struct audited_offset *entry = map_get(offsets, slice_str(last_name_of(path)));
+    return entry ? entry->offset : 0;
+}
+
+/* While a topic is being deleted or undeleted, the checkpoints list each of its logs under both names. */
+static bool is_there_under_other_name(const struct audited_dir *dir, const struct map *recovery_points, const struct audited_offset *point)
+{
+    MAP_FOR_EACH (recovery_points, const struct audited_offset, other)
+        if (other->is_hidden != point->is_hidden && other->partition == point->partition && other->offset == point->offset &&
+            has_audited_file(dir, other->name))
+            return true;
+    return false;
+}
+
+/* After a clean stop of Skiff, the checkpoints list no log that was deleted or has moved. */
+static void audit_missing_partitions(struct audit *audit, const struct audited_dir *dir, const struct map *recovery_points)
+{
+    if (!dir->is_named || !dir->is_clean || !dir->is_skiffs) return;
+    MAP_FOR_EACH (recovery_points, const struct audited_offset, point)
+        if (point->offset > 0 && !has_audited_file(dir, point->name) && !is_there_under_other_name(dir, recovery_points, point))
+            audit_report(audit, AUDIT_DAMAGE, audit_whole(audit_join(dir->arena, dir->path, point->name)),
+                         "it is missing, but everything below offset %lld had been flushed", (long long)point->offset);
 }
 
 /* ---- the command ---- */
@@ -206,6 +236,7 @@ static void audit_partitions(struct audit *audit, const struct audited_dir *dir)
                                                   .recovery_point = audited_offset_of(&points, *path),
                                                   .high_watermark = audited_offset_of(&watermarks, *path),
                                                   .log_start = audited_offset_of(&starts, *path)});
+    audit_missing_partitions(audit, dir, &points);
     map_deinit(&points);
     map_deinit(&starts);
     map_deinit(&watermarks);
