@@ -141,3 +141,18 @@ bool job_find_leader(struct job *job, struct topic_route *route, int32_t partiti
     route->connects = job->connects;
     return route->leaders[partition].id >= 0 || job_fail(job, "%s-%d has no leader: start a broker that holds it", route->name, partition);
 }
+
+enum attempt job_ask_offset(struct job *job, struct topic_route *route, int32_t index, int64_t which, int64_t *offset)
+{
+    if (!job_find_leader(job, route, index)) return ATTEMPT_AGAIN;
+    struct partition_leader leader = route->leaders[index];
+    struct list_offsets_request_partitions partition = {.partition_index = index, .current_leader_epoch = leader.epoch, .timestamp = which};
+    struct list_offsets_request_topics topic = {.name = slice_str(route->name), .partitions = &partition, .partitions_count = 1};
+    struct list_offsets_response *answer;
+    int16_t error = admin_list_offsets(job->client, leader.id, &topic, 1, ADMIN_READ_UNCOMMITTED, &answer);
+    if (error) return job_outcome(job, error);
+    if (answer->topics_count != 1 || answer->topics->partitions_count != 1)
+        return JOB_GIVE_UP(job, "the response to ListOffsets does not match the request");
+    *offset = answer->topics->partitions->offset;
+    return job_judge(job, answer->topics->partitions->error_code, SLICE_NULL);
+}

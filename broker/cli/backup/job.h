@@ -67,5 +67,7 @@ struct topic_route {
 struct topic_route topic_route_make(struct arena *arena, const char *name, struct uuid id, int32_t count);
 /* Makes sure that route->leaders[partition] names a broker. */
 bool job_find_leader(struct job *job, struct topic_route *route, int32_t partition);
+/* Asks the leader of a partition for OFFSETS_EARLIEST or OFFSETS_LATEST. */
+enum attempt job_ask_offset(struct job *job, struct topic_route *route, int32_t index, int64_t which, int64_t *offset);
 
 #endif

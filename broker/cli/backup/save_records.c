@@ -33,30 +33,14 @@ struct download {
     Skiff__BackupPartition doubted; /* the copy before this one; no bytes: there is none */
 };
 
-static enum attempt ask_log_offset(struct job *job, struct download *d, int64_t which, int64_t *offset)
-{
-    if (!job_find_leader(job, d->route, d->partition)) return ATTEMPT_AGAIN;
-    struct partition_leader leader = d->route->leaders[d->partition];
-    struct list_offsets_request_partitions partition = {
-        .partition_index = d->partition, .current_leader_epoch = leader.epoch, .timestamp = which};
-    struct list_offsets_request_topics topic = {.name = slice_str(d->topic->name), .partitions = &partition, .partitions_count = 1};
-    struct list_offsets_response *answer;
-    int16_t error = admin_list_offsets(job->client, leader.id, &topic, 1, ADMIN_READ_UNCOMMITTED, &answer);
-    if (error) return job_outcome(job, error);
-    if (answer->topics_count != 1 || answer->topics->partitions_count != 1)
-        return JOB_GIVE_UP(job, "the response to ListOffsets does not match the request");
-    *offset = answer->topics->partitions->offset;
-    return job_judge(job, answer->topics->partitions->error_code, SLICE_NULL);
-}
-
 /* A new leader does not tell the end until its high watermark is at least that of the leader before (KIP-207). */
 static enum attempt step_save_range(struct job *job, void *context)
 {
     struct download *d = context;
     Skiff__BackupPartition *saved = d->topic->partitions[d->partition];
-    enum attempt attempt = ask_log_offset(job, d, OFFSETS_EARLIEST, &saved->start_offset);
+    enum attempt attempt = job_ask_offset(job, d->route, d->partition, OFFSETS_EARLIEST, &saved->start_offset);
     saved->leader_epoch = d->route->leaders[d->partition].epoch;
-    return attempt == ATTEMPT_DONE ? ask_log_offset(job, d, OFFSETS_LATEST, &saved->end_offset) : attempt;
+    return attempt == ATTEMPT_DONE ? job_ask_offset(job, d->route, d->partition, OFFSETS_LATEST, &saved->end_offset) : attempt;
 }
 
 bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route)
@@ -71,7 +55,7 @@ bool save_ranges(struct job *job, const Skiff__BackupTopic *topic, struct topic_
 static enum attempt step_ask_current_end(struct job *job, void *context)
 {
     struct download *d = context;
-    return ask_log_offset(job, d, OFFSETS_LATEST, &d->next_offset);
+    return job_ask_offset(job, d->route, d->partition, OFFSETS_LATEST, &d->next_offset);
 }
 
 bool save_has_current_ends(struct job *job, const Skiff__BackupTopic *topic, struct topic_route *route)
@@ -106,7 +90,7 @@ static enum attempt follow_log_start(struct job *job, struct download *d)
 {
     Skiff__BackupPartition *saved = d->out.saved;
     int64_t start = 0;
-    enum attempt attempt = ask_log_offset(job, d, OFFSETS_EARLIEST, &start);
+    enum attempt attempt = job_ask_offset(job, d->route, d->partition, OFFSETS_EARLIEST, &start);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (start <= d->next_offset) return give_up_on_lost_records(job, d);
     start = min_i64(start, saved->end_offset);
@@ -139,7 +123,7 @@ static enum attempt follow_cleaner(struct job *job, struct download *d)
 {
     Skiff__BackupPartition *saved = d->out.saved;
     int64_t end = 0;
-    enum attempt attempt = ask_log_offset(job, d, OFFSETS_LATEST, &end);
+    enum attempt attempt = job_ask_offset(job, d->route, d->partition, OFFSETS_LATEST, &end);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (end < saved->end_offset) return give_up_on_lost_records(job, d);
     saved->end_offset = end;

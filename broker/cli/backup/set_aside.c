@@ -1,7 +1,7 @@
 /* Produces records that were set aside again, at the end of their partition. Keys, values, headers and timestamps stay; offsets are new.
  *
- * The files are read twice: first for damage and for the markers of transactions, then for the records. After each request a file in the
- * directory gets the offset up to which they are restored, so that a second run does not produce them again.
+ * The files are read first for damage and for the markers of transactions, then for what the partition still has, and then for the records.
+ * After each request a file in the directory gets the offset up to which they are restored, so that a second run does not repeat them.
  *
  * While a request is under way, that file also has its producer and sequence number. After an interruption the next run makes the same
  * batch, and sends it with these. The leader then takes it for a retry. */
@@ -9,10 +9,12 @@
 
 #include "broker/cli/backup/repack.h"
 #include "broker/cli/backup/set_aside_files.h"
+#include "common/checked.h"
 #include "common/json.h"
 #include "common/map.h"
 #include "common/os/os.h"
 #include "common/os/terminal.h"
+#include "common/str.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,12 +25,13 @@
 #define ASIDE_MERGED_MAX    ((size_t)256 << 10) /* each batch costs a flush on every replica */
 #define ASIDE_PROGRESS_SIZE 84                  /* four lines of 20 characters */
 
-/* The markers of one producer that the second reading has not passed yet. */
+/* The markers of one producer that the last reading has not passed yet. */
 struct aside_markers {
     int64_t producer_id;
     struct aside_marker {
         struct aside_marker *next;
         bool is_abort;
+        int64_t offset;
         int64_t bad_bytes; /* that were skipped before it */
     } *first, *last;
 };
@@ -39,16 +42,18 @@ struct aside_restore {
     struct topic_route route;
     int progress_fd;
     int64_t read_end;   /* of the first reading */
+    int64_t shared_end; /* the partition has not lost the old offsets below it */
     int64_t done_end;   /* the old offsets below it are restored */
     int64_t merged_end; /* the same, once `merged` is sent */
     struct repack merged;
+    size_t merged_max;
     int64_t producer_id;
     int16_t producer_epoch;
     int64_t first_sequence; /* of this run */
     bool is_resumed;        /* the producer is that of a run that ended during a request */
     struct buf *sending;
     int64_t first_offset; /* the new one of the first record */
-    int64_t restored, aborted, undecided, earlier;
+    int64_t restored, aborted, undecided, earlier, not_lost;
 };
 
 /* ---- transactions ---- */
@@ -70,6 +75,7 @@ static bool note_aside_marker(struct job *job, void *context, const struct recor
     }
     struct aside_marker *added = arena_alloc(&job->arena, sizeof *added);
     added->is_abort = marker.is_abort;
+    added->offset = batch->base_offset;
     added->bad_bytes = r->aside.bad_bytes;
     *(markers->last ? &markers->last->next : &markers->first) = added;
     markers->last = added;
@@ -85,6 +91,8 @@ static bool is_aside_batch_visible(struct aside_restore *r, const struct record_
     if (next && record_batch_read_marker(batch, &marker)) markers->first = next->next;
     if (record_batch_is_control(batch)) return false;
     if (next && next->bad_bytes != r->aside.bad_bytes) next = NULL; /* its own marker may be among the bad bytes */
+    /* The partition has the records but has lost their commit, so it may have aborted them. */
+    if (next && !next->is_abort && batch->base_offset < r->shared_end && next->offset >= r->shared_end) next = NULL;
     if (!record_batch_is_transactional(batch) || (next && !next->is_abort)) return true;
     *(next ? &r->aborted : &r->undecided) += batch->count;
     return false;
@@ -142,6 +150,17 @@ static enum attempt step_refuse_compacted(struct job *job, void *context)
                        name, name);
 }
 
+/* Half of the limit leaves room for a codec that makes a batch larger. A user who may not read the limit can still restore. */
+static enum attempt step_limit_merging(struct job *job, void *context)
+{
+    struct aside_restore *r = context;
+    struct slice name = slice_str(r->route.name), value;
+    int64_t limit = 0;
+    int16_t error = admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, name, "max.message.bytes", &value);
+    r->merged_max = str_parse_i64(value, &limit) ? min_size((size_t)limit / 2, ASIDE_MERGED_MAX) : ASIDE_MERGED_MAX;
+    return error == KAFKA_TOPIC_AUTHORIZATION_FAILED ? ATTEMPT_DONE : job_outcome(job, error);
+}
+
 static enum attempt step_get_producer_id(struct job *job, void *context)
 {
     struct aside_restore *r = context;
@@ -180,6 +199,15 @@ static bool open_aside_progress(struct job *job, struct aside_restore *r)
     r->first_sequence = strtoll(rest, NULL, 10) & INT32_MAX;
     (void)fprintf(stderr, "note: an earlier run ended during a request, which is sent again. If the partition has forgotten that run's "
                           "producer (producer.id.expiration.ms, one day by default), the request's records may appear twice.\n");
+    return true;
+}
+
+/* A request that is sent again must begin with the same record as before. */
+static bool pass_shared_records(struct job *job, struct aside_restore *r)
+{
+    if (!set_aside_find_shared_end(job, &r->aside, &r->route, &r->shared_end)) return false;
+    if (r->is_resumed) r->shared_end = min_i64(r->shared_end, r->done_end);
+    r->done_end = max_i64(r->done_end, r->shared_end);
     return true;
 }
 
@@ -227,9 +255,9 @@ static bool produce_merged(struct job *job, struct aside_restore *r)
 static bool take_plain_aside(struct job *job, void *context, const struct record_batch *batch)
 {
     struct aside_restore *r = context;
-    if (!repack_add(&r->merged, batch, ASIDE_MERGED_MAX)) {
+    if (!repack_add(&r->merged, batch, r->merged_max)) {
         if (!produce_merged(job, r)) return false;
-        if (!repack_add(&r->merged, batch, ASIDE_MERGED_MAX))
+        if (!repack_add(&r->merged, batch, r->merged_max))
             return produce_aside_batch(job, r, buf_copy(batch->bytes), record_batch_next_offset(batch));
     }
     r->merged_end = record_batch_next_offset(batch);
@@ -241,7 +269,7 @@ static bool take_aside_batch(struct job *job, void *context, const struct record
     struct aside_restore *r = context;
     if (!is_aside_batch_visible(r, batch) || batch->count == 0) return true;
     if (record_batch_next_offset(batch) <= r->done_end) {
-        r->earlier += batch->count;
+        *(batch->base_offset < r->shared_end ? &r->not_lost : &r->earlier) += batch->count;
         return true;
     }
     if (record_batch_is_thinned(batch) || (batch->attributes & RECORD_BATCH_DELETE_HORIZON))
@@ -261,6 +289,7 @@ static void put_aside_result(const struct aside_restore *r)
     json_put_number(&json, "aborted", r->aborted);
     json_put_number(&json, "undecided", r->undecided);
     json_put_number(&json, "damaged_bytes", (int64_t)r->aside.bad_bytes);
+    json_put_number(&json, "not_lost", r->not_lost);
     json_end(&json);
 }
 
@@ -270,6 +299,7 @@ static void print_aside_result(const struct aside_restore *r)
     if (r->restored > 0) (void)printf(", from offset %lld on", (long long)r->first_offset);
     (void)printf(".\n");
     if (r->earlier > 0) (void)printf("An earlier run has restored %lld.\n", (long long)r->earlier);
+    if (r->not_lost > 0) (void)printf("Left out %lld that the partition still has, or that lie below its start.\n", (long long)r->not_lost);
     if (r->aborted > 0) (void)printf("Left out %lld of aborted transactions.\n", (long long)r->aborted);
     if (r->undecided > 0) (void)printf("Left out %lld of transactions that had not ended.\n", (long long)r->undecided);
     if (r->aside.bad_bytes > 0) (void)printf("Left out %lld damaged bytes.\n", (long long)r->aside.bad_bytes);
@@ -284,6 +314,7 @@ bool set_aside_restore(const struct backup_options *options)
     bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
                     job_run(&job, step_name_aside_topic, &r.aside) && job_run(&job, step_find_aside_topic, &r) &&
                     (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
+                    pass_shared_records(&job, &r) && job_run(&job, step_limit_merging, &r) &&
                     (r.is_resumed || job_run(&job, step_get_producer_id, &r));
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) (options->is_json ? put_aside_result : print_aside_result)(&r);
@@ -291,6 +322,10 @@ bool set_aside_restore(const struct backup_options *options)
     bool is_whole = r.aside.bad_bytes == 0;
     if (ok && !is_whole)
         (void)fprintf(advice, "Keep the directory until you can do without what was left out. Another replica may have a whole copy.\n");
+    else if (ok && r.undecided > 0)
+        (void)fprintf(advice,
+                      "Keep the directory: those transactions may have been committed later, and this may be the only copy of their "
+                      "records. `skiff set-aside print` shows them.\n");
     else if (ok)
         (void)fprintf(advice, "Remove the directory now. Other nodes may have set the same records aside: restore them only once.\n");
     else

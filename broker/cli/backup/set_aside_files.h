@@ -18,5 +18,7 @@ struct set_aside {
 bool set_aside_open(struct job *job, struct set_aside *out);
 /* Hands each batch to `take`, after its CRC is checked. Only a file with PLOG_ASIDE_DAMAGED may have bad ones, which are skipped. */
 bool set_aside_read(struct job *job, struct set_aside *aside, archive_take_fn *take, void *context);
+/* The partition of `route` has the batches below *end at their offsets, or has had them. 0 if that is another topic. */
+bool set_aside_find_shared_end(struct job *job, struct set_aside *aside, struct topic_route *route, int64_t *end);
 
 #endif

@@ -81,7 +81,8 @@ cp -a "$aside" "$work/open"
 rm "$work"/open/restored-to-*
 truncate -s -78 "$work"/open/*.log # the marker
 must "another topic is made" "$tools/admin" "$bootstrap" create other 1 1
-matches "a transaction without its marker is left out" "Restored 3 records to other-0.*Left out 2 of transactions that had not ended" \
+matches "a transaction without its marker is left out, and kept" \
+  "Restored 3 records to other-0.*Left out 2 of transactions that had not ended.*Keep the directory" \
   "$(set_aside "${restore[@]}" "$work/open" --topic other)"
 
 # The follower hangs in its append, so the leader stores the request and does not answer it.
@@ -120,6 +121,17 @@ matches "a topic is found by its id" "Restored 5 records to kept-0.*status 0" "$
 mkdir "$work/kept-0.0-stray"
 cp "$aside"/*.log "${aside%.*}/partition.metadata" "$work/kept-0.0-stray"
 matches "a stray log needs no note" "Restored 5 records to kept-0.*status 0" "$(set_aside "${restore[@]}" "$work/kept-0.0-stray/")"
+
+# A whole log, as of a replica that was moved while its node was down: what the partition has, and then what it has lost.
+shared_bytes=$("$skiff" dump-log --files "${aside%.*}"/*.log | sed -n 's/^baseOffset: 30 .* position: \([0-9]*\) .*/\1/p')
+head -c "$shared_bytes" "${aside%.*}"/*.log >"$work/kept-0.0-stray/00000000000000000000.log"
+restore_whole() { rm "$work"/kept-0.0-stray/restored-to-* && set_aside "${restore[@]}" "$work/kept-0.0-stray" "$@"; }
+matches "records that the partition has are not doubled" "Restored 5 records to kept-0.*Left out 30 that the partition" "$(restore_whole)"
+must "the first ones are deleted" "$skiff" topic empty kept --partition 0 --before-offset 15 --yes --bootstrap-server "$bootstrap"
+matches "and do not come back" '"restored":5,.*"not_lost":30' "$(restore_whole --json)"
+matches "another topic gets all" "Restored 35 records to other-0" "$(restore_whole --topic other)"
+must "a topic takes only small batches" "$tools/admin" "$bootstrap" create small 1 1 max.message.bytes=110
+matches "so they are not merged" "Restored 5 records to small-0.*status 0" "$(set_aside "${restore[@]}" "$aside" --topic small)"
 
 must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --bootstrap-server "$bootstrap"
 refuses_compacted() { shows "would replace newer values.*--topic kept" set_aside "${restore[@]}" "$aside"; }
