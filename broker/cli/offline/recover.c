@@ -170,6 +170,20 @@ static void print_access_report(const struct image *image)
         map_count(&image->acls.entries), map_count(&image->scram_users[0]) + map_count(&image->scram_users[1]), map_count(&image->tokens));
 }
 
+/* Both can be right: a lost node may be newer than this metadata, and this node may have lost another disk. */
+static void print_doubts_about_lost(const struct recover_run *run)
+{
+    const struct raft_voters *voters = &run->status.membership.current;
+    for (const int32_t *id = run->lost; id < run->lost + run->lost_count; id++) {
+        bool is_known = image_broker_get(&run->image, *id) != NULL;
+        for (uint32_t i = 0; i < voters->count; i++) is_known |= voters->voters[i].id == *id;
+        if (*id == run->raft_config.node_id)
+            (void)printf("  Node %d is this node. Check --lost: what follows is right only if it names the lost nodes.\n", *id);
+        else if (!is_known)
+            (void)printf("  This metadata has no node %d. Check --lost: what follows is right only if it names the lost nodes.\n", *id);
+    }
+}
+
 static void print_recovery_report(const struct recover_run *run)
 {
     char voters[200], when[32] = "?";
@@ -194,6 +208,7 @@ static void print_recovery_report(const struct recover_run *run)
     (void)printf("%s.\n", run->lost_count ? "" : " no node");
     if (run->lost_count > 0 && !run->lost_text)
         (void)printf("  If some of them still have their records, name only the others with --lost, or give --lost none.\n");
+    print_doubts_about_lost(run);
     recover_report_partitions(&run->image, &run->config, (struct node_ids){run->lost, run->lost_count});
     (void)printf("\n");
     (void)fflush(stdout);

@@ -46,6 +46,8 @@ matches "the report has the last entry and its age" 'up to entry [0-9]+ \(term [
 same "and the partitions without a replica" 2 "$(grep -cE '^single-[0-2] +[12] +none +all' <<<"$report")"
 matches "it warns that revoked access can return" 'Access: this metadata has 0 ACLs.*deleted ACLs and users.*can be valid again' "$report"
 matches "it says how to keep the other voters' records" 'Taken for lost \(--lost\): node 1, node 2.*--lost none' "$report"
+check "an id that the cluster does not have is named" shows 'has no node 12' recover 0 --lost 12 --dry-run
+check "and so is this node's own" shows 'Node 0 is this node' recover 0 --lost 0,1 --dry-run
 check "with --lost none no partition is given up" lacks 'node 1|offline|usage|give node ids' recover 0 --lost none --dry-run
 check "yes is no confirmation" fails_with 'nothing was changed' typed yes
 report=$(typed 'recover node 0')
