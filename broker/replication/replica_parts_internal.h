@@ -45,8 +45,8 @@ struct fetcher_part {
     int64_t leader_start;  /* the start of the leader's log, from an answer in this leader epoch; 0: none yet */
     uint64_t asked_serial; /* number of the request that named the replica. Answers to earlier requests no longer count. */
     int64_t delayed_until_us;
-    bool is_left_out;  /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
-    uint32_t failures; /* in a row */
+    bool is_left_out;       /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
+    uint32_t failures;      /* in a row */
     int64_t empty_in_epoch; /* 1 + the leader epoch in which the empty log has got its first records from a leader; 0: unknown */
 };
 
