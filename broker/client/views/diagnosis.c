@@ -46,7 +46,8 @@ const char *partition_cause_advice(enum partition_cause cause)
         [CAUSE_NOT_CHECKED] = "their brokers run, and the disks are not checked: ask again as a user with Describe on the cluster",
         [CAUSE_RECORDS_LOST] = ("their brokers run, but none is known to have all records, as after a disk was lost, emptied or damaged. "
                                 "The active controller's log says why. "
-                                "Bring that disk back. Only if it is permanently lost, see \"Give up lost records\" in the runbook"),
+                                "Bring that disk back. If its node has run without it, also run `skiff topic elect TOPIC --unclean` "
+                                "once all disks are back. Only if it is permanently lost, see \"Give up lost records\" in the runbook"),
         [CAUSE_REPLICA_BEHIND] = "their brokers run: let the replicas catch up. If they do not, read the logs of those brokers"};
     return advice[cause];
 }
