@@ -63,12 +63,35 @@ bool quorum_has_metadata(const char *directory)
     return has;
 }
 
+/* A new order of log.dirs, or a new metadata.log.dir, leaves the metadata behind. Other nodes can send it again, but an only voter would
+ * found a second cluster. */
+static bool check_metadata_place(const struct config *config, bool is_only_voter, const char *directory, const struct logger *logger)
+{
+    char other[PATH_BYTES_MAX + 16];
+    for (struct slice rest = config_log_dirs(config), dir; !quorum_has_metadata(directory) && str_split(&rest, ',', &dir);) {
+        (void)snprintf(other, sizeof other, "%.*s/controller", SLICE_ARG(str_trim(dir)));
+        if (str_trim(dir).n == 0 || !quorum_has_metadata(other)) continue;
+        if (is_only_voter)
+            return refuse_start("the cluster's metadata is in %s, but this config expects it in %s, which has none: move the files there, "
+                                "or undo the change of log.dirs or metadata.log.dir",
+                                other, directory);
+        log_line(logger, LOG_WARN, "config",
+                 "this node's metadata is in %s, but this config expects it in %s, so the node starts as if it had lost it. Before you "
+                 "change log.dirs or metadata.log.dir on another node, move those files while that node is stopped",
+                 other, directory);
+    }
+    return true;
+}
+
 bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                          const struct logger *logger)
 {
     char reason[CONFIG_LINE_MAX];
     if (!feature_check_initial(config->values[CONFIG_INITIAL_FEATURES].text, reason)) return refuse_start("initial.features: %s", reason);
-    if (slice_is_null(find_other_seed(config, listeners)) || can_use_seeds(config, listeners, reason)) return true;
+    bool has_seeds = !slice_is_null(find_other_seed(config, listeners));
+    bool is_only_voter = !has_seeds && listeners->voter_count == 1 && listeners->voters[0].id == config_node_id(config);
+    if (!check_metadata_place(config, is_only_voter, controller_directory, logger)) return false;
+    if (!has_seeds || can_use_seeds(config, listeners, reason)) return true;
     if (!quorum_has_metadata(controller_directory)) return refuse_start("%s", reason);
     log_line(logger, LOG_WARN, "config", "%s. Until then that setting has no effect", reason);
     return true;

@@ -33,6 +33,11 @@ refused "a wrong limit" max.connections.per.ip.overrides max.connections.per.ip.
 refused "a controller's address without a port" 'bootstrap.servers.*HOST:PORT' "${broker[@]}" controller.quorum.bootstrap.servers=localhost
 refused "the data of another node" 'node.* 0.*7' node.id=7 controller.quorum.voters=
 refused "a file in the place of a directory" 'a file is in the way' "log.dirs=$work/next.properties/data"
+reordered=log.dirs=$work/cluster/new,$work/cluster/0/data
+refused "a new first directory, which lacks the metadata" 'metadata is in .*/0/data/controller, but' "$reordered"
+refused "a new metadata.log.dir, which lacks it" 'expects it in .*/new/controller' "metadata.log.dir=$work/cluster/new"
+matches "a node that can get the metadata from others only warns" 'WARN.*as if it had lost it.*status 0$' \
+  "$(verdict "$reordered" "${broker[@]}" "controller.quorum.bootstrap.servers=127.0.0.1:$(free_port)")"
 same "no file was made or changed" "$before" "$(files)"
 
 # Only a running node knows what its cluster has stored.
