@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #define RELAY_QUEUED_MAX 65536
+#define RELAY_STALL_US   60000000
 
 struct https_relay {
     struct https_relay_options options;
@@ -26,13 +27,49 @@ struct relayed_pair {
     struct list_node node;
     struct https_relay *relay;
     struct env_stream *outer, *inner; /* inner is NULL during the handshake */
+    /* While the client does not read, inner is paused, and so does not report that the HTTP server has given the connection up. */
+    bool is_stalled;
+    struct env_timer stall;
 };
 
 static void forget_relayed_pair(struct relayed_pair *pair)
 {
     list_remove(&pair->node);
     pair->relay->pair_count--;
+    env_timer_clear(io_env(pair->relay->io), &pair->stall);
     mem_free(pair);
+}
+
+static void close_relayed_pair(struct relayed_pair *pair)
+{
+    struct env *env = io_env(pair->relay->io);
+    env_stream_close(env, pair->outer);
+    if (pair->inner) env_stream_close(env, pair->inner);
+    forget_relayed_pair(pair);
+}
+
+static void on_relayed_stall(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    close_relayed_pair(CONTAINER_OF(timer, struct relayed_pair, stall));
+}
+
+static void pause_relayed_stream(struct relayed_pair *pair, struct env_stream *stream)
+{
+    struct env *env = io_env(pair->relay->io);
+    env_stream_pause(env, stream);
+    if (stream != pair->inner) return;
+    pair->is_stalled = true;
+    env_timer_set(env, &pair->stall, env_now_us(env) + RELAY_STALL_US);
+}
+
+static void resume_relayed_stream(struct relayed_pair *pair, struct env_stream *stream)
+{
+    struct env *env = io_env(pair->relay->io);
+    env_stream_resume(env, stream);
+    if (stream != pair->inner) return;
+    pair->is_stalled = false;
+    env_timer_clear(env, &pair->stall);
 }
 
 static void on_relayed_event(void *user, struct env_stream *stream, const struct env_stream_event *event);
@@ -42,8 +79,7 @@ static void connect_relayed_pair(struct relayed_pair *pair)
     struct https_relay *relay = pair->relay;
     int ends[2];
     if (os_socket_pair(ends) != 0) {
-        env_stream_close(io_env(relay->io), pair->outer);
-        forget_relayed_pair(pair);
+        close_relayed_pair(pair);
         return;
     }
     pair->inner = io_adopt_socket(relay->io, ends[0], on_relayed_event, pair);
@@ -66,27 +102,37 @@ static void on_relayed_event(void *user, struct env_stream *stream, const struct
     } else if (event->type == ENV_STREAM_BYTES) {
         struct env_piece piece = env_piece_buf(buf_copy(event->bytes));
         env_write(env, other, &piece, 1);
-        if (env_stream_queued(other) > RELAY_QUEUED_MAX) env_stream_pause(env, stream);
+        if (env_stream_queued(other) > RELAY_QUEUED_MAX) pause_relayed_stream(pair, stream);
     } else if (other) {
-        env_stream_resume(env, other);
+        resume_relayed_stream(pair, other);
     }
+}
+
+/* Clients that do not finish their handshake, or do not read, must not lock the probes out. The oldest of the larger of these two groups
+ * is closed, because good clients also belong to each for a moment. */
+static bool make_room_in_relay(struct https_relay *relay)
+{
+    struct relayed_pair *shaking = NULL, *stalled = NULL;
+    size_t shaking_count = 0, stalled_count = 0;
+    LIST_FOR_EACH (&relay->pairs, node) {
+        struct relayed_pair *pair = CONTAINER_OF(node, struct relayed_pair, node);
+        if (!pair->inner && shaking_count++ == 0) shaking = pair;
+        if (pair->is_stalled && stalled_count++ == 0) stalled = pair;
+    }
+    struct relayed_pair *oldest = stalled_count > shaking_count ? stalled : shaking;
+    if (!oldest) return false;
+    close_relayed_pair(oldest);
+    return true;
 }
 
 static void on_https_accepted(void *user, struct env_stream *stream, int64_t now_us)
 {
     struct https_relay *relay = user;
     (void)now_us;
-    if (relay->pair_count >= relay->options.connections_max) {
-        /* The oldest unfinished handshake makes room, or silent connections would lock Prometheus out. */
-        struct relayed_pair *oldest = NULL;
-        for (struct list_node *node = list_first(&relay->pairs); node && !oldest; node = list_next(&relay->pairs, node))
-            if (!CONTAINER_OF(node, struct relayed_pair, node)->inner) oldest = CONTAINER_OF(node, struct relayed_pair, node);
-        if (!oldest) return;
-        env_stream_close(io_env(relay->io), oldest->outer);
-        forget_relayed_pair(oldest);
-    }
+    if (relay->pair_count >= relay->options.connections_max && !make_room_in_relay(relay)) return;
     struct relayed_pair *pair = mem_alloc(sizeof *pair);
     *pair = (struct relayed_pair){.relay = relay, .outer = stream};
+    env_timer_init(&pair->stall, on_relayed_stall);
     list_push_back(&relay->pairs, &pair->node);
     relay->pair_count++;
     env_stream_handle(stream, on_relayed_event, pair);
@@ -119,12 +165,7 @@ static void close_relay_streams(struct https_relay *relay)
 {
     struct env *env = io_env(relay->io);
     io_drop_operations(relay->io);
-    for (struct list_node *node; (node = list_pop_front(&relay->pairs));) {
-        struct relayed_pair *pair = CONTAINER_OF(node, struct relayed_pair, node);
-        env_stream_close(env, pair->outer);
-        if (pair->inner) env_stream_close(env, pair->inner);
-        mem_free(pair);
-    }
+    LIST_FOR_EACH (&relay->pairs, node) close_relayed_pair(CONTAINER_OF(node, struct relayed_pair, node));
     if (relay->listener) env_listener_close(env, relay->listener);
 }
 

@@ -1,6 +1,8 @@
 """See logins.sh."""
 import base64
+import contextlib
 import os
+import socket
 import ssl
 
 from issuer import SigningKey, bearer_settings, key_set
@@ -90,6 +92,27 @@ def with_certificates():
     check("one of another authority is refused", is_shut_out(Visitor(node, tls=tls("forged"))))
 
 
+def stop_reading(stack, target):
+    """Small segments keep the kernel from taking the whole response, as it would on loopback."""
+    plain = stack.enter_context(socket.socket())
+    plain.settimeout(60)
+    plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
+    plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    plain.connect(("127.0.0.1", node.registry_port))
+    with contextlib.suppress(OSError):
+        secured = stack.enter_context(tls("alice").wrap_socket(plain, server_hostname="127.0.0.1"))
+        secured.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        secured.recv(1)
+
+
+def with_unread_responses():
+    large = Visitor(node, tls=tls("alice")).register("orders-value", record("Order", "x" * 900_000))
+    with contextlib.ExitStack() as stack:
+        for _ in range(24):
+            stop_reading(stack, f"/schemas/ids/{large['id']}")
+        check("clients that do not read keep nobody out", eventually(lambda: not is_shut_out(Visitor(node, tls=tls())), 20))
+
+
 node.start()
 with_logins()
 node.stop()
@@ -97,7 +120,9 @@ node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name
                       "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
 # As in a container, the node cannot reach its advertised address.
 node.settings["advertised.listeners"] = f"SASL_SSL://127.0.0.1:{reserve_port()}"
+node.settings["schema.registry.max.connections"] = 8
 node.start()
 with_certificates()
+with_unread_responses()
 node.stop()
 finish()
