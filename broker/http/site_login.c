@@ -126,7 +126,8 @@ const struct web_session *site_login_find_session(const struct config *config, s
     bool is_poll = http_header(connection, SITE_POLL_HEADER) != NULL;
     const struct web_session *session =
         web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
-    return session && (session->user.method != CONSOLE_CERTIFICATE || has_certificate_of(connection, &session->user)) ? session : NULL;
+    if (!session || session->is_of_catalog) return NULL; /* query engines pass that token around, and it must only read the catalog */
+    return session->user.method != CONSOLE_CERTIFICATE || has_certificate_of(connection, &session->user) ? session : NULL;
 }
 
 const struct web_session *site_login_find_bearer(const char *authorization, struct web_sessions *sessions)
