@@ -1,4 +1,6 @@
+#include "common/config/console_door.h"
 #include "common/config/listener_settings.h"
+#include "common/config/review.h"
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/mutant.h"
@@ -171,13 +173,58 @@ static bool changes_listener(const struct dynamic_config_change *changes, size_t
     return false;
 }
 
+static bool has_tls_use(const struct node_security *security, const char *listener)
+{
+    for (size_t i = 0; i < security->use_count; i++)
+        if (listener_names_equal(slice_str(security->uses[i].listener), slice_str(listener))) return true;
+    return false;
+}
+
+/* An HTTP port has no metadata. Whoever takes a CA out of its truststore must not be told that this has worked. A value that is stored
+ * already may be sent again, as AlterConfigs does. */
+static bool check_http_stores(const struct node_security *security, struct http_port_config port, struct setting_places places,
+                              char reason[static CONFIG_LINE_MAX])
+{
+    const struct image_configs *stored = own_stored_settings(security);
+    if (!port.has_tls || has_tls_use(security, port.name)) return true;
+    for (size_t i = 0; i < places.change_count; i++) {
+        const struct dynamic_config_change *change = &places.changes[i];
+        bool is_new = !slice_is_null(change->value) && changes_listener(change, 1, port.name);
+        for (uint32_t k = 0; is_new && stored && k < stored->count; k++)
+            is_new = !slice_equal_str(change->name, stored->items[k].name) || !slice_equal_str(change->value, stored->items[k].value);
+        if (!is_new) continue;
+        (void)snprintf(reason, CONFIG_LINE_MAX,
+                       "The port of %s takes its settings only from the config file. To change its keystore or truststore without a "
+                       "restart, replace that store's file.",
+                       port.setting);
+        return false;
+    }
+    return true;
+}
+
+/* The registry's TLS belongs to another thread, so the new settings are tried on one that is made for this. */
+static bool check_registry_stores(struct node_security *security, struct setting_places places, char reason[static CONFIG_LINE_MAX])
+{
+    struct tls_use use = {.listener = REST_LISTENER_NAME, .label = "listener " REST_LISTENER_NAME, .is_server = true};
+    char why[TLS_REASON_MAX];
+    if (!changes_listener(places.changes, places.change_count, use.listener)) return true;
+    struct tls_options options = options_of_use(&use, (struct setting_places){.file = security->config});
+    if (env_tls_create(security->env, &options, &use.tls, why)) return true; /* it has no TLS, or its first files are gone */
+    bool is_good = update_tls_use(security, &use, places, true, why);
+    if (!is_good) (void)snprintf(reason, CONFIG_LINE_MAX, "%s: %s.", use.label, why);
+    env_tls_destroy(security->env, use.tls);
+    return is_good;
+}
+
 bool node_security_check_stores(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,
                                 char reason[static CONFIG_LINE_MAX])
 {
     struct node_security *security = user;
     char why[TLS_REASON_MAX];
     struct setting_places places = {.changes = changes, .change_count = count, .stored = replaces ? NULL : own_stored_settings(security)};
-    bool is_good = true;
+    bool is_good = !security->config || (check_http_stores(security, config_monitoring_port(security->config), places, reason) &&
+                                         check_http_stores(security, config_console_port(security->config), places, reason) &&
+                                         check_registry_stores(security, places, reason));
     for (const struct tls_use *use = security->uses; is_good && use < security->uses + security->use_count; use++) {
         if (!replaces && !changes_listener(changes, count, use->listener)) continue;
         is_good = update_tls_use(security, use, places, true, why);

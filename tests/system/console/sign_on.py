@@ -84,6 +84,13 @@ def creates(visitor, topic):
     return visitor.ask("/commands/topic/create?name=" + topic, {})[0]
 
 
+def refused_truststores():
+    login = "--bootstrap-server", cluster.bootstrap, "--command-config", cluster.admin_config
+    for port, path, expected in ("http", "ca.crt", "only from the config file"), ("registry", "missing.crt", "missing.crt"):
+        status, said = tool("node", "config", 0, f"listener.name.{port}.ssl.truststore.location={path}", *login)
+        matches(f"a truststore that the {port} port would not use is refused", "^1 .*" + expected, f"{status} {said}")
+
+
 def certificates():
     same("the page is told the ways to log in", ["password", "certificate", "oidc"], Visitor(node).ask("/session")[1]["methods"])
     cluster.skiff("acl", "add", "ann", "--topic", "ann", "--prefix", "--operation", "All")
@@ -168,7 +175,7 @@ def weaker_logins():
     matches("tokens need the listener's TLS, too", "WARN.*refuses OpenID Connect.*admin.http.login.without=tls", said)
 
 
-for part in certificates, wrong_discovery, tokens, renewals, weaker_logins:
+for part in certificates, refused_truststores, wrong_discovery, tokens, renewals, weaker_logins:
     part()
 node.stop()
 finish()
