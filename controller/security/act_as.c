@@ -81,7 +81,7 @@ static bool may_vouch_at_registry(const struct node_security *security, const st
 {
     if (security->authorizer.is_on || connection_is_own(connection) || has_login_of_this_node(security, connection)) return true;
     struct listener_login login = {connection_listener(connection), connection_principal(connection), connection_mechanism(connection)};
-    return connection_proof(connection) == PROOF_CREDENTIAL && registry_takes_login(security->config, registry->protocol, login);
+    return connection_proof(connection) == PROOF_CREDENTIAL && registry_takes_login(security, registry->protocol, login);
 }
 
 static const char *name_actor(const struct node_security *security, const struct connection *connection, struct arena *arena)
@@ -105,7 +105,7 @@ static const char *adopt_acting_user(const struct node_security *security, const
     struct acting_user user = {.principal = asked->principal, .address = address, .via = name_actor(security, connection, arena)};
     user.is_registry_user =
         registry && (config_console_goes_without(config, "registry") ||
-                     (may_vouch_at_registry(security, registry, connection) && registry_takes_login(config, registry->protocol, login)));
+                     (may_vouch_at_registry(security, registry, connection) && registry_takes_login(security, registry->protocol, login)));
     if (!connection_act_as(connection, user.principal, address, login.listener, user.via)) return NULL;
     return registry ? act_as_sign_ticket(config, user, env_wall_ms(security->env), arena) : "";
 }

@@ -42,11 +42,22 @@ static struct slice registry_setting(const struct config *config, enum config_ke
     return config_of_listener(config, REST_LISTENER_NAME, NULL, key)->text;
 }
 
-bool registry_takes_login(const struct config *config, enum security_protocol of_registry, struct listener_login login)
+/* The registry sees the certificate of the console's node, and not the one that the user has shown. */
+static bool trusts_same_certificates(const struct node_security *security, const char *listener)
 {
+    return config_has_same_truststore(security->config, listener, REST_LISTENER_NAME) &&
+           !node_security_has_new_truststore(security, REST_LISTENER_NAME);
+}
+
+bool registry_takes_login(const struct node_security *security, enum security_protocol of_registry, struct listener_login login)
+{
+    const struct config *config = security->config;
     if (!protocol_has_sasl(of_registry))
         return !protocol_has_tls(of_registry) || slice_equal_str(registry_setting(config, CONFIG_SSL_CLIENT_AUTH), "none") ||
-               (!*login.mechanism && config_has_same_truststore(config, login.listener, REST_LISTENER_NAME));
+               (!*login.mechanism && trusts_same_certificates(security, login.listener));
+    if (protocol_has_tls(of_registry) && config_requires_certificate(config, REST_LISTENER_NAME) &&
+        config_requires_certificate(config, login.listener) && !trusts_same_certificates(security, login.listener))
+        return false;
     if (!str_list_has(registry_setting(config, CONFIG_SASL_ENABLED_MECHANISMS), slice_str(login.mechanism))) return false;
     enum sasl_mechanism mechanism = sasl_mechanism_find(slice_str(login.mechanism));
     if (mechanism == SASL_PLAIN) return has_same_password(config, login);

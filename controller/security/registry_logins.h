@@ -3,13 +3,13 @@
 #ifndef SKIFF_CONTROLLER_SECURITY_REGISTRY_LOGINS_H
 #define SKIFF_CONTROLLER_SECURITY_REGISTRY_LOGINS_H
 
-#include "common/config/listeners.h"
+#include "controller/security/node_security.h"
 
 struct listener_login {
     const char *listener;
     const char *principal; /* begins with "User:" */
     const char *mechanism; /* empty: a certificate */
 };
-bool registry_takes_login(const struct config *config, enum security_protocol of_registry, struct listener_login login);
+bool registry_takes_login(const struct node_security *security, enum security_protocol of_registry, struct listener_login login);
 
 #endif

@@ -3,7 +3,7 @@
 import contextlib
 import http.client
 
-from rig import certificate, check, finish, matches, reserve_port, same, tool
+from rig import certificate, check, eventually, finish, matches, read, reserve_port, same, tool, write
 from secured import SecuredCluster, Visitor
 
 DEMAND = {"listener.name.client.ssl.client.auth": "required"}
@@ -106,6 +106,18 @@ def proxy_with_certificate():
         same("the setting allows a login through the proxy", 200, Visitor(node, PROXY, own).log_in("viewer"))
 
 
+def registry_with_fewer_authorities():
+    certificate("partners", "/CN=partners")
+    settings = {f"listener.name.{name}.ssl.client.auth": "required" for name in ("client", "http", "registry")}
+    settings["ssl.truststore.location"] = write("both.crt", read("ca.crt") + read("partners.crt"))
+    for truststore, expected in (None, 200), ("ca.crt", 403):
+        with running({**settings, "listener.name.registry.ssl.truststore.location": truststore}):
+            partner = Visitor(node, certificate=certificate("partner", "/CN=partner", "partners"))
+            assert partner.log_in("viewer") == 200
+            statuses = eventually(lambda partner=partner: {partner.ask("/schemas")[0]} - {503})
+            same(f"a password and certificate get {expected} where the registry trusts {truststore or 'the same'}", {expected}, statuses)
+
+
 def status_at_monitoring_port(path):
     with contextlib.closing(http.client.HTTPConnection(node.settings["admin.http.listener"], timeout=60)) as connection:
         connection.request("GET", path)
@@ -128,6 +140,6 @@ def own_listener():
     matches("and refuses a wrong address", "admin.http.console.listener=9645: give HOST:PORT", said)
 
 
-for part in config_checks, hidden_listener, refusals, proxy_with_certificate, own_listener:
+for part in config_checks, hidden_listener, refusals, proxy_with_certificate, registry_with_fewer_authorities, own_listener:
     part()
 finish()

@@ -108,8 +108,10 @@ def certificates():
     same("nobody logs in without one, with a proxy's, or without a rule", [401] * 3, [v.send_login(BY_CERTIFICATE)[0] for v in others])
     forms = {**BY_CERTIFICATE, "user": "admin"}, {"method": "other"}, {"method": "oidc"}
     same("a wrong form is refused", [400] * 3, [visitor.send_login(form)[0] for form in forms])
-    moved = "listener.name.mtls.ssl.truststore.location=" + write("moved.crt", read("ca.crt"))
-    cluster.skiff("node", "config", 0, moved)
+    moved = "ssl.truststore.location=" + write("moved.crt", read("ca.crt"))
+    cluster.skiff("node", "config", 0, "listener.name.registry." + moved)
+    check("a registry with a new truststore no longer takes the console's word", eventually(lambda: visitor.ask("/schemas")[0] == 403))
+    cluster.skiff("node", "config", 0, "listener.name.mtls." + moved)
     check("a new truststore of the listener ends these logins", eventually(lambda: visitor.ask("/topics")[0] == 403))
     said = tool("server", "--check-config", node.config(**{"listener.name.http.ssl.truststore.location": "moved.crt"}))[1]
     matches("so does another one of the console", "refuses certificates, because listener MTLS has another truststore", said)
