@@ -2,6 +2,7 @@
 #include "broker/http/http_guard.h"
 #include "broker/http/question.h"
 #include "broker/registry/rest_internal.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -10,7 +11,7 @@
 
 #define BODY_BYTES_MAX       ((size_t)8 << 20)  /* twice the largest schema: as a string of JSON it has escapes */
 #define SMALL_BYTES_MAX      ((size_t)16 << 10) /* every connection may have a body and an answer of this size */
-#define LARGE_BYTES_MAX      ((size_t)64 << 20) /* all larger ones together */
+#define LARGE_BYTES_MAX      ((size_t)64 << 20) /* all larger ones together; less on a small node */
 #define CONNECTION_BYTES     ((size_t)32768)    /* a request's head, which may hold a token */
 #define CONNECTION_TIMEOUT_S 30u
 #define UPLOAD_MS_MAX        30000
@@ -18,15 +19,27 @@
 
 /* ---- memory ---- */
 
-/* Counts `bytes` for the visit, in place of what it had. */
+/* Counts `bytes` for the visit, in place of what it had. One visit counts for half of the pool at most, so that a small node can still
+ * send its longest list. On either thread. */
 static bool charge_visit(struct rest_visit *visit, size_t bytes)
 {
-    _Atomic size_t *total = &visit->rest->large_bytes;
-    *total -= visit->charged;
-    visit->charged = bytes > SMALL_BYTES_MAX ? bytes : 0;
-    if (atomic_fetch_add(total, visit->charged) + visit->charged <= LARGE_BYTES_MAX || visit->charged == 0) return true;
-    *total -= visit->charged;
-    visit->charged = 0;
+    struct rest *rest = visit->rest;
+    size_t counted = bytes > SMALL_BYTES_MAX ? min_size(bytes, rest->large.size / 2) : 0;
+    if (counted == 0 && visit->holding.used == 0) return true;
+    pthread_mutex_lock(&rest->mutex);
+    pool_release(&rest->large, &visit->holding);
+    bool fits = counted == 0 || pool_percent_used(&rest->large, NULL, visit->pool_user, counted) <= 100;
+    if (!fits) {
+        log_line_limited(rest->options.logger, &rest->large_lines, admin_now_ms() * 1000, "large requests", "registry",
+                         "a request from %s is refused: large requests and responses take %zu of %zu bytes, and one user may have three "
+                         "quarters",
+                         visit->peer, rest->large.used, rest->large.size);
+    } else if (counted > 0) {
+        pool_assign(&rest->large, &visit->holding, visit->pool_user);
+        pool_set(&rest->large, &visit->holding, counted);
+    }
+    pthread_mutex_unlock(&rest->mutex);
+    if (fits) return true;
     registry_refuse(&visit->answer, REGISTRY_BUSY, "This node is busy with other large requests: try again in a moment.");
     return false;
 }
@@ -135,6 +148,7 @@ static void identify_visitor(struct rest_visit *visit)
 {
     const char *certificate = http_connection_certificate(visit->connection);
     (void)snprintf(visit->peer, sizeof visit->peer, "%s", http_connection_address(visit->connection));
+    visit->pool_user = pool_user_of(slice_str(visit->peer));
     if (certificate) visit->certificate = mem_strdup(certificate);
 }
 
@@ -146,7 +160,7 @@ static const char *check_browser(const struct rest_visit *visit)
     return caller.origin || caller.fetch_site ? http_guard_refusal(&caller, names) : NULL;
 }
 
-/* A stranger shall not take the memory for large bodies, so the login is checked before such a body is read. */
+/* The memory for large bodies is shared by user, and strangers get none. So the login is checked before such a body is read. */
 static enum MHD_Result begin_visit(struct rest_visit *visit, const char *method)
 {
     int64_t length = 0;
@@ -159,7 +173,7 @@ static enum MHD_Result begin_visit(struct rest_visit *visit, const char *method)
     if (announced && str_parse_i64(slice_str(announced), &length) && length > (int64_t)BODY_BYTES_MAX) refuse_large_body(visit);
     if (refusal) registry_refuse(&visit->answer, REGISTRY_FOREIGN_SITE, "%s", refusal);
     bool may_be_large = length > (int64_t)SMALL_BYTES_MAX || http_header(visit->connection, "Transfer-Encoding");
-    visit->is_head_only = !visit->answer.status && may_be_large && protocol_has_sasl(visit->rest->listener.protocol);
+    visit->is_head_only = !visit->answer.status && may_be_large && visit->rest->listener.protocol != PROTOCOL_PLAINTEXT;
     if (visit->is_head_only && !hand_visit_over(visit)) visit->is_head_only = false;
     return MHD_YES;
 }
@@ -275,6 +289,7 @@ enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX])
     unsigned connections_max = http_server_hard_limit(&rest->server);
     struct https_relay_options relay = {
         config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused};
+    rest->large.size = min_size(budget_size(BUDGET_PENDING_BYTES, config->memory_limit_bytes, 1), LARGE_BYTES_MAX);
     rest->doorbell.deliver = on_rest_doorbell;
     bool has_started = rest->options.is_implicit || http_server_start(&rest->server, -1);
     enum err err = has_started ? listen_for_rest(rest, &relay) : ERR_IO;

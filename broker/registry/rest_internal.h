@@ -14,6 +14,7 @@
 #include "broker/registry/rest.h"
 #include "broker/registry/topic/schemas_topic.h"
 #include "common/config/review.h"
+#include "common/pool.h"
 #include "controller/metadata/delta.h"
 #include "controller/security/node_security.h"
 #include "proto/net/gate.h"
@@ -33,7 +34,8 @@ struct rest_visit {
     const char *method, *content_type, *authorization;
     bool takes_new_members;
     struct writer body;
-    size_t charged; /* of rest->large_bytes */
+    struct pool_holding holding; /* of rest->large */
+    uint64_t pool_user;          /* stands for the principal, or without a login for the address */
     int64_t began_ms;
     bool is_head_only; /* the loop shall only check the login */
     bool has_met_faults;
@@ -81,9 +83,10 @@ struct rest {
     struct log_limit failures, refusals;
     struct rest_numbers numbers;
     /* Shared. */
-    _Atomic size_t large_bytes;
     _Atomic uint64_t answer_counts[6]; /* by the first digit of the status */
     pthread_mutex_t mutex;
+    struct pool large; /* the memory of large bodies and answers */
+    struct log_limit large_lines;
     struct list inbox, taken;
     struct env_message doorbell;
     bool is_ringing, is_stopping;

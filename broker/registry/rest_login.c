@@ -21,13 +21,16 @@
 static void admit_visitor(struct rest_visit *visit, const char *prefix, struct slice name)
 {
     size_t size = strlen(prefix) + name.n + 1;
+    char *principal = mem_alloc(size);
+    (void)snprintf(principal, size, "%s%.*s", prefix, SLICE_ARG(name));
+    if (strcmp(principal, ANONYMOUS) != 0) visit->pool_user = pool_user_of(slice_str(principal));
     if (visit->is_head_only) {
+        mem_free(principal);
         rest_http_give_back(visit);
         return;
     }
     visit->rest->numbers.logins++;
-    visit->principal = mem_alloc(size);
-    (void)snprintf(visit->principal, size, "%s%.*s", prefix, SLICE_ARG(name));
+    visit->principal = principal;
     rest_queue_add(visit);
 }
 

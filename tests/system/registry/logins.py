@@ -85,6 +85,18 @@ def with_logins():
     check("no password is in the log", "node:secret" not in node.log())
 
 
+def with_unfinished_uploads():
+    token = key.token(sub="nobody")
+    with contextlib.ExitStack() as stack:
+        for size in [8_000_000] * 2 + [1 << bits for bits in range(22, 14, -1)]:
+            uploader = bearer(token)
+            stack.callback(uploader.connection.close)
+            uploader.connection.request("POST", "/subjects/a", b" " * size, {**uploader.headers, "Content-Length": size + 1})
+        check("large requests are limited by the node's memory", eventually(lambda: f"of {16 << 20} bytes" in node.log()))
+        check("and one user's leave room for another's large schema", "schema" in user("node", "node:secret").get("/schemas/ids/1"))
+    check("their memory comes back", eventually(lambda: bearer(token).ask("POST", "/subjects/a", b" " * 8_000_000) == error_of(40301)))
+
+
 def with_certificates():
     same("a certificate names the user", ["orders-value"], Visitor(node, tls=tls("alice")).get("/subjects"))
     same("the next connection does not inherit it", [], Visitor(node, tls=tls()).get("/subjects"))
@@ -113,8 +125,9 @@ def with_unread_responses():
         check("clients that do not read keep nobody out", eventually(lambda: not is_shut_out(Visitor(node, tls=tls())), 20))
 
 
-node.start()
+node.start(KAFKA_HEAP_OPTS="-Xmx64m")
 with_logins()
+with_unfinished_uploads()
 node.stop()
 node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name.registry.ssl.client.auth": "requested",
                       "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
