@@ -8,8 +8,11 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <uv.h>
 
 #define SCRAM_MECHANISMS 2
+#define KEYS_WAIT_MS     5000
+#define KEYS_PAUSE_MS    50
 
 static const struct login_verdict ADMITTED = {HTTP_OK, ""};
 static const struct login_verdict NOT_READY = {HTTP_UNAVAILABLE,
@@ -173,7 +176,7 @@ static void look_up_token(void *subject)
     sasl_server_deinit(&server);
 }
 
-struct login_verdict login_check_token(const struct site_node *node, const char *token, struct console_user *user, int64_t *expiry_ms)
+static struct login_verdict check_token_once(const struct site_node *node, const char *token, struct console_user *user, int64_t *expiry_ms)
 {
     static const struct inquiry_type TYPE = {look_up_token, destroy_login_inquiry};
     struct login_inquiry *inquiry = create_login_inquiry(node, user);
@@ -181,6 +184,15 @@ struct login_verdict login_check_token(const struct site_node *node, const char 
     if (!question_inquire(node->gate, node->broker_loop, &TYPE, inquiry)) return NOT_READY;
     *expiry_ms = inquiry->expiry_ms;
     return finish_login_inquiry(inquiry, user);
+}
+
+/* A token with a new key makes the listener fetch the issuer's keys. The user cannot try again, because a code is good only once. */
+struct login_verdict login_check_token(const struct site_node *node, const char *token, struct console_user *user, int64_t *expiry_ms)
+{
+    for (int64_t until_ms = admin_now_ms() + KEYS_WAIT_MS;; uv_sleep(KEYS_PAUSE_MS)) {
+        struct login_verdict verdict = check_token_once(node, token, user, expiry_ms);
+        if (verdict.status != HTTP_UNAVAILABLE || admin_now_ms() >= until_ms || gate_is_closed(node->gate)) return verdict;
+    }
 }
 
 /* ---- whether it still holds ---- */

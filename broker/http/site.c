@@ -433,8 +433,11 @@ static void begin_visit_login(struct visit *visit, int64_t now_us)
     const char *refusal = visit->attempt->is_for_catalog ? site_login_read_client(visit->attempt, visit->body_bytes,
                                                                                   http_header(visit->connection, "Authorization"), user)
                                                          : site_login_read_form(visit->attempt, visit->body_bytes, user);
+    if (user->method == CONSOLE_OIDC) visit->place.kind = PLACE_OF_SIGN_ON;
     if (refusal) {
         settle_visit(visit, HTTP_BAD_REQUEST, refusal);
+    } else if (!site_limits_take_place(&site->limits, &visit->place, now_us)) {
+        settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
     } else if ((refusal = site_access_login_refusal(&site->access, user->method))) {
         settle_visit(visit, HTTP_FORBIDDEN, refusal);
     } else if (visit->address.is_proxied && user->method != CONSOLE_CERTIFICATE && site->access.doors[user->method].checks_certificate) {
@@ -453,13 +456,13 @@ static void check_visit_limits(struct visit *visit)
 {
     struct site_limits *limits = &visit->site->limits;
     int64_t now_us = admin_now_ms() * 1000;
-    if (!site_limits_take_place(limits, &visit->place, now_us)) {
+    if (visit->attempt) {
+        begin_visit_login(visit, now_us);
+    } else if (!site_limits_take_place(limits, &visit->place, now_us)) {
         settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
     } else if (visit->place.kind == PLACE_OF_VISITOR) {
         visit->wait_us = site_limits_visitor_wait_us(limits, visit->address.network, now_us);
         if (visit->wait_us > VISITOR_WAIT_US_MAX) settle_visit(visit, HTTP_TOO_MANY, TOO_FAST);
-    } else if (visit->place.kind == PLACE_OF_LOGIN) {
-        begin_visit_login(visit, now_us);
     }
 }
 

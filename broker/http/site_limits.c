@@ -43,7 +43,8 @@ static bool has_room_for_answer(struct site_limits *limits, const struct place *
         bytes += other->answer_bytes;
         own_bytes += is_own ? other->answer_bytes : 0;
     }
-    if (place->kind == PLACE_OF_LOGIN || (bytes < limits->answer_bytes_max && own_bytes < limits->answer_bytes_max / 2)) return true;
+    bool is_login = place->kind == PLACE_OF_LOGIN || place->kind == PLACE_OF_SIGN_ON;
+    if (is_login || (bytes < limits->answer_bytes_max && own_bytes < limits->answer_bytes_max / 2)) return true;
     site_limit_reached(limits, BUDGET_CONSOLE_ANSWER_BYTES, now_us, "a request of %s is refused: responses of %zu bytes are not read yet",
                        place->party, bytes);
     return false;
@@ -51,8 +52,10 @@ static bool has_room_for_answer(struct site_limits *limits, const struct place *
 
 bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us)
 {
-    static const char *const KINDS[] = {
-        [PLACE_OF_SESSION] = "requests of sessions", [PLACE_OF_VISITOR] = "requests without a login", [PLACE_OF_LOGIN] = "logins"};
+    static const char *const KINDS[] = {[PLACE_OF_SESSION] = "requests of sessions",
+                                        [PLACE_OF_VISITOR] = "requests without a login",
+                                        [PLACE_OF_LOGIN] = "logins",
+                                        [PLACE_OF_SIGN_ON] = "logins with OpenID Connect"};
     size_t count = 0, count_of_party = 0;
     LIST_FOR_EACH (&limits->places, node) {
         const struct place *other = CONTAINER_OF(node, struct place, node);

@@ -16,8 +16,9 @@
 #define LIMIT_BUCKETS        256
 #define PARTY_BYTES          256
 
-/* Each kind has places of its own, so that strangers take none of those for sessions. */
-enum place_kind { PLACE_OF_SESSION, PLACE_OF_VISITOR, PLACE_OF_LOGIN };
+/* Each kind has places of its own, so that strangers take none of those for sessions, and an issuer that hangs none of those for
+ * passwords. */
+enum place_kind { PLACE_OF_SESSION, PLACE_OF_VISITOR, PLACE_OF_LOGIN, PLACE_OF_SIGN_ON };
 struct place {
     struct list_node node;
     enum place_kind kind;

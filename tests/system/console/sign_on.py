@@ -25,6 +25,7 @@ class Issuer(http.server.BaseHTTPRequestHandler):
     """Takes each code and each refresh token once."""
 
     codes, refresh_tokens, changes = {}, {}, {}
+    turn = threading.Lock()
 
     def respond(self, status, text):
         self.send_response(status)
@@ -36,7 +37,8 @@ class Issuer(http.server.BaseHTTPRequestHandler):
         self.respond(200, key_set(key) if self.path == "/keys" else json.dumps({**endpoints, **self.changes}))
 
     def do_POST(self):
-        form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        with self.turn:
+            form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         proof = form.get("code"), url_base64(hashlib.sha256(form.get("code_verifier", "").encode()).digest()), form.get("redirect_uri")
         claims = self.codes.pop(proof, None) or self.refresh_tokens.pop(form.get("refresh_token"), None)
         if not claims or base64.b64decode(self.headers["Authorization"].split()[1]) != b"console:a%20secret%3A%20100%25":
@@ -172,12 +174,26 @@ def renewals():
     same("or names another user", 401, expired_session(sub="admin").ask("/topics")[0])
 
 
+def new_key():
+    key.name = "next"
+    visitor = Visitor(node)
+    same("the first login after the issuer has changed its key succeeds", 200, visitor.send_login(return_from_issuer(visitor))[0])
+
+
+def hanging_issuer():
+    form = {"method": "oidc", "code": "x", "verifier": "x", "redirect_uri": BACK}
+    with concurrent.futures.ThreadPoolExecutor(13) as pool, Issuer.turn:
+        logins = [pool.submit(Visitor(node, f"127.0.0.{10 + n}").send_login, form) for n in range(13)]
+        concurrent.futures.wait(logins, return_when=concurrent.futures.FIRST_COMPLETED)
+        same("logins that wait for the issuer keep out no password", 200, Visitor(node).log_in("admin"))
+
+
 def weaker_logins():
     said = tool("server", "--check-config", node.config(**{"admin.http.tls": "false"}))[1]
     matches("tokens need the listener's TLS, too", "WARN.*refuses OpenID Connect.*admin.http.login.without=tls", said)
 
 
-for part in certificates, refused_truststores, wrong_discovery, tokens, renewals, weaker_logins:
+for part in certificates, refused_truststores, wrong_discovery, tokens, renewals, new_key, hanging_issuer, weaker_logins:
     part()
 node.stop()
 finish()
