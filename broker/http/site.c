@@ -413,7 +413,7 @@ static void take_visit_body(struct visit *visit, struct slice upload)
         settle_visit(visit, HTTP_TOO_LARGE, may_be_large ? TOO_LARGE : NOT_SMALL);
         visit->body_bytes = 0;
     }
-    if (!site_limits_resize_body(&visit->site->limits, before, visit->body_bytes, visit->place.party, admin_now_ms() * 1000)) {
+    if (!site_limits_resize_body(&visit->site->limits, &visit->place, visit->body_bytes, admin_now_ms() * 1000)) {
         settle_visit(visit, HTTP_UNAVAILABLE, BUSY);
         visit->body_bytes = 0;
     }
@@ -489,7 +489,7 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     if (visit->order_file >= 0) (void)close(visit->order_file);
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
     site_limits_leave_place(&visit->place);
-    (void)site_limits_resize_body(&visit->site->limits, visit->body_bytes, 0, "", 0);
+    (void)site_limits_resize_body(&visit->site->limits, &visit->place, 0, 0);
     site_login_destroy(visit->attempt);
     oidc_grant_unref(visit->user.grant);
     secret_wipe(&visit->user, sizeof visit->user);

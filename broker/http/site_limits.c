@@ -14,7 +14,7 @@ void site_limits_init(struct site_limits *limits, const struct config *config, s
     limits->logger = logger;
     limits->seed = seed;
     limits->places_max = config_budget(config, BUDGET_CONSOLE_REQUESTS);
-    limits->body_bytes_max = config_budget(config, BUDGET_CONSOLE_BODY_BYTES);
+    limits->bodies.size = config_budget(config, BUDGET_CONSOLE_BODY_BYTES);
     limits->answer_bytes_max = config_budget(config, BUDGET_CONSOLE_ANSWER_BYTES);
     limits->visitor_cpu_share = (double)config_number(config, CONFIG_ADMIN_HTTP_VISITOR_CPU_PERCENT) / 100;
     list_init(&limits->places);
@@ -77,16 +77,18 @@ void site_limits_leave_place(struct place *place)
     if (list_is_linked(&place->node)) list_remove(&place->node);
 }
 
-bool site_limits_resize_body(struct site_limits *limits, size_t before, size_t after, const char *party, int64_t now_us)
+bool site_limits_resize_body(struct site_limits *limits, struct place *place, size_t bytes, int64_t now_us)
 {
-    if (before > SMALL_BODY_BYTES_MAX) limits->body_bytes -= before;
-    if (after <= SMALL_BODY_BYTES_MAX) return true;
-    if (limits->body_bytes + after > limits->body_bytes_max) {
+    uint64_t user = pool_user_of(slice_str(place->kind == PLACE_OF_SESSION ? place->party : ""));
+    pool_release(&limits->bodies, &place->body);
+    if (bytes <= SMALL_BODY_BYTES_MAX) return true;
+    if (pool_percent_used(&limits->bodies, NULL, user, bytes) > 100) {
         site_limit_reached(limits, BUDGET_CONSOLE_BODY_BYTES, now_us, "a request of %s is refused: the bodies of others have %zu bytes",
-                           party, limits->body_bytes);
+                           place->party, limits->bodies.used);
         return false;
     }
-    limits->body_bytes += after;
+    pool_assign(&limits->bodies, &place->body, user);
+    pool_set(&limits->bodies, &place->body, bytes);
     return true;
 }
 

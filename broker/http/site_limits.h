@@ -7,6 +7,7 @@
 
 #include "common/config/config.h"
 #include "common/list.h"
+#include "common/pool.h"
 #include "common/token_bucket.h"
 
 #define SMALL_BODY_BYTES_MAX ((size_t)8192) /* every request may have a body of this size */
@@ -24,13 +25,15 @@ struct place {
     enum place_kind kind;
     char party[PARTY_BYTES]; /* a copy, because the visit's thread writes its user while other visits are compared with it */
     size_t answer_bytes;     /* that wait to be read */
+    struct pool_holding body;
 };
 
 /* Parties share buckets, so that many of them neither need memory nor get more than all buckets have. */
 struct site_limits {
     struct logger logger;
     uint64_t seed;
-    size_t places_max, body_bytes_max, body_bytes, answer_bytes_max;
+    size_t places_max, answer_bytes_max;
+    struct pool bodies;
     double visitor_cpu_share;
     struct list places;
     struct token_bucket visitor_cpu[LIMIT_BUCKETS];
@@ -48,8 +51,8 @@ void site_limit_reached(struct site_limits *limits, enum budget budget, int64_t 
 NODISCARD bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us);
 /* Does nothing if the place was not taken. */
 void site_limits_leave_place(struct place *place);
-/* A body changes its size. After false it counts as empty. */
-bool site_limits_resize_body(struct site_limits *limits, size_t before, size_t after, const char *party, int64_t now_us);
+/* A body changes its size. After false it counts as empty. The place need not be taken. */
+bool site_limits_resize_body(struct site_limits *limits, struct place *place, size_t bytes, int64_t now_us);
 
 /* How long a request without a login has to wait, because of the CPU time that its network has used. */
 int64_t site_limits_visitor_wait_us(struct site_limits *limits, const char *network, int64_t now_us);

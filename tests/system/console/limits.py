@@ -50,6 +50,9 @@ def large_bodies():
             begin_request(stack, admin, "POST", "/topics/t/records", 1 << 20, b"x" * 1_000_000)
         check("large bodies are limited together", reached("console_body_bytes"))
         same("and a small one still passes", 200, admin.ask("/topics/t/records", b"x")[0])
+        other = Visitor(node)
+        assert other.log_in("node", "node-secret") == 200
+        same("so does a large one of another user", 200, other.ask("/topics/t/records", b"x" * 900_000)[0])
     check("their memory comes back", eventually(lambda: admin.ask("/topics/t/records", b"x" * 900_000)[0] == 200))
 
 
