@@ -319,6 +319,7 @@ static enum MHD_Result on_http_request(void *user, struct MHD_Connection *connec
 static enum err open_admin_ports(struct admin *admin, char reason[static CONFIG_LINE_MAX])
 {
     const struct config *config = admin->options.node.config;
+    admin->monitoring.audit = admin->console.audit = admin->options.audit;
     admin->monitoring.config = config_monitoring_port(config);
     admin->monitoring.server = (struct http_server){.on_request = on_http_request, .on_completed = site_on_completed, .user = admin};
     admin->console.config = config_console_port(config);

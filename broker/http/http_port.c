@@ -57,7 +57,12 @@ enum err http_port_open(struct http_port *port, const struct config *config, boo
         return ERR_NOT_FOUND;
     }
     if (!port->config.has_tls) return open_plain_http(port, is_implicit, reason);
-    struct https_relay_options https = {config, port->config.address, http_server_hard_limit(server), serve_decrypted, port, NULL};
+    struct https_relay_options https = {.config = config,
+                                        .listener = port->config.address,
+                                        .connections_max = http_server_hard_limit(server),
+                                        .serve = serve_decrypted,
+                                        .user = port,
+                                        .audit = port->audit};
     enum err err = start_http_daemon(port, -1, reason);
     return err ? err : https_relay_open(&https, &port->config, &port->relay, &port->number, reason);
 }

@@ -5,10 +5,12 @@
 #include "broker/http/server.h"
 #include "common/config/console_door.h"
 #include "common/io/listen_sockets.h"
+#include "controller/security/audit.h"
 
-/* The owner zeroes it, and sets `config` and the callbacks of `server`. */
+/* The owner zeroes it, and sets `config`, `audit` and the callbacks of `server`. */
 struct http_port {
     struct http_port_config config;
+    struct audit_sink audit;
     struct http_server server;
     struct https_relay *relay;      /* NULL: no TLS */
     struct listen_sockets sockets;  /* none with TLS; the daemon takes the first, unless it starts on demand */

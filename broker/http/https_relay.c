@@ -21,6 +21,8 @@ struct https_relay {
     struct env_listener *listener;
     struct list pairs;
     uint32_t pair_count;
+    struct audit audit;
+    const char *name; /* of the port, for the audit log; NULL on a loop of the caller */
 };
 
 struct relayed_pair {
@@ -74,6 +76,14 @@ static void resume_relayed_stream(struct relayed_pair *pair, struct env_stream *
 
 static void on_relayed_event(void *user, struct env_stream *stream, const struct env_stream_event *event);
 
+static void note_failed_handshake(struct https_relay *relay, const char *peer, struct slice reason)
+{
+    char text[TLS_REASON_MAX + 32];
+    (void)snprintf(text, sizeof text, "TLS has failed: %.*s", SLICE_ARG(reason));
+    if (relay->name) audit_stranger(&relay->audit, peer, relay->name, SLICE_NULL, text);
+    if (relay->options.on_refused) relay->options.on_refused(relay->options.user, peer, reason);
+}
+
 static void connect_relayed_pair(struct relayed_pair *pair)
 {
     struct https_relay *relay = pair->relay;
@@ -94,9 +104,7 @@ static void on_relayed_event(void *user, struct env_stream *stream, const struct
     if (event->type == ENV_STREAM_CONNECTED) {
         connect_relayed_pair(pair);
     } else if (event->type == ENV_STREAM_CLOSED) {
-        const struct https_relay_options *options = &pair->relay->options;
-        if (event->err == ERR_TLS && !other && options->on_refused)
-            options->on_refused(options->user, env_stream_peer(stream), event->bytes);
+        if (event->err == ERR_TLS && !other) note_failed_handshake(pair->relay, env_stream_peer(stream), event->bytes);
         if (other) env_stream_finish(env, other);
         forget_relayed_pair(pair);
     } else if (event->type == ENV_STREAM_BYTES) {
@@ -218,6 +226,8 @@ enum err https_relay_open(const struct https_relay_options *options, const struc
     struct https_relay *relay = create_https_relay(options);
     relay->logger = io_stderr_logger(LOG_INFO);
     relay->io = io_create(&relay->logger);
+    relay->audit = (struct audit){.env = io_env(relay->io), .sink = options->audit, .node_id = config_node_id(options->config)};
+    relay->name = http->name;
     enum err err = listen_for_https(relay, http, port, reason);
     if (err) {
         destroy_https_relay(relay);

@@ -5,6 +5,7 @@
 
 #include "common/config/console_door.h"
 #include "common/io/io.h"
+#include "controller/security/audit.h"
 
 struct https_relay;
 struct https_relay_options {
@@ -16,6 +17,7 @@ struct https_relay_options {
     void *user;
     /* Optional. A handshake has failed. */
     void (*on_refused)(void *user, const char *peer, struct slice reason);
+    struct audit_sink audit; /* https_relay_open() writes failed handshakes there */
 };
 
 /* Runs on a thread of its own, with the ssl settings of `http`. On an error `reason` says what is wrong and what to do. */

@@ -142,10 +142,25 @@ static enum MHD_Result send_session(struct site *site, struct MHD_Connection *co
 /* Other ways to log in have no name that could be guessed at. */
 static const char *guessed_name(const struct visit *visit) { return visit->user.method == CONSOLE_PASSWORD ? visit->user.name : ""; }
 
+static const char *audited_operation(const struct site_route *route)
+{
+    static const char *const OPERATIONS[] = {[PAGE_NEEDS_READ] = "Read", [PAGE_NEEDS_WRITE] = "Write", [PAGE_NEEDS_LOGIN] = "Login"};
+    return route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need];
+}
+
+/* For a request that is refused before it becomes a visit. `session` may be NULL. */
+static enum MHD_Result deny_request(struct site *site, struct MHD_Connection *connection, const struct site_route *route, struct slice name,
+                                    const struct web_session *session, const char *address, const char *refusal)
+{
+    if (slice_is_null(name)) name = slice_str(microhttpd()->MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "name"));
+    struct audit_http_request line = {address, audited_operation(route), session ? session->user.name : "", name, HTTP_FORBIDDEN, false};
+    if (route->need >= PAGE_NEEDS_READ) audit_http(&site->audit, admin_now_ms() * 1000, &line);
+    return refuse_at(connection, route->path, HTTP_FORBIDDEN, refusal);
+}
+
 /* Writes the audit line, and updates the sessions. Runs once, before the response, or without one if the client has gone. */
 static void record_visit(struct visit *visit)
 {
-    static const char *const OPERATIONS[] = {[PAGE_NEEDS_READ] = "Read", [PAGE_NEEDS_WRITE] = "Write", [PAGE_NEEDS_LOGIN] = "Login"};
     struct site *site = visit->site;
     const struct site_route *route = &site_routes[visit->order.route];
     unsigned status = visit->status;
@@ -162,9 +177,10 @@ static void record_visit(struct visit *visit)
                            route->path, visit->place.party, site->order.memory_bytes >> 20);
     if (status == HTTP_UNAUTHORIZED) web_sessions_end(&site->sessions, visit->session_id);
     if (status == HTTP_OK) web_sessions_update(&site->sessions, visit->session_id, &visit->user);
-    if (route->need < PAGE_NEEDS_READ || !visit->has_thread || (is_login && visit->attempt->only_begins)) return;
+    bool is_decided = visit->has_thread || (is_login && (is_refused || status == HTTP_TOO_MANY));
+    if (route->need < PAGE_NEEDS_READ || !is_decided || (is_login && visit->attempt->only_begins)) return;
     struct audit_http_request line = {.address = visit->address.text,
-                                      .operation = route->need == PAGE_NEEDS_CHANGE ? route->path : OPERATIONS[route->need],
+                                      .operation = audited_operation(route),
                                       .user = visit->user.name,
                                       .resource = slice_str(visit->resource ? visit->resource : ""),
                                       .status = status,
@@ -173,7 +189,7 @@ static void record_visit(struct visit *visit)
     if (!is_source_denied) audit_http(&site->audit, admin_now_ms() * 1000, &line);
     if (route->need != PAGE_NEEDS_WRITE || !visit->source || visit->source_outcome == PAGE_SOURCE_UNREAD) return;
     line.is_allowed = !is_source_denied;
-    line.operation = OPERATIONS[PAGE_NEEDS_READ]; /* a record that is sent again is read first */
+    line.operation = "Read"; /* a record that is sent again is read first */
     line.resource = slice_make(visit->source, strcspn(visit->source, ":"));
     audit_http(&site->audit, admin_now_ms() * 1000, &line);
 }
@@ -338,7 +354,7 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     /* A user whose session has ended must not go on with the rights of visitors without noticing it. */
     if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
         return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);
-    if (refusal) return site_refuse(connection, HTTP_FORBIDDEN, refusal);
+    if (refusal) return deny_request(site, connection, &site_routes[route], name, session, address->text, refusal);
     *request = create_visit(site, connection, route, session, address);
     if (!is_login) begin_visit_order(*request, name);
     return MHD_YES;
@@ -356,7 +372,7 @@ static enum MHD_Result admit_catalog_visit(struct site *site, struct MHD_Connect
         return refuse_at(connection, path, HTTP_FORBIDDEN, ONLY_PROXY);
     if (!session && !is_login && site->access.has_login && (refusal || authorization))
         return refuse_at(connection, path, HTTP_UNAUTHORIZED, NO_BEARER);
-    if (refusal) return refuse_at(connection, path, HTTP_FORBIDDEN, refusal);
+    if (refusal) return deny_request(site, connection, &site_routes[route], name, session, address->text, refusal);
     struct visit *visit = *request = create_visit(site, connection, route, session, address);
     if (is_login)
         visit->attempt->is_for_catalog = true;

@@ -288,7 +288,7 @@ enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX])
                                         .user = rest};
     unsigned connections_max = http_server_hard_limit(&rest->server);
     struct https_relay_options relay = {
-        config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused};
+        config, config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER), connections_max, serve_rest_client, rest, rest_on_tls_refused, {0}};
     rest->large.size = min_size(budget_size(BUDGET_PENDING_BYTES, config->memory_limit_bytes, 1), LARGE_BYTES_MAX);
     rest->doorbell.deliver = on_rest_doorbell;
     bool has_started = rest->options.is_implicit || http_server_start(&rest->server, -1);

@@ -1,5 +1,7 @@
 """See logins.sh."""
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -52,6 +54,7 @@ def rights():
     paths = "/topics/t/records", "/commands/acl/list", "/commands/user/list", "/schemas"
     same("a visitor without a login gets no more than before", [403] * len(paths), [status_of(guest, path) for path in paths])
     same("and changes nothing", 403, status_of(guest, CREATE + "u", {}))
+    same("which the audit log has", [("Read", "t", False), ("/commands/topic/create", "u", False)], http_lines()[-2:])
 
 
 def forged_requests():
@@ -86,7 +89,11 @@ def ends():
     same("and with a logout", [200, 401], [status_of(viewer, "/session", method="DELETE"), status_of(viewer, "/topics")])
     same("which is in the audit log", ("Logout", "", True), http_lines(principal="User:viewer")[-1])
     check("guessing is slowed", eventually(lambda: guest.log_in("admin", "guess") == 429))
-    same("but not a session that exists", 200, status_of(admin, "/topics"))
+    same("and stays in the audit log", [("Login", "", False)], http_lines(principal="User:admin", status=429))
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        plain_http(f"http://{guest.address}/")
+    check("like a failed handshake", eventually(lambda: cluster.audit(event="authentication", listener="http")))
+    same("a session that exists is not slowed", 200, status_of(admin, "/topics"))
     check("no log has a password", "admin-secret" not in node.log() + read(node.settings["audit.log.file"]))
 
 
