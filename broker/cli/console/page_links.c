@@ -8,7 +8,8 @@ void page_links(struct page_job *job)
     if (!page_connect(job, PAGE_QUESTION_MS)) return;
     const struct link_view *views = link_view_load_all(job->client, &count);
     if (!views) {
-        (void)page_fail(job, HTTP_UNAVAILABLE, "%s", client_reason(job->client));
+        bool is_denied = client_error(job->client) == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+        (void)page_fail(job, is_denied ? HTTP_FORBIDDEN : HTTP_UNAVAILABLE, "%s", client_reason(job->client));
         return;
     }
     json_begin_object(&job->json, NULL);

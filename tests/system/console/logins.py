@@ -49,6 +49,7 @@ def rights():
     same("a login replaces the rights of admin.http.command.config", [1, 0], [len(v.ask("/topics")[1]["topics"]) for v in (guest, viewer)])
     paths = "/history", "/history?topic=t", "/history?group=g", "/topics/t/records", "/commands/acl/list"
     same("also for history, records and commands", [403] * len(paths), [status_of(viewer, path) for path in paths])
+    same("a missing permission for links is no temporary failure", 403, status_of(viewer, "/links"))
     cluster.skiff("acls", "--add", "--allow-principal", "User:viewer", "--operation", "Describe", "--topic", "t")
     same("Describe shows a topic's history, but not its records", [200, 403], [status_of(viewer, path) for path in paths[1::2]])
     paths = "/topics/t/records", "/commands/acl/list", "/commands/user/list", "/schemas"
