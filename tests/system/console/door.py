@@ -88,6 +88,7 @@ def refusals():
         matches("doctor names the setting", "console refuses passwords.*admin.http.login.without=tls", said)
     with running({**DEMAND, **NO_TLS, "admin.http.login.without": "tls,certificate"}):
         same("which allows it", 200, Visitor(node).log_in("viewer"))
+        matches("the node warns that its registry takes a password alone", "listener.name.registry.ssl.client.auth=required", node.log())
 
 
 def proxy_with_certificate():
