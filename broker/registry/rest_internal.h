@@ -78,6 +78,8 @@ struct rest {
     /* Visits wait for a round to begin, for it to end, for their turn, and for the change before theirs. */
     struct list unsynced, syncing, ready, changing;
     struct rest_visit *writing;
+    uint64_t paused_user; /* after a costly decision, its visits wait until paused_until_us */
+    int64_t paused_until_us;
     struct env_timer turn, tick;
     struct env_message activation;
     struct log_limit failures, refusals;

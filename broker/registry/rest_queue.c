@@ -13,6 +13,8 @@
 #define MEMORY_US      2000000    /* then a question about an id is answered without a round, so that consumers go on */
 #define DECISION_NS    2000000000 /* for comparing the schemas of one request */
 #define TURN_NS        2000000    /* then the loop looks at its sockets again */
+#define COSTLY_US      10000
+#define PAUSE_US_MAX   250000
 #define BUSY_TICK_US   100000
 #define IDLE_TICK_US   1000000 /* a round keeps the catalog fresh for the time in which the topic cannot be read */
 #define AUDIT_TEXT_MAX 1200
@@ -119,6 +121,28 @@ static void put_sender_last(struct rest *rest, uint64_t sender)
     move_visits(&own, &rest->ready);
 }
 
+/* The request of another user needs a dozen turns of the loop before it is ready, for its handshake, its login and its round. Without a
+ * pause, each of these turns would wait for one more costly decision. */
+static void pause_costly_user(struct rest *rest, uint64_t user, int64_t cost_us)
+{
+    if (cost_us < COSTLY_US) return;
+    rest->paused_user = user;
+    rest->paused_until_us = env_now_us(rest->env) + cost_us + min_i64(cost_us, PAUSE_US_MAX); /* now is still the turn's start */
+}
+
+/* NULL: no visit of the list may be served now. */
+static struct rest_visit *take_unpaused_visit(struct rest *rest, struct list *visits)
+{
+    bool has_pause = env_now_us(rest->env) < rest->paused_until_us;
+    LIST_FOR_EACH (visits, node) {
+        if (has_pause && visit_of(node)->pool_user == rest->paused_user) continue;
+        list_remove(node);
+        return visit_of(node);
+    }
+    if (!list_is_empty(visits)) env_timer_set(rest->env, &rest->turn, rest->paused_until_us);
+    return NULL;
+}
+
 /* A catalog that is being read again from the start is no base for a decision. */
 static void on_rest_turn(struct env_timer *timer, int64_t now_us)
 {
@@ -126,10 +150,12 @@ static void on_rest_turn(struct env_timer *timer, int64_t now_us)
     int64_t end_ns = env_clock_ns(rest->env) + TURN_NS;
     (void)now_us;
     while (rest->topic.synced_us > 0) {
-        struct list_node *node = rest->writing ? NULL : list_pop_front(&rest->changing);
-        if (!node && !(node = list_pop_front(&rest->ready))) return;
-        uint64_t sender = sender_of(visit_of(node));
-        serve_rest_visit(visit_of(node));
+        struct rest_visit *visit = rest->writing ? NULL : take_unpaused_visit(rest, &rest->changing);
+        if (!visit && !(visit = take_unpaused_visit(rest, &rest->ready))) return;
+        uint64_t sender = sender_of(visit), user = visit->pool_user;
+        int64_t began_ns = env_clock_ns(rest->env);
+        serve_rest_visit(visit);
+        pause_costly_user(rest, user, (env_clock_ns(rest->env) - began_ns) / 1000);
         if (env_clock_ns(rest->env) < end_ns) continue;
         put_sender_last(rest, sender);
         env_timer_set(rest->env, timer, env_now_us(rest->env) + 1);

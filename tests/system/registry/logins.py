@@ -1,7 +1,9 @@
 """See logins.sh."""
 import base64
 import contextlib
+import json
 import os
+import select
 import socket
 import ssl
 
@@ -104,7 +106,29 @@ def with_certificates():
     check("one of another authority is refused", is_shut_out(Visitor(node, tls=tls("forged"))))
 
 
-def stop_reading(stack, target):
+def with_costly_checks():
+    fields = [{"name": f"f{n}", "type": "int", "default": 0} for n in range(15_000)]
+    of_alice, of_other = tls("alice"), tls()
+    assert "id" in Visitor(node, tls=of_alice).register("orders-key", json.dumps({"type": "record", "name": "Key", "fields": fields}))
+
+    def overtakes():
+        with contextlib.ExitStack() as stack:
+            checks = [stack.enter_context(contextlib.closing(Visitor(node, tls=of_alice).connection)) for _ in range(10)]
+            for each in checks:  # after a response, no ticket of TLS makes the socket readable
+                each.request("GET", "/")
+                each.getresponse().read()
+            for each in checks:
+                each.request("POST", "/compatibility/subjects/orders-key/versions/1", json.dumps({"schema": record("Key")}))
+            sockets = [each.sock for each in checks]
+            select.select(sockets, [], [], 60)
+            Visitor(node, tls=of_other).get("/subjects")
+            answered = select.select(sockets, [], [], 0)[0]
+            return all(each.getresponse().read() for each in checks) and len(answered) <= 6
+
+    check("a new client does not wait for all the costly checks of another user", eventually(overtakes))
+
+
+def stop_reading(stack, context, target):
     """Small segments keep the kernel from taking the whole response, as it would on loopback."""
     plain = stack.enter_context(socket.socket())
     plain.settimeout(60)
@@ -112,16 +136,17 @@ def stop_reading(stack, target):
     plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     plain.connect(("127.0.0.1", node.registry_port))
     with contextlib.suppress(OSError):
-        secured = stack.enter_context(tls("alice").wrap_socket(plain, server_hostname="127.0.0.1"))
+        secured = stack.enter_context(context.wrap_socket(plain, server_hostname="127.0.0.1"))
         secured.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         secured.recv(1)
 
 
 def with_unread_responses():
-    large = Visitor(node, tls=tls("alice")).register("orders-value", record("Order", "x" * 900_000))
+    context = tls("alice")
+    large = Visitor(node, tls=context).register("orders-value", record("Order", "x" * 900_000))
     with contextlib.ExitStack() as stack:
-        for _ in range(24):
-            stop_reading(stack, f"/schemas/ids/{large['id']}")
+        for _ in range(52):
+            stop_reading(stack, context, f"/schemas/ids/{large['id']}")
         check("clients that do not read keep nobody out", eventually(lambda: not is_shut_out(Visitor(node, tls=tls())), 20))
 
 
@@ -133,9 +158,10 @@ node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name
                       "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
 # As in a container, the node cannot reach its advertised address.
 node.settings["advertised.listeners"] = f"SASL_SSL://127.0.0.1:{reserve_port()}"
-node.settings["schema.registry.max.connections"] = 8
+node.settings["schema.registry.max.connections"] = 24
 node.start()
 with_certificates()
+with_costly_checks()
 with_unread_responses()
 node.stop()
 finish()
