@@ -161,6 +161,7 @@ static struct rest *create_rest(const struct rest_options *options)
     pthread_mutex_init(&rest->mutex, NULL);
     list_init(&rest->inbox);
     list_init(&rest->taken);
+    list_init(&rest->password_checks);
     image_init(&rest->image, env_random64(rest->env));
     image_delta_init(&rest->delta, &rest->image);
     rest->topic = (struct schemas_topic){.env = rest->env, .config = options->config, .image = &rest->image};
@@ -233,6 +234,7 @@ void rest_close(struct rest *rest)
         io_join_thread(rest->io);
     }
     io_drop_operations(rest->io);
+    rest_drop_password_checks(rest);
     rest_http_close(rest);
     env_timer_clear(rest->env, &rest->turn);
     env_timer_clear(rest->env, &rest->tick);

@@ -74,6 +74,8 @@ struct rest {
     struct authorizer *authorizer;
     struct gate *gate; /* NULL: PLAINTEXT */
     struct digest known_passwords[KNOWN_PASSWORDS];
+    struct list password_checks; /* that wait for the one that is being salted */
+    bool is_salting;
     struct schemas_topic topic;
     /* Visits wait for a round to begin, for it to end, for their turn, and for the change before theirs. */
     struct list unsynced, syncing, ready, changing;
@@ -115,6 +117,8 @@ void rest_faults_deinit(struct rest *rest);
 
 /* Gives the visit back, or passes it to rest_queue_add() with its principal. */
 void rest_log_in(struct rest_visit *visit);
+/* After the loop has ended. */
+void rest_drop_password_checks(struct rest *rest);
 /* The on_refused() of the relay. */
 void rest_on_tls_refused(void *rest, const char *peer, struct slice reason);
 

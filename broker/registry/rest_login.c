@@ -76,10 +76,13 @@ static void turn_visitor_away(struct rest_visit *visit, enum registry_error erro
 /* ---- the users of SCRAM ----
  *
  * Salting a password takes milliseconds, so another thread does it, and the loop remembers the right ones. What it remembers is a hash with
- * the account's key, which changes with the password. */
+ * the account's key, which changes with the password.
+ *
+ * Those threads also check the batches of producers. So only one password is salted at a time, and addresses take turns. */
 
 struct password_check {
     struct env_op op;
+    struct list_node node; /* while it waits */
     struct rest_visit *visit;
     struct arena arena;
     struct slice user, password;
@@ -111,11 +114,36 @@ static void drop_password_check(struct env_op *op)
     mem_free(check);
 }
 
-static void on_password_checked(struct env_op *op, enum err err, int64_t now_us)
+void rest_drop_password_checks(struct rest *rest)
 {
-    struct password_check *check = CONTAINER_OF(op, struct password_check, op);
+    for (struct list_node *node; (node = list_pop_front(&rest->password_checks));)
+        drop_password_check(&CONTAINER_OF(node, struct password_check, node)->op);
+}
+
+static void salt_next_password(struct rest *rest)
+{
+    struct list_node *node = list_pop_front(&rest->password_checks);
+    rest->is_salting = node != NULL;
+    if (!node) return;
+    struct password_check *check = CONTAINER_OF(node, struct password_check, node);
+    env_work(rest->env, &check->op, salt_visitor_password, check);
+}
+
+static void put_checks_of_peer_last(struct rest *rest, const char *peer)
+{
+    struct list own;
+    list_init(&own);
+    LIST_FOR_EACH (&rest->password_checks, node) {
+        if (strcmp(CONTAINER_OF(node, struct password_check, node)->visit->peer, peer) != 0) continue;
+        list_remove(node);
+        list_push_back(&own, node);
+    }
+    for (struct list_node *node; (node = list_pop_front(&own));) list_push_back(&rest->password_checks, node);
+}
+
+static void end_password_check(struct password_check *check)
+{
     struct digest hash;
-    (void)err, (void)now_us;
     if (check->fitting) {
         struct digest *known = find_known_password(check->visit->rest, check->fitting, check->password, &hash);
         *known = hash;
@@ -123,7 +151,16 @@ static void on_password_checked(struct env_op *op, enum err err, int64_t now_us)
     } else {
         refuse_visitor(check->visit, check->user, WRONG_PASSWORD);
     }
-    drop_password_check(op);
+    drop_password_check(&check->op);
+}
+
+static void on_password_checked(struct env_op *op, enum err err, int64_t now_us)
+{
+    struct password_check *check = CONTAINER_OF(op, struct password_check, op);
+    (void)err, (void)now_us;
+    put_checks_of_peer_last(check->visit->rest, check->visit->peer);
+    salt_next_password(check->visit->rest);
+    end_password_check(check);
 }
 
 /* The password of an unknown user is salted, too: otherwise the time of a refusal would tell who exists. */
@@ -154,10 +191,12 @@ static void check_scram_password(struct rest_visit *visit, struct slice user, st
     check->password = arena_copy(&check->arena, password);
     take_scram_account(check, SCRAM_SHA_256);
     take_scram_account(check, SCRAM_SHA_512);
-    if (check->fitting)
-        on_password_checked(&check->op, ERR_OK, 0);
-    else
-        env_work(visit->rest->env, &check->op, salt_visitor_password, check);
+    if (check->fitting) {
+        end_password_check(check);
+        return;
+    }
+    list_push_back(&visit->rest->password_checks, &check->node);
+    if (!visit->rest->is_salting) salt_next_password(visit->rest);
 }
 
 /* ---- the header ---- */

@@ -99,6 +99,26 @@ def with_unfinished_uploads():
     check("their memory comes back", eventually(lambda: bearer(token).ask("POST", "/subjects/a", b" " * 8_000_000) == error_of(40301)))
 
 
+def with_wrong_passwords():
+    tool("configs", *AS_NODE, "--alter", "--user", "slow", "--add-config", "SCRAM-SHA-512=[iterations=16384,password=right]")
+    other, context = user("slow", "wrong"), tls()
+    other.connection.source_address = ("127.0.0.2", 0)
+    crowd = [Visitor(node, tls=context) for _ in range(30)]
+
+    def overtakes():
+        for each in *crowd, other:
+            each.get("/")
+        for each in crowd:
+            each.connection.request("GET", "/", headers=other.headers)
+        sockets = [each.connection.sock for each in crowd]
+        select.select(sockets, [], [], 60)
+        other.get("/")
+        answered = select.select(sockets, [], [], 0)[0]
+        return all(each.connection.getresponse().read() for each in crowd) and len(answered) <= 15
+
+    check("a password does not wait for all the wrong ones of another address", eventually(overtakes))
+
+
 def with_certificates():
     same("a certificate names the user", ["orders-value"], Visitor(node, tls=tls("alice")).get("/subjects"))
     same("the next connection does not inherit it", [], Visitor(node, tls=tls()).get("/subjects"))
@@ -153,6 +173,7 @@ def with_unread_responses():
 node.start(KAFKA_HEAP_OPTS="-Xmx64m")
 with_logins()
 with_unfinished_uploads()
+with_wrong_passwords()
 node.stop()
 node.settings.update({"schema.registry.security.protocol": "SSL", "listener.name.registry.ssl.client.auth": "requested",
                       "listener.name.registry.ssl.principal.mapping.rules": "RULE:^CN=(.*?),.*$/$1/"})
