@@ -90,7 +90,8 @@ static void on_request_relief(struct env_timer *timer, int64_t now_us)
     look_begins(server, &server->request_relief, now_us);
     relieve(server, &server->memory, now_us);
     relieve(server, &server->reserve, now_us);
-    if (!list_is_empty(&server->memory.turns) || !list_is_empty(&server->reserve.turns))
+    relieve(server, &server->of_strangers, now_us);
+    if (!list_is_empty(&server->memory.turns) || !list_is_empty(&server->reserve.turns) || !list_is_empty(&server->of_strangers.turns))
         look_later(server, &server->request_relief, now_us + LOOK_US);
 }
 

@@ -77,6 +77,15 @@ def strangers():
     check("a user may send one", logged_in(PORT, "paula", "paula-secret").ask("Metadata", 12, {"Topics": [{"Name": "x" * 30000}] * 40})["Brokers"])
 
 
+def unfinished_logins():
+    token = rsa.token(groups=["x" * 36] * 500)
+    with contextlib.ExitStack() as stack:
+        for _ in range(140):
+            stack.enter_context(Caller(PORT).socket).sendall(struct.pack(">i", 32768) + bytes(20_000))
+        check("unfinished frames of strangers give way", eventually(lambda: "others wait for its request memory" in node.log()))
+        same("so that a large token logs in", 0, Caller(PORT).bearer(token)["ErrorCode"])
+
+
 def plain():
     check("PLAIN", is_accepted(lambda c: c.plain("paula", "paula-secret")))
     check("PLAIN with TLS and users from the JAAS file", is_accepted(lambda c: c.plain("filed", "filed-secret"), node.ports["SECURE"], tls_context()))
@@ -258,7 +267,7 @@ ADMIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512
 AS_ADMIN = ("--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", ADMIN))
 same("storage format takes a first user", 0, tool("storage", "format", "-c", node.config(), "--add-scram", "SCRAM-SHA-512=[name=admin,password=admin-secret]")[0])
 node.start(**JAAS_FILE)
-for part in (strangers, plain, scram, bearer, keys_over_https, keys_without_close_notify, renewal, delegation, secrets):
+for part in (strangers, plain, scram, unfinished_logins, bearer, keys_over_https, keys_without_close_notify, renewal, delegation, secrets):
     part()
 node.stop()
 finish()
