@@ -1,7 +1,6 @@
 /* See rest.h and rest_internal.h. */
 #include "broker/registry/rest_internal.h"
 #include "common/checked.h"
-#include "common/config/listener_settings.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/metadata/replay.h"
@@ -198,30 +197,12 @@ enum err rest_open(const struct rest_options *options, struct rest **out, char r
 
 const struct listener_config *rest_listener(const struct rest *rest) { return &rest->listener; }
 
-/* Beside SASL, only a setting with the listener's prefix demands a certificate (KIP-684), so the registry does not inherit it. */
-static void warn_of_weaker_login(const struct rest *rest)
-{
-    const struct config *config = rest->options.config;
-    const struct listeners *listeners = rest->options.listeners;
-    if (!protocol_has_sasl(rest->listener.protocol) || config_own_of_listener(config, REST_LISTENER_NAME, NULL, CONFIG_SSL_CLIENT_AUTH))
-        return;
-    for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
-        if (each->is_controller || each->protocol != PROTOCOL_SASL_SSL || !config_requires_certificate(config, each->name)) continue;
-        log_line(rest->options.logger, LOG_WARN, "registry",
-                 "listener %s demands a client certificate beside the login, and the schema registry does not: give it SASL_SSL and "
-                 "listener.name.registry.ssl.client.auth=required, or set that to none if this is intended",
-                 each->name);
-        return;
-    }
-}
-
 void rest_start(struct rest *rest)
 {
     const char *listener = config_text(rest->options.config, CONFIG_SCHEMA_REGISTRY_LISTENER);
     log_line(rest->options.logger, LOG_INFO, "registry", "%s on %.*s:%u: the schema registry%s",
              protocol_has_tls(rest->listener.protocol) ? "HTTPS" : "HTTP", (int)(strrchr(listener, ':') - listener), listener,
              rest->listener.port, protocol_has_sasl(rest->listener.protocol) ? ", with logins" : "");
-    warn_of_weaker_login(rest);
     rest->has_thread = true;
     io_start_thread(rest->io, "registry");
 }

@@ -92,6 +92,22 @@ static void review_listener_port(struct config *config, const struct listeners *
         add_port(config, port, rights, is_weaker || (rights != ONLY_BY_ACLS && has_logins(config, listeners)) ? SECURE_IT : NULL);
 }
 
+/* Beside SASL, only a setting with the listener's prefix demands a certificate (KIP-684), so the registry does not inherit it. */
+static void review_registry_certificates(struct config *config, const struct listeners *listeners, const char *port)
+{
+    if (!protocol_has_sasl(config_registry_protocol(config, listeners)) ||
+        config_own_of_listener(config, REST_LISTENER_NAME, NULL, CONFIG_SSL_CLIENT_AUTH))
+        return;
+    for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
+        if (each->is_controller || each->protocol != PROTOCOL_SASL_SSL || !config_requires_certificate(config, each->name)) continue;
+        config_add_finding(
+            config, CONFIG_PORT_SURPRISING,
+            ARENA_TEXT(&config->arena, "%s: a password or token is enough, but listener %s also demands a certificate", port, each->name),
+            "give the registry SASL_SSL and listener.name.registry.ssl.client.auth=required, or set that to none if this is intended");
+        return;
+    }
+}
+
 static void review_registry_port(struct config *config, const struct listeners *listeners)
 {
     const char *port = ARENA_TEXT(&config->arena, "the schema registry on %s", config_text(config, CONFIG_SCHEMA_REGISTRY_LISTENER));
@@ -101,6 +117,7 @@ static void review_registry_port(struct config *config, const struct listeners *
     else
         add_port(config, port, rights_without_login(config, !is_accident, "read, register and delete all schemas"),
                  is_accident ? "it has the protocol of the listener for brokers: choose one in schema.registry.security.protocol" : NULL);
+    review_registry_certificates(config, listeners, port);
 }
 
 static const char *name_http_port(struct config *config, struct http_port_config http)
