@@ -66,6 +66,12 @@ void group_history_read(struct group_history *history, uint32_t partition, int64
     }
 }
 
+void group_history_forget_generations(struct group_history *history)
+{
+    history->stored_generation = -1;
+    memset(history->owners, 0, sizeof history->owners);
+}
+
 void group_history_synced(struct group_history *history, uint32_t client, int32_t generation, uint32_t owned)
 {
     ASSERT(generation >= 0 && generation < GROUP_GENERATIONS_MAX);

@@ -361,7 +361,10 @@ static void on_joined(struct member *member, const struct join_group_response *a
 {
     if (answer->error_code == KAFKA_MEMBER_ID_REQUIRED) set_id(member, answer->member_id);
     if (!member_is_fine(member, answer->error_code)) return;
-    if (answer->generation_id < member->stored_before)
+    /* As in Kafka, a group expires when it has neither members nor offsets. The next one of that name counts from 1. */
+    if (answer->generation_id == 1 && member->stored_before > 1 && history_of(member)->acked == 0)
+        group_history_forget_generations(history_of(member));
+    else if (answer->generation_id < member->stored_before)
         verdict_fail(member->client->workload->verdict, "G-GEN", "generation %d after %d was stored", answer->generation_id,
                      member->stored_before);
     set_id(member, answer->member_id);

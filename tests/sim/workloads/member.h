@@ -67,6 +67,7 @@ void group_history_acked(struct group_history *history, uint32_t partition, int6
 bool group_history_has_commits(const struct group_history *history, uint32_t count, int64_t since_us);
 /* `asked_us`: when the question left. */
 void group_history_read(struct group_history *history, uint32_t partition, int64_t offset, int64_t asked_us);
+void group_history_forget_generations(struct group_history *history);
 void group_history_synced(struct group_history *history, uint32_t client, int32_t generation, uint32_t owned);
 /* The client begins to hold this set of partitions. */
 void group_history_taken(struct group_history *history, uint32_t client, uint32_t taken, int64_t now_us);

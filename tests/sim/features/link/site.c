@@ -98,12 +98,17 @@ Skiff__LinkedPartition site_link_state(const struct site *site, const char *topi
 
 /* ---- requests ---- */
 
+static const void *ask_connected_site(struct site *site, int16_t api_key, int16_t version, const void *request)
+{
+    caller_send(&site->caller, api_key, version, request);
+    return caller_wait(&site->caller, SITE_REQUEST_US) && !site->caller.err ? caller_answer(&site->caller) : NULL;
+}
+
 const void *site_request(struct site *site, const struct site_node *node, int16_t api_key, int16_t version, const void *request)
 {
     if (!image_of_node(node)) return NULL;
     caller_connect(&site->caller, site->client, &node->host, BROKER_PORT);
-    caller_send(&site->caller, api_key, version, request);
-    const void *response = caller_wait(&site->caller, SITE_REQUEST_US) && !site->caller.err ? caller_answer(&site->caller) : NULL;
+    const void *response = ask_connected_site(site, api_key, version, request);
     caller_disconnect(&site->caller);
     return response;
 }
@@ -173,8 +178,7 @@ static void take_site_batch(struct site_records *records, const struct record_ba
     record_iterator_deinit(&iterator);
 }
 
-static bool fetch_site_records(struct site *site, const struct site_node *node, const char *topic, int32_t partition,
-                               struct site_records *records)
+static bool fetch_site_records(struct site *site, const char *topic, int32_t partition, struct site_records *records)
 {
     struct fetch_request request;
     struct fetch_request_partitions wanted;
@@ -189,7 +193,7 @@ static bool fetch_site_records(struct site *site, const struct site_node *node, 
     wanted.partition = partition;
     wanted.partition_max_bytes = 1 << 19;
     for (wanted.fetch_offset = records->start; wanted.fetch_offset < records->end;) {
-        const struct fetch_response *response = site_request(site, node, API_FETCH, 12, &request);
+        const struct fetch_response *response = ask_connected_site(site, API_FETCH, 12, &request);
         struct slice rest = response && response->responses_count ? response->responses->partitions->records : SLICE_NULL;
         if (rest.n == 0) return false;
         for (; record_batch_parse(rest, &batch) == ERR_OK; rest = slice_make(rest.p + batch.bytes.n, rest.n - batch.bytes.n)) {
@@ -209,7 +213,11 @@ struct site_records *site_try_read(struct site *site, const struct site_node *no
     if (info.log_end < 0) return NULL;
     struct site_records *records = mem_alloc(sizeof *records + (size_t)info.log_end * sizeof *records->at);
     *records = (struct site_records){start < 0 ? info.log_start : start, info.log_end, -1};
-    if (fetch_site_records(site, node, topic, partition, records)) return records;
+    /* A connection for each fetch could exceed a quota that an admin has set. */
+    caller_connect(&site->caller, site->client, &node->host, BROKER_PORT);
+    bool is_whole = fetch_site_records(site, topic, partition, records);
+    caller_disconnect(&site->caller);
+    if (is_whole) return records;
     mem_free(records);
     return NULL;
 }
