@@ -199,10 +199,12 @@ static bool is_any_set_aside(const struct verdict *verdict)
  * producer that has written in a drill may send its offsets later. */
 static void find_open_transactions(const struct verdict *verdict, struct link_lines *reasons)
 {
+    if (verdict->step != STEP_FOLLOW && verdict->step != STEP_REVERSAL) return;
     VERDICT_EACH(topic, verdict)
-    for (int32_t i = 0; verdict->step == STEP_FOLLOW && topic->is_in_step && i < topic->count; i++)
+    for (int32_t i = 0; topic->is_in_step && i < topic->count; i++)
         if (topic->logs[i].has_open_transaction)
-            link_lines_add(reasons, ARENA_TEXT(verdict->arena, "%s-%d has an open transaction: " END_TRANSACTION, topic->name, i));
+            link_lines_add(reasons, ARENA_TEXT(verdict->arena, "%s-%d has an open transaction%s: " END_TRANSACTION, topic->name, i,
+                                               verdict->step == STEP_REVERSAL ? " in the other cluster" : ""));
 }
 
 bool link_offsets_can_be_set(struct link_run *run, const struct verdict *verdict, const char *what)

@@ -93,13 +93,29 @@ static bool may_set_aside(const struct link_run *run, const struct link_lines *l
     return false;
 }
 
+/* The failover has aborted these transactions here, but their coordinator there would still confirm a commit. */
+static bool note_their_open_transactions(struct link_run *run, const struct verdict *verdict)
+{
+    struct topic_offsets *ends = arena_calloc(run->arena, verdict->topic_count, sizeof *ends);
+    struct topic_offsets *stable = arena_calloc(run->arena, verdict->topic_count, sizeof *stable);
+    size_t count = verdict->topic_count;
+    for (size_t t = 0; t < count; t++) ends[t].name = stable[t].name = verdict->topics[t].name;
+    if (!link_cluster_offsets_for(&run->source, ends, count, OFFSETS_LATEST, ADMIN_READ_UNCOMMITTED) ||
+        !link_cluster_offsets_for(&run->source, stable, count, OFFSETS_LATEST, ADMIN_READ_COMMITTED))
+        return link_run_fail(run, "the other cluster does not show whether it has open transactions");
+    for (size_t t = 0; t < count; t++)
+        for (int32_t i = 0; i < min_i32(verdict->topics[t].count, ends[t].count); i++)
+            verdict->topics[t].logs[i].has_open_transaction = stable[t].of[i] < ends[t].of[i];
+    return true;
+}
+
 /* The other cluster's groups go back to the cuts, and their offsets become the link's. */
 static bool judge_reversal(struct link_run *run, const struct link_view *theirs, const Skiff__LinkChange *change, struct verdict *verdict)
 {
     for (size_t t = 0; t < change->n_topics; t++)
         verdict_add_topic(verdict, change->topics[t]->name, (int32_t)change->topics[t]->n_partitions)->is_selected = true;
     link_facts_add_uncopied(run, verdict, &run->view, theirs);
-    if (!link_facts_add_source_logs(run, verdict)) return false;
+    if (!link_facts_add_source_logs(run, verdict) || !note_their_open_transactions(run, verdict)) return false;
     VERDICT_EACH(topic, verdict)
     for (struct verdict_log *log = topic->logs; log < topic->logs + topic->count; log++) {
         log->log_start = log->source_start;

@@ -92,7 +92,8 @@ static bool complain_of_partition(const struct link_cluster *cluster, struct sli
     return false;
 }
 
-static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, const struct map *topics, int64_t timestamp)
+static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, const struct map *topics, int64_t timestamp,
+                            enum admin_reader reader)
 {
     struct list_offsets_request request = {0};
     struct list_offsets_response *response;
@@ -105,7 +106,7 @@ static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, con
     }
     if (request.topics_count == 0) return true;
     int32_t node = link_cluster_node(cluster, broker_id);
-    if (admin_list_offsets(cluster->client, node, request.topics, request.topics_count, ADMIN_READ_AS_REPLICA, &response)) return false;
+    if (admin_list_offsets(cluster->client, node, request.topics, request.topics_count, reader, &response)) return false;
     CODEC_EACH (listed, response, topics)
         CODEC_EACH (partition, listed, partitions) {
             struct topic_offsets *topic = map_get(topics, listed->name);
@@ -117,7 +118,8 @@ static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, con
     return true;
 }
 
-bool link_cluster_offsets(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp)
+bool link_cluster_offsets_for(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp,
+                              enum admin_reader reader)
 {
     struct map by_name;
     bool is_whole = true;
@@ -130,12 +132,17 @@ bool link_cluster_offsets(struct link_cluster *cluster, struct topic_offsets *to
         if (known) map_put(&by_name, known->name, topic);
     }
     CODEC_EACH (broker, cluster->view.metadata, brokers)
-        is_whole = is_whole && list_offsets_at(cluster, broker->node_id, &by_name, timestamp);
+        is_whole = is_whole && list_offsets_at(cluster, broker->node_id, &by_name, timestamp, reader);
     MAP_FOR_EACH (&by_name, const struct topic_offsets, topic)
         for (int32_t i = 0; is_whole && i < topic->count; i++)
             if (topic->of[i] == INT64_MIN) is_whole = complain_of_partition(cluster, slice_str(topic->name), i, KAFKA_LEADER_NOT_AVAILABLE);
     map_deinit(&by_name);
     return is_whole;
+}
+
+bool link_cluster_offsets(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp)
+{
+    return link_cluster_offsets_for(cluster, topics, count, timestamp, ADMIN_READ_AS_REPLICA);
 }
 
 const struct fetch_response_partitions *link_cluster_fetch(struct link_cluster *cluster, struct log_place place, int32_t bytes_max,

@@ -39,6 +39,9 @@ struct topic_offsets {
 };
 /* ListOffsets for all partitions of these topics. */
 NODISCARD bool link_cluster_offsets(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp);
+/* The same, as that kind of reader sees the logs. */
+NODISCARD bool link_cluster_offsets_for(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp,
+                                        enum admin_reader reader);
 
 struct log_place {
     const char *topic;

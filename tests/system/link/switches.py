@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import wire_cases
-from clusters import Cluster, batch
+from clusters import Cluster, Transaction, batch
 from rig import AUTHORIZER, check, eventually, finish, matches, same
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
@@ -93,6 +93,18 @@ def cut_that_empties_only_the_leader():
         follower.launch()
     matches("replicas with different log starts agree after a cut", "^0: ", failover.result())
     matches("the longer log is kept, and its leader is not accused", r"INFO [^\n]*has emptied its log for the link's cut", follower.log())
+    return east, west
+
+
+@case
+def open_transaction_at_the_old_site():
+    east, west = linked_pair("open")
+    unfinished = Transaction(east, "unfinished", "orders")
+    assert west.has_copy_of(east, "orders")
+    west.link("failover dr")
+    matches("reverse waits for a transaction there", "^1: .*orders-0 has an open transaction in the other", west.link("reverse dr"))
+    unfinished.end(False)
+    matches("until it has ended", "^0: .*reversed link", west.link("reverse dr --set-aside"))
     return east, west
 
 
