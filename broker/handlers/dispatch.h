@@ -52,6 +52,7 @@ struct dispatch {
     struct txn_coordinator *transactions;
     struct queues *queues;
     const struct hanging_watch *hanging;
+    const int32_t *table_partitions_behind; /* may be NULL */
     struct links *links;
     struct history *history; /* optional */
     struct node_security *security;

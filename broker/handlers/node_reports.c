@@ -53,6 +53,7 @@ static void add_replica_facts(struct call *call, struct api_versions_response *r
     response->skiff_store_traits = activity.store_traits;
     response->skiff_store_generation = call->dispatch->image->store_owner.generation;
     response->skiff_stuck_transactions = (int32_t)hanging_watch_count(call->dispatch->hanging);
+    if (call->dispatch->table_partitions_behind) response->skiff_table_partitions_behind = *call->dispatch->table_partitions_behind;
 }
 
 static void add_log_dir_facts(struct call *call, struct api_versions_response *response)

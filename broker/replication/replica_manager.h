@@ -393,6 +393,10 @@ enum kafka_error replica_manager_advance_start(struct replica_manager *manager, 
 void replica_manager_note_table_offset(struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t offset);
 /* How many offsets the table could take now; -1 without such a replica. */
 int64_t replica_manager_table_lag(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
+/* Whether this broker leads the partition, the table lacks more than half of iceberg.hold.bytes of it, and may miss records beyond that
+ * limit. Compaction is no danger unless the table needs every record. */
+bool replica_manager_is_table_behind(const struct replica_manager *manager, struct uuid topic_id, int32_t partition,
+                                     bool needs_every_record);
 
 /* ---- for other brokers --------------------------------------------------------------------------------------------- */
 

@@ -99,6 +99,18 @@ int64_t replica_manager_table_lag(const struct replica_manager *m, struct uuid t
     return max_i64(replica_visible_end(replica, true) - max_i64(retention_part(replica)->table_offset, start), 0);
 }
 
+/* A segment is held until the later ones have iceberg.hold.bytes, so only those count. */
+bool replica_manager_is_table_behind(const struct replica_manager *m, struct uuid topic_id, int32_t partition, bool needs_every_record)
+{
+    const struct replica *replica = replica_find(m, topic_id, partition);
+    if (!replica || !replica->log || !partition_is_leader(&replica->partition)) return false;
+    const struct topic_settings *settings = replica->settings;
+    bool expires = settings->is_deleted_by_age && (settings->retention_ms >= 0 || settings->retention_bytes >= 0);
+    if (settings->table_hold_bytes == 0 || !(expires || (needs_every_record && settings->log.is_compacted))) return false;
+    int64_t offset = max_i64(retention_part(replica)->table_offset, replica_first_offset(replica));
+    return replica_bytes_after_segment(replica, offset) > settings->table_hold_bytes / 2;
+}
+
 enum kafka_error replica_check_new_start(const struct replica *replica, int64_t offset)
 {
     if (offset < 0 || offset > replica->partition.high_watermark) return KAFKA_OFFSET_OUT_OF_RANGE;

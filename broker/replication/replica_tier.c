@@ -148,6 +148,16 @@ const struct image_tier *replica_tier_state(const struct replica *replica)
     return tier_part(replica)->tier ? &tier_part(replica)->tier->state : &off;
 }
 
+int64_t replica_bytes_after_segment(const struct replica *replica, int64_t offset)
+{
+    const struct replica_tier *tier = tier_part(replica)->tier;
+    const Skiff__TierManifest *manifest = tier ? tier->manifest.message : NULL;
+    if (!manifest || offset >= manifest->end) return plog_bytes_from(replica->log, saturating_add_i64(offset, 1));
+    int64_t bytes = plog_bytes_from(replica->log, manifest->end);
+    for (size_t i = tier_segment_at(manifest, offset) + 1; i < manifest->n_segments; i++) bytes += manifest->segments[i]->bytes;
+    return bytes;
+}
+
 int64_t replica_tiered_first_offset(const struct replica *replica)
 {
     const struct image_tier *state = replica_tier_state(replica);

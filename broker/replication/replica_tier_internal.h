@@ -50,6 +50,8 @@ static inline int64_t replica_first_offset(const struct replica *replica)
 }
 /* Never NULL. */
 const struct image_tier *replica_tier_state(const struct replica *replica);
+/* The size of the segments that follow the one with this offset, in the store and on the disk together. */
+int64_t replica_bytes_after_segment(const struct replica *replica, int64_t offset);
 /* Whether some records are in the store, but not on this node's disk. */
 static inline bool replica_is_offloaded(const struct replica *replica)
 {

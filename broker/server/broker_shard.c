@@ -450,6 +450,7 @@ static void open_dispatch(struct broker_shard *shard)
     dispatch->transactions = shard->transactions;
     dispatch->queues = shard->queues;
     dispatch->hanging = shard->hanging;
+    dispatch->table_partitions_behind = table_watch_partitions_behind(shard->tables);
     dispatch->links = shard->links;
     dispatch->security = shard->security;
     dispatch->authorizer = node_security_authorizer(shard->security);

@@ -20,6 +20,7 @@ struct watched_table {
     struct peer_call call;
     struct table_status status; /* without its texts */
     int64_t since_ms;           /* when this broker began to ask */
+    int32_t partitions_behind;
     bool was_denied;
 };
 
@@ -32,6 +33,7 @@ struct table_watch {
     struct peers *peers; /* NULL before the first table */
     struct map tables;   /* by topic id */
     struct env_timer timer;
+    int32_t partitions_behind; /* of all tables */
     bool is_stopped;
 };
 
@@ -111,15 +113,29 @@ static void forget_table(struct table_watch *watch, struct watched_table *table)
     mem_free(map_remove(&watch->tables, MAP_KEY(&table->topic_id)));
 }
 
+/* Before the writer's first report, the replicas take the table for empty. */
+static int32_t count_partitions_behind(const struct watched_table *table, const struct image_topic *topic)
+{
+    bool needs_every_record = topic_table_mode(topic) == TABLE_APPEND;
+    int32_t count = 0;
+    for (int32_t p = 0; table->status.condition != TABLE_UNKNOWN && p < topic->partition_count; p++)
+        count += replica_manager_is_table_behind(table->watch->replicas, topic->id, p, needs_every_record);
+    return count;
+}
+
 static void on_table_timer(struct env_timer *timer, int64_t now_us)
 {
     struct table_watch *watch = CONTAINER_OF(timer, struct table_watch, timer);
+    watch->partitions_behind = 0;
     MAP_FOR_EACH (&watch->tables, struct watched_table, table) {
         const struct image_topic *topic = image_topic_by_id(watch->image, table->topic_id);
-        if (!topic || topic_table_mode(topic) == TABLE_OFF)
+        if (!topic || topic_table_mode(topic) == TABLE_OFF) {
             forget_table(watch, table);
-        else if (has_replica_here(watch, topic))
-            ask_table_offsets(table, topic);
+            continue;
+        }
+        if (has_replica_here(watch, topic)) ask_table_offsets(table, topic);
+        table->partitions_behind = count_partitions_behind(table, topic);
+        watch->partitions_behind += table->partitions_behind;
     }
     if (map_count(&watch->tables) > 0) env_timer_set(watch->env, timer, now_us + watch->interval_us);
 }
@@ -167,8 +183,11 @@ void table_watch_measure(const struct table_watch *watch, struct metrics *metric
                              table_status_stuck_ms(&table->status, table->since_ms, env_wall_ms(watch->env)) / 1000);
         }
         put_known_metric(metrics, METRIC_TABLE_LAG, topic, lag);
+        if (lag >= 0) put_known_metric(metrics, METRIC_TABLE_BEHIND, topic, table->partitions_behind);
     }
 }
+
+const int32_t *table_watch_partitions_behind(const struct table_watch *watch) { return &watch->partitions_behind; }
 
 /* ---- life ---- */
 

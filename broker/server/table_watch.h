@@ -16,5 +16,7 @@ void table_watch_apply(struct table_watch *watch, const struct image_delta *delt
 void table_watch_stop(struct table_watch *watch);
 void table_watch_destroy(struct table_watch *watch);
 void table_watch_measure(const struct table_watch *watch, struct metrics *metrics);
+/* The sum of skiff_table_partitions_behind, which the watch keeps current. */
+const int32_t *table_watch_partitions_behind(const struct table_watch *watch);
 
 #endif

@@ -184,6 +184,14 @@ groups:
           summary: "The table of {{ $labels.topic }} has not been written for {{ $value | humanizeDuration }}."
           runbook: docs/operate/runbook.md#skifftablestuck
 
+      - alert: SkiffTableBehind
+        expr: sum by (job, topic) (skiff_table_partitions_behind) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The table of {{ $labels.topic }} is so far behind that it may miss records."
+          runbook: docs/operate/runbook.md#skifftablebehind
+
       - alert: SkiffTableGap
         expr: max by (job, topic) (skiff_table_recent_gap) > 0
         labels: {severity: critical}

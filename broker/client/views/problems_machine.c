@@ -147,6 +147,10 @@ static void check_node_records(struct findings *findings, int32_t id, const stru
         findings_add(findings, PROBLEM_TRANSACTION_HANGS, id,
                      "node %d has transactions that do not end (%d), at which read_committed consumers stop", id,
                      facts->skiff_stuck_transactions);
+    if (facts->skiff_table_partitions_behind > 0)
+        findings_add(findings, PROBLEM_TABLE_BEHIND, id,
+                     "node %d leads partitions (%d) of which the table lacks more than half of iceberg.hold.bytes", id,
+                     facts->skiff_table_partitions_behind);
     if (facts->skiff_set_aside_logs > 0)
         findings_add(findings, PROBLEM_SET_ASIDE, id,
                      "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)", id,

@@ -328,6 +328,16 @@ page_skifftablestuck() {
   given admin topic config renewed iceberg.mode=off
 }
 
+page_skifftablebehind() {
+  create_topic lagging iceberg.mode=append iceberg.commit.ms=1h iceberg.hold.bytes=1MB segment.bytes=1048576
+  given await 60 shows "running +0 " admin table status lagging
+  given produce lagging 300000 -p 0
+  fires "lagging is so far behind"
+  step 1
+  step 2 running
+  given admin topic delete lagging --yes
+}
+
 page_skifftablegap() {
   create_table emptied
   given admin topic config emptied iceberg.mode=off

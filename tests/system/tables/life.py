@@ -135,6 +135,25 @@ def the_log_waits_for_the_warehouse():
     check("and the metric", eventually(lambda: 'skiff_table_recent_gap{topic="brief"} 1' in cluster.ask("/metrics")[1]))
 
 
+def a_warning_comes_before_the_gap():
+    def is_counted(topic, count):
+        return f'skiff_table_partitions_behind{{topic="{topic}"}} {count}' in cluster.ask("/metrics")[1]
+
+    settings = (APPEND[0], "iceberg.commit.ms=1h", "iceberg.hold.bytes=1000000", "segment.bytes=1048576")
+    retentions = {"endless": -1, "expiring": 3600000}
+    for topic, retention_ms in retentions.items():
+        cluster.run("topic", "create", topic, *settings, f"retention.ms={retention_ms}")
+        cluster.await_status(topic, state="running")
+    with warehouse_away():  # a new writer visits all tables, whatever their iceberg.commit.ms
+        for topic in [*retentions] * 2:
+            cluster.produce(topic, ["x" * 600_000])
+        check("a table that has used half of its hold is counted", eventually(lambda: is_counted("expiring", 1)))
+        check("unless its topic deletes nothing", is_counted("endless", 0))
+        matches("the doctor warns of it", r"partitions \(1\) of which the table lacks", cluster.try_to("doctor")[1])
+    cluster.run("topic", "config", "expiring", APPEND[1])
+    check("until it has caught up", eventually(lambda: is_counted("expiring", 0)))
+
+
 def an_empty_mount_point_gets_no_table():
     cluster.run("topic", "create", "mounted", *APPEND, *SHORT_RETENTION)
     cluster.produce("mounted", [1])
@@ -302,6 +321,7 @@ CASES = (
     only_committed_records_are_rows,
     two_writers_are_killed,
     the_log_waits_for_the_warehouse,
+    a_warning_comes_before_the_gap,
     an_empty_mount_point_gets_no_table,
     another_cluster_goes_on,
     latest_has_a_row_for_each_key,
