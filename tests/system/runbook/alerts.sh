@@ -345,7 +345,7 @@ page_skifftablegap() {
   given produce emptied 5
   given admin topic empty emptied --yes
   given admin topic config emptied iceberg.mode=append
-  fires "emptied lacks records"
+  fires "emptied has missed records"
   step 1 "records of 5 offsets"
   step 2
   given admin topic config emptied iceberg.mode=off # or the alert stays for a day
