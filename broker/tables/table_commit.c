@@ -46,6 +46,17 @@ struct snapshot_age {
 };
 ORDER_BY(compare_snapshot_ages, snapshot_age, sequence)
 
+/* Queries begin on a snapshot until its child is committed, which in a quiet table may be days later. */
+static bool was_replaced_since(const json_t *snapshots, int64_t id, int64_t since_ms)
+{
+    for (size_t i = 0; i < doc_size(snapshots); i++) {
+        const json_t *child = doc_at(snapshots, i);
+        if (table_json_number(child, "parent-snapshot-id", NO_SNAPSHOT) == id && table_json_number(child, "timestamp-ms", 0) >= since_ms)
+            return true;
+    }
+    return false;
+}
+
 /* A snapshot of another engine keeps its parent, which leads to the offsets that it has. */
 static void add_expiries(const struct table_round *round, json_t *updates)
 {
@@ -61,8 +72,8 @@ static void add_expiries(const struct table_round *round, json_t *updates)
     qsort(ages, count, sizeof *ages, compare_snapshot_ages);
     for (size_t i = count; i-- > 0;) {
         int64_t id = table_json_number(ages[i].json, "snapshot-id", NO_SNAPSHOT);
-        bool is_old = table_json_number(ages[i].json, "timestamp-ms", 0) < round->began_ms - max_i64(age_max_ms, 0) ||
-                      (!has_own_age && i + SNAPSHOTS_MAX < count);
+        bool is_old = table_json_number(ages[i].json, "timestamp-ms", 0) < round->began_ms - max_i64(age_max_ms, 0);
+        if (!has_own_age) is_old = i + SNAPSHOTS_MAX < count || (is_old && !was_replaced_since(snapshots, id, round->began_ms - HOUR_MS));
         bool is_on_main = id == needed_id || id == table_json_number(metadata, "current-snapshot-id", NO_SNAPSHOT);
         if (is_on_main && !doc_text(doc_get(ages[i].json, "summary"), STATE_PROPERTY))
             needed_id = table_json_number(ages[i].json, "parent-snapshot-id", NO_SNAPSHOT);

@@ -2,7 +2,7 @@
  *
  * Such a file may also belong to a writer that is about to commit. So the sweep lists first, then commits, and deletes only what it had
  * listed. Each writer of such a file has loaded the table before that commit, and so its own commit fails. No clock is trusted for that:
- * the age of a day, or an hour for lists and manifests, only spares queries that are still running. */
+ * the age of a day, or of an hour, only spares queries that are still running. */
 #include "broker/tables/round_internal.h"
 
 #include "broker/tables/folder_catalog.h"
@@ -34,7 +34,8 @@ static bool note_candidate(void *user, struct slice key)
     bool is_old_version = version > 0 && version <= table->loaded.version - KEPT_VERSIONS;
     sweep->highest_version = max_i64(sweep->highest_version, version);
     struct map *candidates = is_old_version ? &sweep->old_versions : &sweep->unused;
-    int64_t spared_ms = str_begins_with(key, "data/") ? DAY_MS : HOUR_MS;
+    /* In mode latest each commit leaves a copy of the table behind, so a day would keep 1,440 of them. */
+    int64_t spared_ms = str_begins_with(key, "data/") && table->state.mode == TABLE_APPEND ? DAY_MS : HOUR_MS;
     if (!is_old_version && (name.kind == FILE_FOREIGN || name.created_ms > sweep->round->began_ms - spared_ms)) return true;
     char *copy = arena_text(&sweep->arena, key);
     if (!map_get(candidates, path_last_part(key))) map_put(candidates, path_last_part(slice_str(copy)), copy);

@@ -288,7 +288,12 @@ static void check_table_is_swept(struct lake *lake)
     lake->now_ms += 4 * LAKE_DAY_MS; /* a clock may have been two days ahead */
     int64_t old_ms = lake->now_ms - LAKE_DAY_MS;
     for (int32_t p = 0; p < lake->partition_count; p++) lake_produce_batch(lake, p, 1);
-    for (int i = 0; i < 2; i++, lake->now_ms += LAKE_HOUR_MS) catch_up_table(lake);
+    int64_t replaced_id = table_json_number(lake->metadata, "current-snapshot-id", NO_SNAPSHOT);
+    catch_up_table(lake);
+    if (!metadata_snapshot(lake->metadata, replaced_id))
+        lake_fail(lake, "TB-TIDY", "the snapshot %lld has expired, although a query may just have begun on it", (long long)replaced_id);
+    lake->now_ms += LAKE_HOUR_MS;
+    catch_up_table(lake);
     MAP_FOR_EACH (&lake->objects, const struct lake_object, object)
         if (object->is_doomed && object->bytes) lake_fail(lake, "TB-TIDY", "%s has been unused for days", object->key);
     const json_t *snapshots = doc_get(lake->metadata, "snapshots");
@@ -297,6 +302,24 @@ static void check_table_is_swept(struct lake *lake)
         if (table_json_number(doc_at(snapshots, i), "timestamp-ms", 0) < old_ms && !metadata_has_reference(lake->metadata, id))
             lake_fail(lake, "TB-TIDY", "the snapshot %lld is days old", (long long)id);
     }
+}
+
+static void change_all_partitions(struct lake *lake)
+{
+    for (int32_t p = 0; p < lake->partition_count; p++) lake_produce_batch(lake, p, 1);
+    catch_up_table(lake);
+}
+
+/* In mode latest each commit leaves a copy of the table behind. The map has the objects in the order of their creation. */
+static void check_copies_are_swept(struct lake *lake)
+{
+    size_t older = map_count(&lake->objects), seen = 0;
+    change_all_partitions(lake);
+    MAP_FOR_EACH (&lake->objects, struct lake_object, object)
+        object->is_doomed = seen++ >= older && str_begins_with(slice_str(object->key), "data/");
+    for (int i = 0; i < 16; i++, lake->now_ms += 15 * LAKE_MINUTE_MS) change_all_partitions(lake);
+    MAP_FOR_EACH (&lake->objects, const struct lake_object, object)
+        if (object->is_doomed && object->bytes) lake_fail(lake, "TB-TIDY", "%s was replaced hours ago", object->key);
 }
 
 static void destroy_lake(struct lake *lake)
@@ -354,6 +377,7 @@ void lake_run(struct seed_run *run)
     }
     end_lake_faults(lake);
     if (lake->options.maintains) check_table_is_swept(lake);
+    if (lake->options.maintains && lake->options.mode == TABLE_LATEST) check_copies_are_swept(lake);
     if (lake->options.maintains && lake->live_manifests > MANIFESTS_MAX)
         lake_fail(lake, "TB-TIDY", "the table has %zu manifests", lake->live_manifests);
     count_lake_events(lake);
