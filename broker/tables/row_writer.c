@@ -215,9 +215,25 @@ static bool put_plain_value(struct row_writer *writer, struct row *row, struct s
     return true;
 }
 
-/* The schema may be hidden from the writer, or come later. Bytes that only happen to begin with a zero seldom give so small an id. */
+/* Returns false if the value lacks the field. In JSON that leaves the datum absent, as does a member that its column cannot hold. Neither
+ * may delete the row of a key. */
+static bool put_typed_tombstone(struct row_writer *writer, struct row *row, const char *path)
+{
+    bool is_null = path && *path && !row->value.datum.is_present;
+    if (is_null && row->value.json.p) {
+        struct slice member = select_json_member(writer, row->value.json, path);
+        if (!member.p) return false;
+        is_null = slice_equal_str(member, "null");
+    }
+    row->own[ROW_TOMBSTONE] = datum_of_integer(is_null);
+    return true;
+}
+
+/* The schema may be hidden from the writer, or come later. Bytes that only happen to begin with a zero seldom give so small an id,
+ * unless they are a long. */
 static bool lacks_its_schema(const struct record_part *part)
 {
+    if (part->bytes.n == sizeof(int64_t)) return false;
     return part->mark == MARK_UNDECODED && !part->schema_type && part->schema_id > 0 && part->schema_id <= LIKELY_ID_MAX;
 }
 
@@ -236,9 +252,10 @@ static void put_value(struct row_writer *writer, struct row *row)
     row->version = part->version;
     row->is_large = arena_bytes > SMALL_ROW_BYTES;
     row->own[ROW_REST] = datum_of_bytes(part->typed.rest);
-    if (!(row->value.type ? row_select_field(&row->value, path) : put_plain_value(writer, row, part->bytes, path)))
+    if (row->value.type && !row_select_field(&row->value, path))
+        refuse_value(writer, row, ARENA_TEXT(&writer->scratch, "its schema has no field %s, which iceberg.value.field names", path));
+    else if (!(row->value.type ? put_typed_tombstone(writer, row, path) : put_plain_value(writer, row, part->bytes, path)))
         refuse_value(writer, row, ARENA_TEXT(&writer->scratch, "it has no field %s, which iceberg.value.field names", path));
-    if (row->value.type) row->own[ROW_TOMBSTONE] = datum_of_integer(path && *path && !row->value.datum.is_present);
 }
 
 static void make_row(struct row_writer *writer, int32_t partition, const struct record *record, const char *flaw, struct row *row)

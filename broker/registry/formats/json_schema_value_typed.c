@@ -232,6 +232,7 @@ bool json_schema_read_typed(struct value_codec *codec, const struct value_frame 
 {
     if (!type_of_root(codec, ((const struct js_node *)codec->parsed)->json, js_derive_type, out)) return false;
     if (!reads) return true;
+    out->json = frame->data;
     const struct tree *json = js_read_tree(codec, frame);
     const struct tree *rest = json ? js_take_datum(codec, json, out->type, &out->datum) : NULL;
     if (rest && !codec->work.failed) {

@@ -78,6 +78,7 @@ struct typed_value {
     uint64_t fingerprint;          /* equal for equal types, also of other codecs */
     struct datum datum;
     struct slice rest; /* JSON Schema: an object with the members that the type has no place for; null if there are none */
+    struct slice json; /* JSON Schema: the whole text, which tells a member that is null from one that is missing or in the rest */
 };
 
 /* Checks the data as value_check() does. The result points into the data, into the schema and into `arena`. */

@@ -19,6 +19,8 @@ def fill_plain(lake: Lake) -> Topic:
         topic.send(data, {"_kafka_value_bytes": data, "_kafka_key_bytes": data}, key=data)
     number = lake.register("elsewhere-value", "AVRO", "long") + avro_values.long(10_000)  # eight bytes that fit another topic's schema
     topic.send(b"v", {"_kafka_value": "v", "_kafka_key_bytes": number}, key=number)
+    total = number[:5] + bytes(3)  # a long that begins like the id of that schema
+    topic.send(total, {"_kafka_value_bytes": total})
     topic.send(None, {"_kafka_key": "gone"}, key=b"gone")
     topic.send(None, {}, headers=[("a", b"1"), ("a", b"\xff"), ("", b""), ("é", None)])
     for compression in "gzip", "snappy", "lz4", "zstd":
@@ -81,6 +83,16 @@ def fill_envelopes(lake: Lake) -> Topic:
     return topic
 
 
+def fill_json_envelopes(lake: Lake) -> Topic:
+    topic = Topic(lake, "json_envelopes", {"iceberg.value.field": "at"})
+    prefix = topic.register("JSON", {"properties": {"at": {"type": ["string", "null"], "format": "date-time"}}})
+    topic.send_typed(prefix, b'{"at": null}', {"_kafka_tombstone": True})
+    topic.send_typed(prefix, b'{"at": "tomorrow"}', {"_kafka_rest": json_text({"at": "tomorrow"})})
+    topic.send_bad(prefix, b'{"id": 1}', "it has no field at")
+    topic.send_bad(topic.register("JSON", {"type": "object"}), b'{"at": 1}', "its schema has no field at")
+    return topic
+
+
 def prepare(lake: Lake) -> list[Callable[[], Any]]:
     topics = {
         "values without a schema, headers, tombstones and all compressions": fill_plain(lake),
@@ -88,6 +100,7 @@ def prepare(lake: Lake) -> list[Callable[[], Any]]:
         "keys with schemas": fill_keys(lake),
         "bad records between good ones": fill_bad(lake),
         "iceberg.value.field": fill_envelopes(lake),
+        "iceberg.value.field with a JSON Schema": fill_json_envelopes(lake),
     }
     scattered = fill_times(lake, 1100)
     return [

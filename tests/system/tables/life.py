@@ -228,6 +228,9 @@ def latest_has_a_row_for_each_key():
     cluster.await_status("changes", rows=2)
     cluster.run("topic", "config", "changes", "iceberg.value.field=after")
     check("another value field rewrites the table", cluster.reaches("changes", rows=1), cluster.status("changes"))
+    cluster.run("table", "infer", "changes", "--register")
+    cluster.produce("changes", ['a:{"unwrapped": 2}'], "--key-separator", ":")
+    check("a value that lacks the field deletes no row", cluster.reaches("changes", rows=1, bad_rows=1), cluster.status("changes"))
     matches("new partitions come with a warning", "keeps its old row", cluster.run("topic", "add-partitions", "changes", 1))
     check("which the mode append does not need", "old row" not in cluster.run("topic", "alter", "brief", "--partitions", 2))
 
