@@ -33,13 +33,13 @@ void json_inference_deinit(struct json_inference *inference)
 
 static enum shape_kind kind_of_value(struct slice value)
 {
-    int64_t integer = 0;
     if (value.p[0] == '{') return SHAPE_OBJECT;
     if (value.p[0] == '[') return SHAPE_ARRAY;
     if (value.p[0] == '"') return SHAPE_STRING;
     if (value.p[0] == 'n') return SHAPE_NULL;
     if (value.p[0] == 't' || value.p[0] == 'f') return SHAPE_BOOLEAN;
-    return str_parse_i64(value, &integer) ? SHAPE_INTEGER : SHAPE_NUMBER;
+    bool is_whole = !memchr(value.p, '.', value.n) && !memchr(value.p, 'e', value.n) && !memchr(value.p, 'E', value.n);
+    return is_whole ? SHAPE_INTEGER : SHAPE_NUMBER;
 }
 
 /* NULL beyond the limits. `name` is null for the element of an array. */
@@ -61,6 +61,7 @@ static void add_to_shape(struct json_inference *inference, struct json_shape *sh
     enum shape_kind kind = kind_of_value(value);
     struct writer name_text = {0};
     shape->kinds |= 1u << kind;
+    if (kind == SHAPE_INTEGER) shape->has_wide_integer |= !str_parse_i64(value, &(int64_t){0});
     if (kind == SHAPE_STRING) shape->has_other_text |= !datum_convert_time_text(slice_make(value.p + 1, value.n - 2), &(struct datum){0});
     if (kind > SHAPE_ARRAY || depth == TYPE_DEPTH_MAX) return;
     struct json_items items = json_items_of(value);
@@ -79,12 +80,14 @@ bool json_inference_add(struct json_inference *inference, struct slice text)
     return true;
 }
 
-/* A place with several types, or with only nulls, allows anything, and becomes JSON text in the table. */
+/* A place with several types, or with only nulls, allows anything, and becomes JSON text in the table. So does one with
+ * integers beyond a long, such as unsigned ids, which a double would round. */
 static json_t *describe_shape(const struct json_shape *shape, bool is_root)
 {
     unsigned kinds = shape->kinds & ~(1u << SHAPE_NULL) & ~(shape->kinds & 1u << SHAPE_NUMBER ? 1u << SHAPE_INTEGER : 0);
     if (kinds == 0 || (kinds & (kinds - 1)) != 0) return doc_object();
     enum shape_kind kind = (enum shape_kind)__builtin_ctz(kinds);
+    if (kind == SHAPE_INTEGER && shape->has_wide_integer) return doc_object();
     json_t *schema = table_json_make(is_root ? "{s:s}" : "{s:[s,s]}", "type", SHAPE_NAMES[kind], SHAPE_NAMES[SHAPE_NULL]);
     if (kind == SHAPE_STRING && !shape->has_other_text) doc_put_text(schema, "format", "date-time");
     if (kind == SHAPE_ARRAY && shape->element) doc_put(schema, "items", describe_shape(shape->element, false));

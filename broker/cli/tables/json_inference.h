@@ -9,8 +9,9 @@
 
 /* What was seen at one place in the values. */
 struct json_shape {
-    unsigned kinds;      /* a bit for each JSON type */
-    bool has_other_text; /* a string that is no time */
+    unsigned kinds;        /* a bit for each JSON type */
+    bool has_other_text;   /* a string that is no time */
+    bool has_wide_integer; /* one that a long cannot hold */
     const char *name;
     struct map members;
     struct json_shape *element;

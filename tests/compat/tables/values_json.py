@@ -111,6 +111,7 @@ def prepare_inference(lake: Lake) -> list[Callable[[], Any]]:
     topic = Topic(lake, "inferred")
     first = {"id": 1, "price": 1, "at": "1970-01-01T00:00:01Z", "user": {"name": "a"}, "tags": [], "mixed": 1, "never": None}
     second = {"id": 2, "price": 2.5, "at": None, "user": {"age": 3}, "tags": ["t"], "mixed": "x", 'é"': True}
+    first["hash"], second["hash"] = 2**64 - 1, 2**53 + 1
     for data in json.dumps(first), json.dumps(second), "no JSON":
         topic.send(data.encode(), {"_kafka_value": data})
     topic.write_table()
@@ -119,14 +120,15 @@ def prepare_inference(lake: Lake) -> list[Callable[[], Any]]:
     )
     status, text = lake.tool("table", "infer", topic.name, "--register")
     rig.check("`table infer` registers a schema, and counts what is no object", status == 0 and "1 of 3 values" in text, text)
-    topic.send(json.dumps(first).encode(), first | {"price": 1.0, "at": Instant(10**6), "mixed": "1"})
-    topic.send(json.dumps(second | {"new": [1]}).encode(), second | {"mixed": '"x"', "_kafka_rest": '{"new":[1]}'})
+    topic.send(json.dumps(first).encode(), first | {"price": 1.0, "at": Instant(10**6), "mixed": "1", "hash": str(first["hash"])})
+    texts = {"mixed": '"x"', "hash": str(second["hash"]), "_kafka_rest": '{"new":[1]}'}
+    topic.send(json.dumps(second | {"new": [1]}).encode(), second | texts)
     topic.send(b'{"id": "one"}', bad_row(b'{"id": "one"}', "id"))
     topic.send(b"no JSON", bad_row(b"no JSON"))
     types = {"id": "long", "price": "double", "at": "timestamptz", "user": "struct", "tags": "list", "mixed": "string", "never": "string"}
     return [
         lambda: check_tables("plain JSON before and after `table infer --register`", [topic]),
-        lambda: rig.same("the inferred columns", types | {'é"': "boolean"}, list_column_types(topic.table)),
+        lambda: rig.same("the inferred columns", types | {'é"': "boolean", "hash": "string"}, list_column_types(topic.table)),
     ]
 
 
