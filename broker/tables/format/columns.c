@@ -200,8 +200,13 @@ static bool are_same_column_name(const char *name, const char *other)
 
 static bool is_column_name_taken(const struct column *parent, const struct column *own, const char *name)
 {
-    /* Iceberg's metadata columns, which Spark needs to delete rows, and the partition field of mode append. */
-    static const char *const reserved[] = {"_file", "_pos", "_partition", "_spec_id", "_deleted", "_kafka_timestamp_day"};
+    /* Iceberg's metadata columns, which Spark needs to delete rows, the partition field of mode append, and the columns that
+     * pyarrow adds to each file that it scans. */
+    static const char *const reserved[] = {"_file",         "_pos",
+                                           "_partition",    "_spec_id",
+                                           "_deleted",      "_kafka_timestamp_day",
+                                           "__filename",    "__fragment_index",
+                                           "__batch_index", "__last_in_fragment"};
     for (size_t i = 0; parent->id == 0 && i < ARRAY_COUNT(reserved); i++) {
         if (are_same_column_name(reserved[i], name)) return true;
     }

@@ -54,6 +54,7 @@ def list_stories() -> dict[str, list[Step]]:
     narrow = avro({"n": -1, "x": 0.5, "d": cents, "l": [1]}, n="int", x="float", d=decimal_type(4, 2), l=array("int"))
     first_price, old_name = avro({"price": 1}, price="int"), avro({"old": 1}, {"new": 1}, old="int")
     reserved = ["_file", "_pos", "_partition", "_spec_id", "_deleted", "_kafka_timestamp_day"]
+    reserved += ["__filename", "__fragment_index", "__batch_index", "__last_in_fragment"]
     return {
         "adding": [
             avro({"a": 1, "items": [{"x": 1}]}, a="int", items=array(record("Item", x="int"))),
