@@ -20,11 +20,6 @@
 #define BODY_BYTES_MAX    ((size_t)1 << 20)
 #define UPLOAD_MS_MAX     15000
 
-/* Nothing but this port's own files may run or load, and no script may turn text into markup. */
-#define CONTENT_POLICY                                                                                                                     \
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "   \
-    "frame-ancestors 'none'; require-trusted-types-for 'script'"
-
 #define NO_SESSION "the session has ended: log in again"
 #define NO_TOKEN   "a change needs the header " SITE_TOKEN_HEADER ", which no form can send; without a login any value does"
 #define NO_BEARER  "this needs a valid token: give the client a Kafka user and password as its OAuth2 credential, USER:PASSWORD"
@@ -54,91 +49,6 @@ static const struct site_route {
 
 /* ---- answers ------------------------------------------------------------------------------------------------------- */
 
-static struct MHD_Response *take_json_response(struct writer *text)
-{
-    struct MHD_Response *response = microhttpd()->MHD_create_response_from_buffer(text->buf->size, text->buf->data, MHD_RESPMEM_MUST_COPY);
-    writer_deinit(text);
-    return response;
-}
-
-static enum MHD_Result site_send(struct MHD_Connection *connection, unsigned status, const char *type, struct MHD_Response *response)
-{
-    const char *headers[][2] = {{"Content-Type", type},
-                                {"Cache-Control", "no-store"},
-                                {"Connection", "close"},
-                                {"Content-Security-Policy", CONTENT_POLICY},
-                                {"Cross-Origin-Resource-Policy", "same-origin"},
-                                {"Referrer-Policy", "same-origin"},
-                                {"X-Frame-Options", "DENY"},
-                                {"X-Content-Type-Options", "nosniff"},
-                                {NULL}};
-    return http_respond(connection, status, response, headers);
-}
-
-static struct MHD_Response *site_error(const char *error)
-{
-    struct writer text = {0};
-    struct json json = {.buffer = &text};
-    json_begin_object(&json, NULL);
-    json_put_text(&json, "error", slice_str(error));
-    json_end(&json);
-    return take_json_response(&text);
-}
-
-enum MHD_Result site_refuse(struct MHD_Connection *connection, unsigned status, const char *error)
-{
-    return site_send(connection, status, HTTP_JSON, site_error(error));
-}
-
-static bool is_of_catalog(const char *path) { return str_begins_with(slice_str(path), CATALOG_PATH); }
-
-/* Clients of the catalog expect Iceberg's errors, and OAuth's when they ask for a token. */
-static enum MHD_Result refuse_at(struct MHD_Connection *connection, const char *path, unsigned status, const char *error)
-{
-    struct writer text = {0};
-    struct json json = {.buffer = &text};
-    if (!is_of_catalog(path)) return site_refuse(connection, status, error);
-    if (str_ends_with(path, "/oauth/tokens")) {
-        json_begin_object(&json, NULL);
-        json_put_text(&json, "error", slice_str(status == HTTP_UNAUTHORIZED ? "invalid_client" : "invalid_request"));
-        json_put_text(&json, "error_description", slice_str(error));
-        json_end(&json);
-    } else {
-        catalog_put_error(&json, status, NULL, error);
-    }
-    return site_send(connection, status, HTTP_JSON, take_json_response(&text));
-}
-
-static enum MHD_Result send_catalog_token(struct MHD_Connection *connection, const struct web_session *session)
-{
-    struct writer text = {0};
-    struct json json = {.buffer = &text};
-    char token[(2 * SESSION_SECRET_CHARS) + 1];
-    (void)snprintf(token, sizeof token, "%s%s", session->id, session->token);
-    json_begin_object(&json, NULL);
-    json_put_text(&json, "access_token", slice_str(token));
-    json_put_text(&json, "token_type", SLICE_LITERAL("bearer"));
-    json_put_text(&json, "issued_token_type", SLICE_LITERAL("urn:ietf:params:oauth:token-type:access_token"));
-    json_put_number(&json, "expires_in", SESSION_IDLE_MS / 1000);
-    json_end(&json);
-    return site_send(connection, HTTP_OK, HTTP_JSON, take_json_response(&text));
-}
-
-/* `session` may be NULL. Only a response that sets the cookie has the token. */
-static enum MHD_Result send_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
-                                    bool sets_cookie)
-{
-    struct writer text = {0};
-    struct json json = {.buffer = &text};
-    json_begin_object(&json, NULL);
-    site_access_describe(&site->access, session ? session->user.name : NULL, &json);
-    if (session && sets_cookie) json_put_text(&json, "token", slice_str(session->token));
-    json_end(&json);
-    struct MHD_Response *response = take_json_response(&text);
-    if (response && sets_cookie) site_login_set_cookie(site->options.node.config, connection, response, session ? session->id : NULL);
-    return site_send(connection, HTTP_OK, HTTP_JSON, response);
-}
-
 /* Other ways to log in have no name that could be guessed at. */
 static const char *guessed_name(const struct visit *visit) { return visit->user.method == CONSOLE_PASSWORD ? visit->user.name : ""; }
 
@@ -155,7 +65,7 @@ static enum MHD_Result deny_request(struct site *site, struct MHD_Connection *co
     if (slice_is_null(name)) name = slice_str(microhttpd()->MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "name"));
     struct audit_http_request line = {address, audited_operation(route), session ? session->user.name : "", name, HTTP_FORBIDDEN, false};
     if (route->need >= PAGE_NEEDS_READ) audit_http(&site->audit, admin_now_ms() * 1000, &line);
-    return refuse_at(connection, route->path, HTTP_FORBIDDEN, refusal);
+    return site_refuse_at(connection, route->path, HTTP_FORBIDDEN, refusal);
 }
 
 /* Writes the audit line, and updates the sessions. Runs once, before the response, or without one if the client has gone. */
@@ -198,13 +108,13 @@ static enum MHD_Result answer_visit(struct visit *visit)
 {
     struct site *site = visit->site;
     record_visit(visit);
-    if (visit->error) return refuse_at(visit->connection, site_routes[visit->order.route].path, visit->status, visit->error);
+    if (visit->error) return site_refuse_at(visit->connection, site_routes[visit->order.route].path, visit->status, visit->error);
     if (visit->attempt && visit->attempt->is_for_catalog)
-        return send_catalog_token(visit->connection, web_sessions_share(&site->sessions, &visit->user, admin_now_ms()));
+        return site_send_catalog_token(visit->connection, web_sessions_share(&site->sessions, &visit->user, admin_now_ms()));
     if (visit->attempt && visit->attempt->only_begins)
-        return site_send(visit->connection, HTTP_OK, HTTP_JSON, take_json_response(&visit->attempt->answer));
+        return site_send(visit->connection, HTTP_OK, HTTP_JSON, site_json_response(&visit->attempt->answer));
     if (visit->attempt)
-        return send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->user, admin_now_ms()), true);
+        return site_send_session(site, visit->connection, web_sessions_begin(&site->sessions, &visit->user, admin_now_ms()), true);
     size_t size = (size_t)lseek(visit->answer_file, 0, SEEK_END);
     struct MHD_Response *response = microhttpd()->MHD_create_response_from_fd(size, visit->answer_file);
     visit->place.answer_bytes = size;
@@ -284,7 +194,7 @@ static void begin_visit_order(struct visit *visit, struct slice name)
     visit->answer_file = os_anonymous_file("answer");
     if (visit->answer_file < 0 || lseek(visit->order_file, sizeof visit->order, SEEK_SET) < 0)
         settle_visit(visit, HTTP_UNAVAILABLE, NO_RESOURCES);
-    if (is_of_catalog(site_routes[visit->order.route].path)) add_table_settings(visit);
+    if (site_is_catalog_path(site_routes[visit->order.route].path)) add_table_settings(visit);
     if (!slice_is_null(name)) add_order_parameter(visit, SLICE_LITERAL("name"), name);
     (void)microhttpd()->MHD_get_connection_values_n(visit->connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, visit);
 }
@@ -332,11 +242,11 @@ static enum MHD_Result send_web_file(struct MHD_Connection *connection, const st
 static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
                                      const char *address, bool is_logout)
 {
-    if (!is_logout || !session) return send_session(site, connection, session, false);
+    if (!is_logout || !session) return site_send_session(site, connection, session, false);
     audit_http(&site->audit, admin_now_ms() * 1000,
                &(struct audit_http_request){address, "Logout", session->user.name, SLICE_NULL, HTTP_OK, true});
     web_sessions_end(&site->sessions, session->id);
-    return send_session(site, connection, NULL, true);
+    return site_send_session(site, connection, NULL, true);
 }
 
 static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *connection, size_t route, struct slice name,
@@ -369,9 +279,9 @@ static enum MHD_Result admit_catalog_visit(struct site *site, struct MHD_Connect
     const struct web_session *session = is_login ? NULL : site_login_find_bearer(authorization, &site->sessions);
     const char *refusal = session ? NULL : site_access_refusal(&site->access, site_routes[route].need);
     if (session && session->user.relies_on_certificate && address->is_proxied)
-        return refuse_at(connection, path, HTTP_FORBIDDEN, ONLY_PROXY);
+        return site_refuse_at(connection, path, HTTP_FORBIDDEN, ONLY_PROXY);
     if (!session && !is_login && site->access.has_login && (refusal || authorization))
-        return refuse_at(connection, path, HTTP_UNAUTHORIZED, NO_BEARER);
+        return site_refuse_at(connection, path, HTTP_UNAUTHORIZED, NO_BEARER);
     if (refusal) return deny_request(site, connection, &site_routes[route], name, session, address->text, refusal);
     struct visit *visit = *request = create_visit(site, connection, route, session, address);
     if (is_login)
@@ -398,7 +308,8 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     bool is_of_session = strcmp(path, "/session") == 0 && (is_get || strcmp(method, "DELETE") == 0);
     size_t route = find_site_route(is_get ? "GET" : method, path, &name);
     const struct web_file *file = web_file_find(path);
-    if (route == ROUTE_COUNT && !is_get && is_of_catalog(path)) return refuse_at(connection, CATALOG_PATH, HTTP_FORBIDDEN, READ_ONLY);
+    if (route == ROUTE_COUNT && !is_get && site_is_catalog_path(path))
+        return site_refuse_at(connection, CATALOG_PATH, HTTP_FORBIDDEN, READ_ONLY);
     if (route == ROUTE_COUNT && !is_get && !is_of_session) return site_refuse_method(connection, path);
     if (route == ROUTE_COUNT && !file && !is_of_session)
         return site_refuse(connection, HTTP_NOT_FOUND,
@@ -407,11 +318,11 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
     struct http_caller caller = http_caller_of(connection, !is_get);
     const char *refusal = http_guard_refusal(&caller, site->names);
     if (!refusal && str_begins_with(slice_str(path), "/faults")) refusal = site->faults_refusal;
-    if (refusal) return refuse_at(connection, path, HTTP_FORBIDDEN, refusal);
+    if (refusal) return site_refuse_at(connection, path, HTTP_FORBIDDEN, refusal);
     if (file) return send_web_file(connection, file);
     struct visitor_address address;
     if (!find_visitor_address(site, connection, &address)) return site_refuse(connection, HTTP_BAD_REQUEST, BAD_FORWARD);
-    if (is_of_catalog(path)) return admit_catalog_visit(site, connection, route, name, &address, request);
+    if (site_is_catalog_path(path)) return admit_catalog_visit(site, connection, route, name, &address, request);
     if (!is_of_session) return admit_visit(site, connection, route, name, &address, request);
     return serve_session(site, connection, site_login_find_session(site->options.node.config, connection, &site->sessions), address.text,
                          !is_get);

@@ -1,4 +1,4 @@
-/* Shared by site.c, which runs on libmicrohttpd's thread, and visit_thread.c. */
+/* Shared by site.c and site_responses.c, which run on libmicrohttpd's thread, and visit_thread.c. */
 #ifndef SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 #define SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 
@@ -68,5 +68,19 @@ static inline void settle_visit(struct visit *visit, unsigned status, const char
 
 /* Suspends the connection until the visit has its status. False: the node stops, or has no thread left. */
 bool start_visit_thread(struct visit *visit);
+
+/* ---- site_responses.c ---- */
+
+/* Frees the text. */
+struct MHD_Response *site_json_response(struct writer *text);
+enum MHD_Result site_send(struct MHD_Connection *connection, unsigned status, const char *type, struct MHD_Response *response);
+struct MHD_Response *site_error(const char *error);
+bool site_is_catalog_path(const char *path);
+/* Clients of the catalog expect Iceberg's errors, and OAuth's when they ask for a token. */
+enum MHD_Result site_refuse_at(struct MHD_Connection *connection, const char *path, unsigned status, const char *error);
+enum MHD_Result site_send_catalog_token(struct MHD_Connection *connection, const struct web_session *session);
+/* `session` may be NULL. Only a response that sets the cookie has the token. */
+enum MHD_Result site_send_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
+                                  bool sets_cookie);
 
 #endif
