@@ -95,9 +95,12 @@ static bool begin_at_given_offset(struct consume_run *run, struct range_reader *
     if (run->access.partition == ALL_PARTITIONS && reader->count > 1)
         return !cli_failed(run->console.command, "each of the %d partitions has offsets of its own: add --partition", reader->count);
     if (range->is_skipped) return false;
+    if (run->offset > range->end && run->offset <= range->high_watermark)
+        return !cli_failed(run->console.command, "offset %lld is behind an open transaction, which begins at %lld; --uncommitted reads it",
+                           (long long)run->offset, (long long)range->end);
     if (run->offset > range->end)
-        return !cli_failed(run->console.command, "partition %d ends at offset %lld, before %lld", partition, (long long)range->end,
-                           (long long)run->offset);
+        return !cli_failed(run->console.command, "partition %d ends at offset %lld, before %lld", partition,
+                           (long long)max_i64(range->end, range->high_watermark), (long long)run->offset);
     if (run->offset < range->start)
         cli_note(run->console.command, "partition %d begins at offset %lld", partition, (long long)range->start);
     range->from = max_i64(run->offset, range->start);
@@ -162,7 +165,10 @@ static bool read_consumed_ranges(struct consume_run *run, struct range_reader *r
     if (is_end_unread && !console_signal() && console_flush(&run->console))
         cli_note(command, "--until has stopped before the end of the log. If records with earlier timestamps were written later, they are "
                           "missing; -e --where 'time < TIME' finds them all");
-    return report_search(run, describe_unsearched(run, reader));
+    const char *unread = describe_unsearched(run, reader);
+    bool has_ended = !reader->follows && !reader->has_failed && !console_signal() && wants_more_records(run);
+    if (unread && has_ended && !run->is_filtered && console_flush(&run->console)) cli_note(command, "not read: %s", unread);
+    return report_search(run, unread);
 }
 
 static bool consume_without_group(struct consume_run *run)
@@ -173,8 +179,7 @@ static bool consume_without_group(struct consume_run *run)
                                   .timeout_ms = run->timeout_ms,
                                   .from_ms = run->from_ms,
                                   .until_ms = run->until_ms == NOT_GIVEN ? INT64_MAX : run->until_ms,
-                                  .reads_ahead = run->until_ms != NOT_GIVEN && !run->last,
-                                  .asks_watermarks = run->is_filtered};
+                                  .reads_ahead = run->until_ms != NOT_GIVEN && !run->last};
     bool is_read = range_reader_open(&reader) && choose_consumed_ranges(run, &reader) && read_consumed_ranges(run, &reader);
     return range_reader_close(&reader) && is_read;
 }
@@ -201,7 +206,9 @@ static bool consume_with_group(struct consume_run *run)
                                 .group = run->group,     .stops_at_end = cli_has(run->console.command, "--exit-at-end"),
                                 .skips_forbidden = true, .from_ms = run->from_ms == NOT_GIVEN ? 0 : max_i64(run->from_ms, 1)};
     if (!run->topics.is_regex && run->topics.pattern) pairs_set(&run->console.settings, "exclude.internal.topics", "false");
-    pairs_default(&run->console.settings, "auto.offset.reset", cli_has(run->console.command, "--from-end") ? "latest" : "earliest");
+    pairs_default(&run->console.settings, "auto.offset.reset", "earliest");
+    receiver.places_group = true;
+    receiver.offset = cli_has(run->console.command, "--from-end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
     run->lines.follows = !receiver.stops_at_end;
     if (!receiver_open(&receiver)) return false;
     warn_of_piped_commits(run);

@@ -118,8 +118,7 @@ static bool measure_ranges(struct range_reader *reader)
 {
     bool is_read_committed = reads_committed(reader);
     const int64_t *starts = ask_range_offsets(reader, OFFSETS_EARLIEST, is_read_committed);
-    const int64_t *watermarks =
-        starts && is_read_committed && reader->asks_watermarks ? ask_range_offsets(reader, OFFSETS_LATEST, false) : NULL;
+    const int64_t *watermarks = starts && is_read_committed ? ask_range_offsets(reader, OFFSETS_LATEST, false) : NULL;
     const int64_t *ends = starts ? ask_range_offsets(reader, OFFSETS_LATEST, is_read_committed) : NULL;
     for (int32_t i = 0; ends && i < reader->count; i++) {
         struct read_range *range = &reader->ranges[i];
@@ -141,7 +140,7 @@ bool range_reader_open(struct range_reader *reader)
     pairs_set(&console->settings, "group.id", "");
     pairs_set(&console->settings, "enable.auto.commit", "false");
     pairs_set(&console->settings, "enable.partition.eof", "true");
-    pairs_set(&console->settings, "auto.offset.reset", "earliest"); /* if retention overtakes the reader */
+    pairs_set(&console->settings, "auto.offset.reset", "error"); /* see pass_deleted_records() */
     if (!measure_ranges(reader) || !console_connect(console, false)) return false;
     rd_kafka_conf_t *conf = console->rd.conf_new();
     char refusal[CONSOLE_ERROR_MAX];
@@ -225,11 +224,49 @@ static void skip_forbidden_topic(struct range_reader *reader, const rd_kafka_mes
     reader->has_failed = true;
 }
 
+static void give_up_truncated_range(struct range_reader *reader, struct read_range *range)
+{
+    cli_note(reader->console->command, "%s was truncated or created anew: its records from offset %lld on are missing",
+             range_reader_name(reader, range), (long long)range->from);
+    stop_read_range(reader, range);
+    reader->has_failed = true;
+}
+
+/* The log no longer has the next offset. librdkafka's own reset would look like a gap that compaction has left, so nobody would be told. */
+static void pass_deleted_records(struct range_reader *reader, struct read_range *range)
+{
+    struct console *console = reader->console;
+    int64_t start = 0, end = 0;
+    if (!range->is_reading) return;
+    const char *name = range_reader_name(reader, range);
+    bool is_known = !console->rd.query_watermark_offsets(reader->handle, range->topic->name, range->partition, &start, &end,
+                                                         (int)min_i64(reader->timeout_ms, LEADER_WAIT_MS));
+    if (is_known && start <= range->from && !reader->follows) {
+        give_up_truncated_range(reader, range);
+        return;
+    }
+    if (is_known && start > range->from) {
+        cli_note(console->command, "the offsets %lld to %lld of %s were deleted before they were read, so their records are missing",
+                 (long long)range->from, (long long)min_i64(start, range->to) - 1, name);
+        reader->has_failed = true;
+    } else if (is_known) {
+        cli_note(console->command, "%s was truncated or created anew, so it is read again from offset %lld", name, (long long)start);
+    }
+    stop_read_range(reader, range);
+    if (is_known) range->from = min_i64(start, range->to);
+    start_read_range(reader, range);
+}
+
 static void take_range_error(struct range_reader *reader, const rd_kafka_message_t *message)
 {
     struct console *console = reader->console;
     if (message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED && message->rkt && message->partition >= 0) {
         skip_forbidden_topic(reader, message);
+        return;
+    }
+    bool is_outside = message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || message->err == RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE;
+    if (is_outside && message->rkt && message->partition >= 0) {
+        pass_deleted_records(reader, &reader->ranges[range_reader_index_of(reader, message)]);
         return;
     }
     console->is_broken |= receiver_is_lasting_error(message->err);
@@ -267,7 +304,6 @@ static bool follow_time_span(struct range_reader *reader, struct read_range *ran
 /* The last offsets of a range may be markers or gaps. So it ends with a record behind it, or when the broker has no more. */
 static bool take_range_message(struct range_reader *reader, const rd_kafka_message_t *message)
 {
-    struct console *console = reader->console;
     bool is_at_end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
     if (message->err && !is_at_end) {
         take_range_error(reader, message);
@@ -276,10 +312,7 @@ static bool take_range_message(struct range_reader *reader, const rd_kafka_messa
     struct read_range *range = &reader->ranges[range_reader_index_of(reader, message)];
     if (!range->is_reading) return false;
     if (!reader->follows && message->offset < range->from) {
-        cli_note(console->command, "%s was truncated or created anew: its records from offset %lld on are missing",
-                 range_reader_name(reader, range), (long long)range->from);
-        stop_read_range(reader, range);
-        reader->has_failed = true;
+        give_up_truncated_range(reader, range);
         return false;
     }
     if (is_at_end && !reader->follows && message->offset < range->to) return false; /* a new leader's high watermark may lag */

@@ -28,7 +28,6 @@ struct range_reader {
     int64_t timeout_ms;        /* for which a range with an end may make no progress */
     int64_t from_ms, until_ms; /* records outside this span are left out; INT64_MIN and INT64_MAX for none */
     bool reads_ahead;          /* behind `to`, for records of the span whose timestamps are not in order */
-    bool asks_watermarks;
     rd_kafka_t *handle;
     struct map topics; /* name -> struct read_topic */
     struct read_topic *last_topic;

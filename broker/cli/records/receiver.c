@@ -22,6 +22,7 @@
 #define SERVE_PERIOD_US    20000
 #define CLOSE_TIMEOUT_S    10
 #define NAME_SLIP_MAX      2
+#define PARTITION_KEY_SIZE (TOPIC_NAME_MAX + sizeof ":-2147483648")
 
 struct received_topic {
     struct received_topic *next;
@@ -114,10 +115,10 @@ static struct received_topic *find_or_add_received(struct receiver *receiver, co
 
 /* librdkafka finds the beginning and the end itself, but half a second late unless the partition has reached its broker's thread. The
  * two constants also are the timestamps with which ListOffsets asks for them. They stay where no leader answers. */
-static void resolve_first_offsets(struct receiver *receiver, rd_kafka_topic_partition_list_t *list, int64_t offset)
+static void resolve_first_offsets(struct receiver *receiver, rd_kafka_topic_partition_list_t *list, int64_t offset, int timeout_ms)
 {
     if (offset >= 0 || list->cnt == 0) return;
-    (void)receiver->console->rd.offsets_for_times(receiver->scout, list, RESOLVE_TIMEOUT_MS);
+    (void)receiver->console->rd.offsets_for_times(receiver->scout, list, timeout_ms);
     for (int i = 0; i < list->cnt; i++)
         if (list->elems[i].err || list->elems[i].offset < 0) list->elems[i].offset = offset;
 }
@@ -150,7 +151,7 @@ static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topi
     if (receiver->from_ms && receiver->partition == RECEIVER_ALL_PARTITIONS)
         seek_by_duration(receiver, added);
     else if (receiver->topic)
-        resolve_first_offsets(receiver, added, offset);
+        resolve_first_offsets(receiver, added, offset, RESOLVE_TIMEOUT_MS);
     bool is_started = true;
     for (int i = 0; i < added->cnt; i++)
         is_started &= rd->consume_start_queue(topic->handle, added->elems[i].partition, added->elems[i].offset, receiver->queue) == 0;
@@ -180,11 +181,71 @@ static void look_for_topics(struct receiver *receiver)
 static void note_partition_end(struct receiver *receiver, const char *topic, int32_t partition, bool is_at_end)
 {
     struct names *unfinished = &receiver->unfinished;
-    char name[TOPIC_NAME_MAX + sizeof ":-2147483648"];
+    char name[PARTITION_KEY_SIZE];
     (void)snprintf(name, sizeof name, "%s:%d", topic, partition);
     for (size_t i = 0; i < unfinished->count; i++)
         if (strcmp(unfinished->at[i], name) == 0) unfinished->at[i] = unfinished->at[--unfinished->count];
     if (!is_at_end) NAMES_ADD(unfinished, "%s", name);
+}
+
+/* A copy of the list with the starts or the ends of the logs, which the caller destroys. An unknown offset stays `edge`. */
+static rd_kafka_topic_partition_list_t *ask_log_edges(struct receiver *receiver, const rd_kafka_topic_partition_list_t *list, int64_t edge)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    rd_kafka_topic_partition_list_t *edges = rd->topic_partition_list_new(list->cnt);
+    for (int i = 0; i < list->cnt; i++) rd->topic_partition_list_add(edges, list->elems[i].topic, list->elems[i].partition)->offset = edge;
+    resolve_first_offsets(receiver, edges, edge, LOOK_TIMEOUT_MS);
+    return edges;
+}
+
+static void remember_log_end(struct receiver *receiver, const rd_kafka_topic_partition_t *end)
+{
+    struct slice key = arena_printf(&receiver->console->arena, "%s:%d", end->topic, end->partition);
+    if (end->offset < 0 || map_get(&receiver->ends, key)) return;
+    int64_t *offset = arena_alloc(&receiver->console->arena, sizeof *offset);
+    *offset = end->offset;
+    map_put(&receiver->ends, key, offset);
+}
+
+/* A partition that is written all the time may never report its end. */
+static bool is_behind_log_end(const struct receiver *receiver, const rd_kafka_message_t *message)
+{
+    char key[PARTITION_KEY_SIZE];
+    (void)snprintf(key, sizeof key, "%s:%d", receiver->console->rd.topic_name(message->rkt), message->partition);
+    const int64_t *end = map_get(&receiver->ends, slice_str(key));
+    return end && message->offset >= *end;
+}
+
+/* Sets the offsets at which the partitions begin. The end and "an hour ago" move, so such a beginning is committed at once: otherwise the
+ * next run would skip what has been written to a quiet partition in between. */
+static void place_group_member(struct receiver *receiver, rd_kafka_t *member, rd_kafka_topic_partition_list_t *list)
+{
+    struct console *console = receiver->console;
+    const struct rdkafka *rd = &console->rd;
+    rd_kafka_resp_err_t err = rd->committed(member, list, SEEK_TIMEOUT_MS);
+    if (err) {
+        fail_receiver(receiver, "cannot read the group's offsets", rd->err2str(err));
+        return;
+    }
+    bool has_moving_start = receiver->from_ms || receiver->offset == RD_KAFKA_OFFSET_END, lacks_offset = false;
+    for (int i = 0; i < list->cnt; i++) lacks_offset |= list->elems[i].offset < 0;
+    rd_kafka_topic_partition_list_t *starts = ask_log_edges(receiver, list, RD_KAFKA_OFFSET_BEGINNING);
+    rd_kafka_topic_partition_list_t *ends = ask_log_edges(receiver, list, RD_KAFKA_OFFSET_END);
+    if (receiver->from_ms) seek_by_duration(receiver, list);
+    for (int i = 0; i < list->cnt; i++) {
+        rd_kafka_topic_partition_t *each = &list->elems[i];
+        if (each->offset >= 0 && each->offset < starts->elems[i].offset)
+            cli_note(console->command, "the offsets %lld to %lld of partition %d of %s were deleted before the group had read them",
+                     (long long)each->offset, (long long)starts->elems[i].offset - 1, each->partition, each->topic);
+        bool is_new = each->offset < 0 && !each->err;
+        if (each->offset == RD_KAFKA_OFFSET_END || (is_new && receiver->offset == RD_KAFKA_OFFSET_END))
+            each->offset = ends->elems[i].offset;
+        if (receiver->stops_at_end) remember_log_end(receiver, &ends->elems[i]);
+    }
+    if (has_moving_start && lacks_offset && pairs_flag(&console->settings, "enable.auto.commit", true)) err = rd->commit(member, list, 0);
+    if (err) cli_note(console->command, "the offsets at which the group begins are not committed: %s", rd->err2str(err));
+    rd->topic_partition_list_destroy(starts);
+    rd->topic_partition_list_destroy(ends);
 }
 
 static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t *partitions, void *user)
@@ -197,7 +258,9 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
     receiver->has_joined = true;
     for (int i = 0; receiver->stops_at_end && i < partitions->cnt; i++)
         note_partition_end(receiver, partitions->elems[i].topic, partitions->elems[i].partition, !is_assigned);
-    if (is_assigned && receiver->group && receiver->from_ms && !rd->committed(member, partitions, SEEK_TIMEOUT_MS))
+    if (is_assigned && receiver->places_group && partitions->cnt > 0)
+        place_group_member(receiver, member, partitions);
+    else if (is_assigned && receiver->group && receiver->from_ms && !rd->committed(member, partitions, SEEK_TIMEOUT_MS))
         seek_by_duration(receiver, partitions);
     if (!slice_equal_str(slice_str(rd->rebalance_protocol(member)), "COOPERATIVE")) {
         (void)rd->assign(member, is_assigned && receiver->group ? partitions : NULL);
@@ -270,6 +333,7 @@ bool receiver_open(struct receiver *receiver)
     else if (receiver->pattern)
         regfree(&receiver->expression);
     receiver->opened_us = console_now_us();
+    if (receiver->scout) map_init(&receiver->ends, 0);
     return receiver->scout != NULL;
 }
 
@@ -325,8 +389,8 @@ rd_kafka_message_t *receiver_next(struct receiver *receiver, int timeout_ms)
     if (now_us >= receiver->serve_at_us) serve_receiver(receiver, now_us);
     rd_kafka_message_t *message = receiver->group && receiver->member ? rd->consumer_poll(receiver->member, timeout_ms)
                                                                       : rd->consume_queue(receiver->queue, timeout_ms);
-    if (!message || !message->err) return message;
-    if (receiver->stops_at_end && message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)
+    if (!message || (!message->err && !(receiver->stops_at_end && is_behind_log_end(receiver, message)))) return message;
+    if (receiver->stops_at_end && (!message->err || message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF))
         note_partition_end(receiver, rd->topic_name(message->rkt), message->partition, true);
     else if (receiver->skips_forbidden && receiver->pattern && message->rkt && message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         skip_forbidden_partition(receiver, message);
@@ -382,6 +446,7 @@ bool receiver_close(struct receiver *receiver)
             if (is_read_by_scout(receiver, partition)) (void)rd->consume_stop(topic->handle, partition);
         rd->topic_destroy(topic->handle);
     }
+    map_deinit(&receiver->ends);
     rd->queue_destroy(receiver->queue);
     rd->destroy(receiver->scout);
     if (receiver->pattern) regfree(&receiver->expression);

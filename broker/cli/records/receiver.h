@@ -9,6 +9,7 @@
 
 #include "broker/cli/admin/names.h"
 #include "broker/cli/records/console.h"
+#include "common/map.h"
 
 #include <regex.h>
 
@@ -26,7 +27,9 @@ struct receiver {
     const char *group; /* NULL: the scout reads */
     bool stops_at_end; /* of the partitions that the group assigns */
     bool skips_forbidden; /* a topic that may not be read does not stop the others */
+    bool places_group;    /* where the group has no offset, `offset` or `from_ms` is committed; `stops_at_end` needs it */
     bool has_skipped;
+    struct map ends; /* TOPIC:PARTITION -> int64_t, as it was at the first assignment */
     struct names unfinished;
     rd_kafka_t *scout, *member;
     rd_kafka_queue_t *queue; /* of the scout's records */

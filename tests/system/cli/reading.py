@@ -331,7 +331,7 @@ def test_several_topics():
     send("log.b", b"b4", partition=1)
     same("and goes on from there", "0 b4\n", read(*grouped).said)
     found = objects("__consumer_offsets", "--decoder", "internal", "-w", "key.data.topic == 'log.b' and key.data.partition == 1")
-    same("its commits can be read", [1, 2], [each["value"]["data"]["offset"] for each in found])
+    same("its commits can be read", [0, 1, 2], [each["value"]["data"]["offset"] for each in found])
 
 
 def begin_late_reader():

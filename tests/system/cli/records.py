@@ -140,6 +140,43 @@ def test_lost_records():
     matches("and a search says how far it got", r"found among (\d+); not searched: partition 0 from offset \1 to 1999", errors)
 
 
+def test_overtaken_reader():
+    create("expiring")
+    for _ in range(20):
+        send("expiring", 0, ["x" * 1000] * 100)
+    slow = User(node, **{"queued.min.messages": "1", "max.partition.fetch.bytes": "1000"})
+    with subprocess.Popen(slow.command("consume", "expiring", "-e"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+        reader.stdout.readline()
+        admin.lines("topic", "empty", "expiring", "-p", 0, "--before-offset", 1990, "--yes")
+        count, errors = 1 + len(reader.stdout.readlines()), reader.stderr.read()
+    expected = f"^1 .*offsets {count - 10} to 1989 of partition 0 were deleted"
+    matches("records that are deleted ahead of the reader are named, and the rest is read", expected, f"{reader.returncode} {errors}")
+
+
+def test_group_keeps_its_place():
+    create("tailed", 2)
+    send("tailed", 0, range(5))
+    send("tailed", 1, ["old"])
+    admin.lines("group", "reset", "tail", "--topic", "tailed:0", "--to", 1, "--yes")
+    admin.lines("topic", "empty", "tailed", "-p", 0, "--before-offset", 4, "--yes")
+    said = admin.run("consume", "tailed", "-g", "tail", "--from-end", "-n", 1).said
+    matches("--from-end skips nothing where the group has an offset", "^0 4\n.*offsets 1 to 3 of partition 0 of tailed were deleted", said)
+    send("tailed", 1, ["between"])
+    same("a partition that was quiet goes on where it began", ["between"], admin.lines("consume", "tailed", "-g", "tail", "-e"))
+
+
+def test_group_stops_at_end():
+    create("busy")
+    for _ in range(3):
+        send("busy", 0, ["x" * 1000] * 100)
+    slow = User(node, **{"queued.min.messages": "1", "max.partition.fetch.bytes": "1000"})
+    with subprocess.Popen(slow.command("consume", "busy", "-g", "batch", "-e"), stdout=subprocess.PIPE, text=True) as reader:
+        reader.stdout.readline()
+        send("busy", 0, ["later"])
+        same("a group stops behind the records that were there", 299, len(reader.stdout.readlines()))
+    same("and leaves the later ones to its next run", ["later"], admin.lines("consume", "busy", "-g", "batch", "-e"))
+
+
 def test_transactions():
     create("paid")
     send_in_transaction("paid", "first", ["kept"], True)
@@ -150,6 +187,8 @@ def test_transactions():
     same("unless they are wanted", ["open"], admin.lines("consume", "paid", "--last", 1, "--uncommitted"))
     said = admin.run("consume", "paid", "-e", "--filter", "open").said
     matches("a search names what one hides", "^0 .*not searched: partition 0 from offset 43 to 82 .behind an open transaction", said)
+    matches("so does a copy", "^0 kept\n.*not read: partition 0 from offset 43 to 82 .behind an", admin.run("consume", "paid", "-e").said)
+    matches("and an offset there", "^1 .*behind an open transaction", admin.run("consume", "paid", "--offset", 50).said)
 
 
 def test_schemas():
@@ -221,10 +260,13 @@ for test in (
     test_far_records,
     test_group_in_pipe,
     test_lost_records,
+    test_overtaken_reader,
+    test_group_stops_at_end,
     test_transactions,
     test_schemas,
     test_decoding,
     test_rights,
+    test_group_keeps_its_place,
 ):
     test()
 node.stop()
