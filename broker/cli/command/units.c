@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #define FRACTION_DIGITS_MAX 6
-#define TIME_BYTES_MAX      64
+#define TIME_BYTES_MAX      96
 #define CLOCK_TOLERANCE_MS  5000
 #define SHOWN_SECONDS_MAX   INT64_C(253402300799) /* the end of the year 9999 */
 
@@ -110,14 +110,20 @@ static bool parse_calendar_time(const char *text, int64_t *ms)
     int date_size = (int)strspn(text, "0123456789-");
     const char *clock = text + date_size + (text[date_size] == 'T' || text[date_size] == ' ');
     int clock_size = (int)strspn(clock, "0123456789:");
-    const char *colon = memchr(clock, ':', (size_t)clock_size), *fraction = clock + clock_size + (clock[clock_size] == '.');
+    const char *colon = memchr(clock, ':', (size_t)clock_size),
+               *fraction = clock + clock_size + (clock[clock_size] == '.' || clock[clock_size] == ',');
     const char *missing = !clock_size ? "0:0:0" : colon && !memchr(colon + 1, ':', (size_t)(clock + clock_size - colon - 1)) ? ":0" : "";
     int digits = (int)strspn(fraction, "0123456789"), kept = min_i32(digits, 3);
     const char *zone = fraction + digits + (fraction[digits] == ' ');
     if (strcmp(zone, "UTC") == 0) zone = "Z";
-    if (strspn(text, "0123456789") != 4 || (*zone == 'Z' && zone[1]) || (*zone != 'Z' && zone[strspn(zone, "0123456789+-:")])) return false;
-    (void)snprintf(whole, sizeof whole, "%.*sT%.*s%s.%.*s%s%s", date_size, text, clock_size, clock, missing, kept, fraction, &"000"[kept],
-                   zone);
+    int zone_size = *zone == 'Z' ? 1 : (int)strspn(zone, "0123456789+-:");
+    /* Java and Go add the zone's name to its offset, as in +01:00[Europe/Oslo] and +0100 CET. */
+    const char *name = zone + zone_size;
+    bool is_named =
+        zone_size > 0 && (*name == '[' ? str_ends_with(name, "]") : *name == ' ' && isupper((uint8_t)name[1]) && !strchr(name + 1, ' '));
+    if (strspn(text, "0123456789") != 4 || (*name && !is_named)) return false;
+    (void)snprintf(whole, sizeof whole, "%.*sT%.*s%s.%.*s%s%.*s", date_size, text, clock_size, clock, missing, kept, fraction, &"000"[kept],
+                   zone_size, zone);
     return group_text_parse_time(slice_str(whole), ms);
 }
 

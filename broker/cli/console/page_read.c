@@ -196,6 +196,7 @@ static void put_filter_doubts(struct json *json, const struct record_filter *fil
 {
     struct filter_doubts doubts = record_filter_doubts(filter);
     if (doubts.unchecked_count > 0) json_put_text(json, "unchecked", slice_str(doubts.unchecked_reason));
+    if (doubts.advice) json_put_text(json, "advice", slice_str(doubts.advice));
     if (doubts.unseen_field) json_put_text(json, "unseen_field", slice_str(doubts.unseen_field));
 }
 

@@ -2,11 +2,13 @@
 #include "broker/cli/reader/filter_internal.h"
 #include "broker/cli/reader/json_text.h"
 #include "common/array.h"
+#include "common/str.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NOT_COMPARABLE 2 /* beside -1, 0 and 1 */
+#define NOT_COMPARABLE  2 /* beside -1, 0 and 1 */
+#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 struct field_value {
     enum field_kind { FIELD_MISSING, FIELD_NULL, FIELD_FLAG, FIELD_NUMBER, FIELD_STRING, FIELD_CONTAINER } kind;
@@ -44,6 +46,7 @@ static int order_of_field(const struct field_test *test, struct field_value valu
     /* Protobuf's 64-bit integers, headers and plain keys are numbers in strings. */
     if (literal->is_number && (literal->kind == LITERAL_NUMBER || value.kind == FIELD_NUMBER) && decimal_parse(value.text, &number))
         return decimal_compare(&number, &literal->number);
+    if (literal->is_duration && filter_parse_seconds(value.text, &number)) return decimal_compare(&number, &literal->seconds);
     if (literal->is_time && value.kind == FIELD_STRING && filter_looks_like_date(value.text))
         value.is_time = clock->parse_time(value.text, clock->now_ms, &value.time_ms);
     if (literal->is_time && value.is_time) return compare_i64_values(value.time_ms, literal->time_ms);
@@ -67,6 +70,8 @@ static bool test_field_value(const struct field_test *test, struct field_value v
     if (op == OP_EXISTS) return value.kind != FIELD_MISSING;
     if (op == OP_CONTAINS) return field_contains_literal(test, value);
     int order = order_of_field(test, value);
+    if (value.kind > FIELD_NULL && test->node->literal.kind > LITERAL_FLAG)
+        *(order == NOT_COMPARABLE ? &test->node->was_unfit : &test->node->was_applied) = true;
     if (order == 0) return op == OP_EQ || op == OP_LE || op == OP_GE;
     return op == OP_NE || (order == -1 && (op == OP_LT || op == OP_LE)) || (order == 1 && (op == OP_GT || op == OP_GE));
 }
@@ -154,6 +159,7 @@ static struct slice find_json_member(const struct field_test *test, struct slice
         if (index && count < INDEXED_MEMBERS_MAX) index->names[count] = name, index->values[count] = value;
     }
     if (index) index->object = items.at == items.end && count <= INDEXED_MEMBERS_MAX ? object.p : NULL, index->count = count;
+    test->filter->has_met_broken_json |= items.at != items.end;
     return items.at == items.end ? found : SLICE_NULL;
 }
 
@@ -184,7 +190,8 @@ static bool test_part_field(const struct field_test *test)
     const struct record_part *part = test->part;
     if (part->is_json) return test_json_path(test, part->text, 0);
     if (test->node->step_count == 0) return part->text.p ? test_field_bytes(test, part->text) : test_missing_field(test);
-    struct slice json = json_text_trim(part->data);
+    size_t mark_size = str_begins_with(part->data, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
+    struct slice json = json_text_trim(mark_size ? slice_make(part->data.p + mark_size, part->data.n - mark_size) : part->data);
     bool is_json = json.n > 0 && (test->node->steps[0].name.p || json_text_is_value(json));
     return is_json ? test_json_path(test, json, 0) : test_missing_field(test);
 }
@@ -207,6 +214,11 @@ static enum filter_truth test_record_part(struct field_test *test, struct record
         return TRUTH_UNKNOWN;
     }
     test->node->was_sought = true;
+    if (op == OP_UNDECODABLE && test->node->root == ROOT_VALUE && part->bytes.p) {
+        enum decoder_kind chosen = record_reader_decoder(reader, PART_VALUE);
+        bool has_format = part->is_json || part->mark == MARK_BAD || (chosen != DECODER_AUTO && chosen != DECODER_RAW);
+        *(has_format ? &test->node->was_applied : &test->node->was_unfit) = true;
+    }
     return (op == OP_UNDECODABLE ? part->mark == MARK_BAD : test_part_field(test)) ? TRUTH_YES : TRUTH_NO;
 }
 

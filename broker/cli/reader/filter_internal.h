@@ -25,6 +25,8 @@ struct filter_literal {
     bool is_number, is_time; /* a string may be either */
     struct decimal number;
     int64_t time_ms;
+    bool is_duration; /* such as 1h, which is also a time */
+    struct decimal seconds;
 };
 
 struct filter_node {
@@ -39,6 +41,7 @@ struct filter_node {
     struct caseless *caseless; /* of OP_CONTAINS */
     const char *path;          /* as it was written; NULL if each record has this field */
     bool was_sought, was_seen;
+    bool was_applied, was_unfit; /* the test has met a value that it can judge, and one that it cannot */
 };
 
 /* The members of the outermost object that was searched last, since several tests mostly look into the same. */
@@ -56,6 +59,7 @@ struct record_filter {
     struct writer scratch[2];
     struct member_index members;
     bool needs_formats; /* it asks whether records can be decoded */
+    bool has_met_broken_json;
     int64_t unchecked_count;
     const char *unchecked_reason;
 };
@@ -68,6 +72,9 @@ static inline struct writer *filter_scratch(struct record_filter *filter, size_t
 
 /* Why a search that has found nothing in this part says nothing about it, or NULL. */
 const char *filter_doubt_of_part(const struct record_part *part, bool reads_fields);
+
+/* A duration in the form of Protobuf, such as 1.5s. */
+NODISCARD bool filter_parse_seconds(struct slice text, struct decimal *seconds);
 
 /* Whether the text begins like 2026-12-27. */
 bool filter_looks_like_date(struct slice text);

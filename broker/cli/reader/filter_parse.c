@@ -45,6 +45,11 @@ bool filter_looks_like_date(struct slice text)
     return true;
 }
 
+bool filter_parse_seconds(struct slice text, struct decimal *seconds)
+{
+    return text.n > 1 && text.p[text.n - 1] == 's' && decimal_parse(slice_make(text.p, text.n - 1), seconds);
+}
+
 static struct slice rest_of_filter(const struct filter_parser *parser)
 {
     return slice_make(parser->text.p + parser->at, parser->text.n - parser->at);
@@ -200,6 +205,22 @@ static void parse_filter_field(struct filter_parser *parser, struct filter_node 
 
 /* ---- tests ---- */
 
+static bool read_literal_duration(struct record_filter *filter, struct filter_literal *literal)
+{
+    if (filter_parse_seconds(literal->text, &literal->seconds)) return true;
+    if (!literal->is_time || literal->is_number || !is_filter_digit(literal->text.p[0]) || filter_looks_like_date(literal->text))
+        return false;
+    return decimal_parse(arena_printf(&filter->arena, "%llde-3", (long long)(filter->clock.now_ms - literal->time_ms)), &literal->seconds);
+}
+
+/* Our word for one of Python, SQL or Go, or NULL. */
+static const char *respell_filter_word(struct slice word)
+{
+    if (str_list_has(SLICE_LITERAL("True,TRUE"), word)) return "true";
+    if (str_list_has(SLICE_LITERAL("False,FALSE"), word)) return "false";
+    return str_list_has(SLICE_LITERAL("None,NULL,Null,nil"), word) ? "null" : NULL;
+}
+
 static void parse_filter_literal(struct filter_parser *parser, struct filter_literal *literal)
 {
     const struct filter_clock *clock = &parser->filter->clock;
@@ -209,7 +230,9 @@ static void parse_filter_literal(struct filter_parser *parser, struct filter_lit
     if (!is_quoted) literal->text = peek_filter_word(parser, "_-+.:@");
     literal->is_number = decimal_parse(literal->text, &literal->number);
     literal->is_time = clock->parse_time(literal->text, clock->now_ms, &literal->time_ms);
+    literal->is_duration = read_literal_duration(parser->filter, literal);
     if (is_quoted) return;
+    const char *respelt = respell_filter_word(literal->text);
     parser->at += literal->text.n;
     if (literal->is_number)
         literal->kind = LITERAL_NUMBER;
@@ -221,6 +244,8 @@ static void parse_filter_literal(struct filter_parser *parser, struct filter_lit
         fail_filter_at(parser, at, "a value is missing here: write a text in quotes, a number, a time, true, false or null");
     else if (str_begins_with(literal->text, "\xe2\x80"))
         fail_filter_at(parser, at, "write plain quotes such as \"text\", not typographic ones");
+    else if (respelt)
+        fail_filter_at(parser, at, "write %s, or \"%.*s\" for the text", respelt, QUOTED(literal->text));
     else if (!literal->is_time)
         fail_filter_at(parser, at, "a text needs quotes: write \"%.*s\"", QUOTED(literal->text));
 }

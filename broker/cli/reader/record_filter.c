@@ -149,9 +149,22 @@ bool record_filter_matches(struct record_filter *filter, struct record_reader *r
     return !is_unknown;
 }
 
+static const char *advise_on_filter(const struct record_filter *filter)
+{
+    for (const struct filter_node *node = filter->made; node; node = node->next_made) {
+        if (!node->was_unfit || node->was_applied) continue;
+        if (node->op == OP_UNDECODABLE) return "there is no schema to check these values against; choose a decoder, such as json";
+        if (node->literal.is_time && !node->literal.is_number)
+            return "a field that is compared with a time has no times; if it counts seconds or milliseconds, compare it with a number";
+        return "a field has another type than what it is compared with; an enum is compared by its name, and an array's elements need [*]";
+    }
+    if (!filter->has_met_broken_json) return NULL;
+    return "some records are not valid JSON, so their fields count as missing; 'cannot be decoded' finds them with the decoder json";
+}
+
 struct filter_doubts record_filter_doubts(const struct record_filter *filter)
 {
-    struct filter_doubts doubts = {filter->unchecked_count, filter->unchecked_reason, NULL};
+    struct filter_doubts doubts = {filter->unchecked_count, filter->unchecked_reason, NULL, advise_on_filter(filter)};
     for (const struct filter_node *node = filter->made; node; node = node->next_made)
         if (node->path && node->was_sought && !node->was_seen) doubts.unseen_field = node->path;
     return doubts;

@@ -45,6 +45,7 @@ struct filter_doubts {
     int64_t unchecked_count;      /* records on which the filter could not decide, because they could not be decoded or checked */
     const char *unchecked_reason; /* of the first of them */
     const char *unseen_field;     /* a path that was looked for and that no record had, so it may be misspelt; or NULL */
+    const char *advice;           /* why a condition may not have found what the user means; or NULL */
 };
 struct filter_doubts record_filter_doubts(const struct record_filter *filter);
 

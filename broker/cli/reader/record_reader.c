@@ -464,6 +464,7 @@ void record_reader_take_stored(struct record_reader *reader, const char *topic, 
 }
 
 const struct plain_record *record_reader_record(const struct record_reader *reader) { return &reader->record; }
+enum decoder_kind record_reader_decoder(const struct record_reader *reader, enum part_side side) { return reader->decoders[side].kind; }
 void record_reader_insist_on_formats(struct record_reader *reader) { reader->insists_on_formats = true; }
 
 struct schema_match record_reader_format(struct record_reader *reader, const char *topic, enum part_side side)

@@ -72,6 +72,7 @@ void record_reader_take(struct record_reader *reader, const struct plain_record 
 void record_reader_take_stored(struct record_reader *reader, const char *topic, int32_t partition, const char *timestamp_type,
                                struct record record);
 const struct plain_record *record_reader_record(const struct record_reader *reader);
+enum decoder_kind record_reader_decoder(const struct record_reader *reader, enum part_side side);
 /* Valid until the next record. `with_defaults`: Protobuf's fields that have their default are shown, too. */
 const struct record_part *record_reader_part(struct record_reader *reader, enum part_side side, bool with_defaults);
 /* The value with its type, in place of its text. JSON without a schema id is read by the topic's JSON Schema. The type is valid until the

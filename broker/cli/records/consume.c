@@ -81,6 +81,7 @@ static bool report_search(struct consume_run *run, const char *unsearched)
                  run->last && !cli_has(command, "--follow") ? "the newest " : "", (long long)run->lines.read_count,
                  unsearched ? "; not searched: " : "", unsearched ? unsearched : "");
     if (doubts.unseen_field) cli_note(command, "no record that was tested has %s", doubts.unseen_field);
+    if (doubts.advice) cli_note(command, "%s", doubts.advice);
     if (doubts.unchecked_count)
         cli_note(command, "%lld of them could not be tested: %s", (long long)doubts.unchecked_count, doubts.unchecked_reason);
     return !has_condition || !doubts.unchecked_count;

@@ -60,6 +60,7 @@ function takeAnswer(reading, answer) {
   reading.searched += answer.covered_records;
   if (answer.scanned > 0 && reading.unseenField !== null) reading.unseenField = answer.unseen_field ?? null;
   const unchecked = answer.unchecked ? [`some records could not be checked, so they may be missing here: ${answer.unchecked}`] : [];
+  if (answer.advice) unchecked.push(answer.advice);
   /** @type {(warning: string) => boolean} */
   const mayPass = (warning) => answer.unread.includes(Number(warning.match(/^partition (\d+):/)?.[1]));
   set(reading, { unread: answer.unread, troubles: answer.warnings.filter(mayPass).slice(0, WARNINGS_MAX).map(sentence) });

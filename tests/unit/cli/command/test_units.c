@@ -85,6 +85,10 @@ START_TEST(times_are_dates_or_ago)
                                              {"2026-12-27 00:00:01 UTC", DECEMBER27 + 1000},
                                              {"2026-12-27 01:00:00+01:00", DECEMBER27},
                                              {"26-12-27", REFUSED},
+                                             {"2026-12-27T01:00+01:00[Europe/Oslo]", DECEMBER27},
+                                             {"2026-12-27 01:00:00 +0100 CET", DECEMBER27},
+                                             {"2026-12-27 00:00:00,123", DECEMBER27 + 123},
+                                             {"2026-12-27 01:00:00 CET", REFUSED},
                                              {"2026-02-30", REFUSED},
                                              {"2026-12-27T09", REFUSED},
                                              {"2026-12-27T09:30pm", REFUSED}};

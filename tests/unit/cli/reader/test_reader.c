@@ -300,6 +300,8 @@ START_TEST(fields_are_compared_exactly)
                 {"value.status > 1", false}, {"value.status != 1", true}, {"value.total < \"a\"", false}, {"value.paid == false", true},
                 {"value.city == \"Troms\xc3\xb8\"", true}, {"value.city == \"Troms\\u00F8\"", true}, {"value.twice == 2", true},
                 {"value.at == 2026-12-27", true}, {"value.at > \"30m\"", false}, {"value.at > 2h", true});
+    take("plain", SLICE_LITERAL("\xEF\xBB\xBF{\"took\":\"100.000000001s\"}"));
+    EXPRESSIONS({"value.took > 9s", true}, {"value.took > '100s'", true}, {"value.took > 1m", true}, {"value.took < 500ms", false});
 }
 END_TEST
 
@@ -457,6 +459,24 @@ START_TEST(a_field_that_no_record_has_is_named)
 }
 END_TEST
 
+START_TEST(a_condition_that_does_not_fit_the_records_is_explained)
+{
+    static const char *const cases[][3] = {{"value.id > 1h", PLAIN_ORDER, "has no times"},
+                                           {"value.items == 'a'", PLAIN_ORDER, "another type"},
+                                           {"cannot be decoded", "{", "no schema"},
+                                           {"value.id == 2", "{\"id\":2,\"n\":NaN}", "not valid JSON"},
+                                           {"value.paid == true or value.note == 1 or value[*] == 7", PLAIN_ORDER, NULL}};
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        struct record_filter *filter = create_expression(cases[i][0]);
+        take("plain", slice_str(cases[i][1]));
+        ck_assert(!record_filter_matches(filter, reader));
+        const char *advice = record_filter_doubts(filter).advice;
+        ck_assert_msg(cases[i][2] ? advice && strstr(advice, cases[i][2]) : !advice, "%s", cases[i][0]);
+        record_filter_destroy(filter);
+    }
+}
+END_TEST
+
 START_TEST(errors_name_the_place_and_what_to_write)
 {
     static const struct {
@@ -466,6 +486,8 @@ START_TEST(errors_name_the_place_and_what_to_write)
     } cases[] = {
         {"", 0, "a condition is missing"},
         {"status == 'NEW'", 0, "write value.status"},
+        {"value.paid == True", 14, "write true"},
+        {"value.note == None", 14, "write null"},
         {"value.status == NEW", 16, "write \"NEW\""},
         {"value.status == \xe2\x80\x9cNEW\xe2\x80\x9d", 16, "plain quotes"},
         {"value.status", 12, "a comparison is missing"},
@@ -538,6 +560,7 @@ int main(void)
         TEST(timestamps_are_found_as_dates),
         TEST(what_cannot_be_checked_is_counted_and_never_matches),
         TEST(a_field_that_no_record_has_is_named),
+        TEST(a_condition_that_does_not_fit_the_records_is_explained),
         TEST(errors_name_the_place_and_what_to_write),
         TEST(plain_search_finds_each_form_that_is_shown),
     };
