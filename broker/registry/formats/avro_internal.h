@@ -64,7 +64,7 @@ struct avro_decimal {
     int64_t precision, scale;
 };
 NODISCARD bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avro_decimal *decimal);
-/* "12,50" and "unknown" are also Avro's JSON for the bytes of a decimal, which nobody means. Few real decimals look like them. */
+/* "12,50" and "N/A" are also Avro's JSON for the bytes of a decimal, which nobody means. Few real decimals look like them. */
 bool avro_is_typed_by_person(struct slice text);
 /* Null if the type has none. */
 struct slice avro_logical_type(struct work *work, const struct avro_type *type);

@@ -3,6 +3,7 @@
 #include "broker/registry/formats/value_internal.h"
 #include "common/array.h"
 #include "common/charset.h"
+#include "common/str.h"
 
 #include <inttypes.h>
 
@@ -23,11 +24,18 @@ bool avro_decimal_of(struct work *work, const struct avro_type *type, struct avr
 bool avro_is_typed_by_person(struct slice text)
 {
     struct decimal number;
-    size_t digits = 0;
+    size_t digits = 0, letters = 0, joiners = 0, currencies = 0;
     for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] < ' ' || text.p[i] > '~') return false;
-        digits += text.p[i] >= '0' && text.p[i] <= '9';
+        uint8_t c = text.p[i];
+        bool is_currency = c == '$' || c == 0xa3 || c == 0xa5; /* pound and yen */
+        if ((c < ' ' || c > '~') && !is_currency) return false;
+        digits += c >= '0' && c <= '9';
+        letters += (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+        joiners += c == ' ' || c == '/' || c == '.' || c == '-';
+        currencies += is_currency;
     }
+    bool is_word = text.n >= 3 ? digits + letters + joiners == text.n : str_list_has(SLICE_LITERAL("-,--,?,NA"), text);
+    if (is_word || (digits && currencies)) return true;
     return text.n == 0 || text.n >= 6 || digits >= 2 || decimal_parse(text, &number);
 }
 

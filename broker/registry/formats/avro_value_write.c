@@ -70,11 +70,11 @@ static struct slice avro_bytes_of(struct avro_writer w, const struct avro_type *
         }
         return bytes;
     }
-    if (is_decimal && !w.in_default && json->kind == TREE_STRING && avro_is_typed_by_person(json->text)) {
+    struct slice bytes = json->kind == TREE_STRING ? avro_bytes_of_string(&codec->work, json->text) : SLICE_NULL;
+    if (is_decimal && !w.in_default && bytes.p && avro_is_typed_by_person(bytes)) {
         (void)value_expected(codec, "a decimal without quotes", json);
         return SLICE_NULL;
     }
-    struct slice bytes = json->kind == TREE_STRING ? avro_bytes_of_string(&codec->work, json->text) : SLICE_NULL;
     if (!bytes.p) (void)value_expected(codec, is_decimal ? "a decimal" : "bytes as a string of the characters U+0000 to U+00FF", json);
     if (!bytes.p || type->kind == AVRO_BYTES || bytes.n == (size_t)type->size) return bytes;
     (void)value_refuse(codec, "expected %" PRId64 " bytes, but found %zu", type->size, bytes.n);

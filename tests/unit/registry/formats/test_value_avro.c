@@ -50,7 +50,7 @@ START_TEST(avro_values_go_both_ways)
         {PRICE, "04 04d2", "{`p`:12.34}"},
         {PRICE, "02 fb", "{`p`:-0.05}"},
         {PRICE, "02 00", "{`p`:0.00}"},
-        {PRICE, "06 616263", "{`p`:`abc`}"},
+        {PRICE, "06 617e63", "{`p`:`a~c`}"},
         {FIXED_PRICE, "ffff80", "-12.8"},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) expect_both_ways(SCHEMA_AVRO, rows[i][0], rows[i][1], rows[i][2]);
@@ -173,6 +173,12 @@ START_TEST(bad_json_for_avro_names_its_field)
         {PRICE, "{`p`:`12.34`}", "a decimal without quotes"},
         {PRICE, "{`p`:`12,50`}", "a decimal without quotes"},
         {PRICE, "{`p`:`unknown`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`N/A`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`null`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`5 EUR`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`£5`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`£19.99`}", "a decimal without quotes"},
+        {PRICE, "{`p`:`-`}", "a decimal without quotes"},
         {PRICE, "{`p`:``}", "a decimal without quotes"},
         {"[{`type`:`map`,`values`:`bytes`},{`type`:`bytes`,`logicalType`:`decimal`,`precision`:4}]", "{`bytes`:`12`}", "without quotes"},
     };
