@@ -13,8 +13,8 @@ const UNDECODABLE = 'cannot be decoded';
 const STARTS = [
   ['', 'Newest'],
   ['oldest', 'Oldest'],
-  ['offset', 'From an offset'],
-  ['time', 'From a time'],
+  ['offset', 'At an offset'],
+  ['time', 'At a time'],
   ['live', 'Live'],
 ];
 const PLACES = [

@@ -51,7 +51,7 @@ function openRegisterDialog(subject, latest) {
       field('References', input('references', { value: references }), 'Optional: [{"name": …, "subject": …, "version": …}]'),
     ],
     async run(values) {
-      const name = subject ?? values.name;
+      const name = subject ?? values.name.trim();
       const { id } = await post('schemas/register', { ...values, name }).catch(throwReasons);
       location.hash = hrefOf('schemas', name);
       return `The schema has the id ${id}.`;

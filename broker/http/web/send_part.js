@@ -55,6 +55,18 @@ function editableOf(data, { json, subject, decoder }) {
   return data && typeof data !== 'string' ? ['hex', hexOf(bytesOf(data))] : ['', data ?? ''];
 }
 
+/**
+ * A text area turns each line end into LF, but formats such as HL7 need their CR. Lines behind the first change are paired from the end.
+ * @type {(original: string, edited: string) => string}
+ */
+function withLineEndsOf(original, edited) {
+  const [ends, before, after] = [original.match(/\r\n?|\n/g) ?? [], original.split(/\r\n?|\n/), edited.split('\n')];
+  const changed = after.findIndex((line, i) => line !== before[i]);
+  /** @type {(i: number) => string} */
+  const endOf = (i) => ends[changed < 0 || i < changed ? i : Math.max(changed, i + before.length - after.length)] ?? ends.at(-1) ?? '\n';
+  return after.map((line, i) => (i < after.length - 1 ? line + endOf(i) : line)).join('');
+}
+
 /** @type {(subjects: string[], decoded: Decoded) => string[][]} */
 function formatChoices(subjects, { json, subject, version, message }) {
   const own =
@@ -131,11 +143,10 @@ export function partEditor(topic, side, subjects, known, record) {
     if (side === 'key' && !text.value) return { bytes: new Uint8Array(), values: {} };
     if (format.value === 'hex') return { bytes: parseHex(side, text.value), values: {} };
     if (size) return { bytes: parseNumber(side, text.value.trim(), format.value, size), values: {} };
-    const hasCrLf = ownFormat === '' && ownText.includes('\r\n') && !/(?<!\r)\n/.test(ownText);
     const chosen = { subject: format.value.slice(OF_SUBJECT.length), version: null, message: message.value };
     const schema = format.value === OF_RECORD ? { ...decoded, version: 'source' } : chosen;
     const values = { [`${side}_subject`]: schema.subject, [`${side}_version`]: schema.version, [`${side}_message`]: schema.message };
-    return { bytes: bytesOf(hasCrLf ? text.value.replaceAll('\n', '\r\n') : text.value), values };
+    return { bytes: bytesOf(ownFormat === '' ? withLineEndsOf(ownText, text.value) : text.value), values };
   }
   const controls = el('div', field(`Format of the ${side}`, format), fields);
   const element = el(`fieldset.part.of-${side}`, field(side === 'key' ? 'Key' : 'Value', text), controls, hint);

@@ -326,6 +326,16 @@ def case_an_edit_keeps_the_protobuf_message_and_what_was_not_edited():
     )
 
 
+def case_an_edit_keeps_the_line_ends():
+    create("lines")
+    append("lines", [(b"k", b"MSH|1\rPID|2\r\nOBX|3\n")])
+    visit("lines", "1 record")
+    toggle_record("MSH")
+    tab.submit("Edit and send", "Send", "at offset 1", value="MSH|1\nPID|7\nNTE|8\nOBX|3\n")
+    equal(stored("lines")[1]["value"], "MSH|1\rPID|7\r\nNTE|8\r\nOBX|3\n")
+    visit("lines", "no schema to check", search="cannot be decoded")
+
+
 def case_an_edit_is_encoded_in_the_context_of_its_record():
     for subject, field in ("ages-value", "age"), (":.shop:stock-value", "count"), (":.shop:stock-value", "amount"):
         schema = {"type": "record", "name": "R", "fields": [{"name": field, "type": "int", "default": 0}]}
