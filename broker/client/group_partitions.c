@@ -15,15 +15,37 @@ int16_t group_add_scope(struct client *client, const struct group_scope *scope, 
     return error;
 }
 
-int16_t group_find_leaders(struct client *client, struct group_rows *rows)
+/* NULL without a response. */
+static const struct metadata_response *describe_topics_of_rows(struct client *client, const struct group_rows *rows)
 {
     int32_t count = 0;
     struct slice *names = arena_calloc(client_arena(client), rows->count, sizeof *names);
     struct metadata_response *response;
     for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i)) names[count++] = rows->at[i].topic;
+    return admin_metadata(client, CLIENT_ANY_NODE, names, count, &response) ? NULL : response;
+}
+
+struct group_rows group_find_other_partitions(struct client *client, const struct group_rows *rows)
+{
+    struct group_rows others = {.arena = client_arena(client)};
+    const struct metadata_response *response = rows->count ? describe_topics_of_rows(client, rows) : NULL;
+    for (int32_t t = 0; response && t < response->topics_count; t++)
+        for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
+            const struct metadata_response_partitions *of = &response->topics[t].partitions[p];
+            if (group_rows_find(rows, response->topics[t].name, of->partition_index)) continue;
+            group_rows_add(&others, response->topics[t].name, of->partition_index)->leader =
+                of->leader_id >= 0 ? of->leader_id : LEADER_NONE;
+        }
+    group_rows_sort(&others);
+    return others;
+}
+
+int16_t group_find_leaders(struct client *client, struct group_rows *rows)
+{
     for (size_t i = 0; i < rows->count; i++) rows->at[i].leader = LEADER_ABSENT;
-    if (count == 0) return KAFKA_NONE;
-    if (admin_metadata(client, CLIENT_ANY_NODE, names, count, &response)) return KAFKA_REQUEST_TIMED_OUT;
+    if (rows->count == 0) return KAFKA_NONE;
+    const struct metadata_response *response = describe_topics_of_rows(client, rows);
+    if (!response) return KAFKA_REQUEST_TIMED_OUT;
     for (int32_t t = 0; t < response->topics_count; t++)
         for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
             const struct metadata_response_partitions *of = &response->topics[t].partitions[p];

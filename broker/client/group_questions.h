@@ -60,6 +60,8 @@ int16_t group_delete_share_offsets(struct client *client, struct slice group, st
 
 /* Adds a row for each partition of the scope. Asks the cluster only if the scope is a whole topic. */
 int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);
+/* The other partitions of the topics that sorted rows have, sorted. A topic that cannot be described adds none. */
+struct group_rows group_find_other_partitions(struct client *client, const struct group_rows *rows);
 /* Finds the leaders of sorted rows. */
 int16_t group_find_leaders(struct client *client, struct group_rows *rows);
 /* Whether to retry a request to the rows' leaders after `error`. If so, it has waited a moment and found the leaders again. */

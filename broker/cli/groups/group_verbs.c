@@ -94,13 +94,24 @@ static void print_reset_plan(struct tool *tool, struct slice group, const struct
 static bool is_reset_confirmed(struct tool *tool, struct slice group, const struct group_rows *rows)
 {
     long long skipped = 0, repeated = 0;
+    size_t unknown = 0;
     for (const struct group_row *row = rows->at; row < rows->at + rows->count; row++) {
+        unknown += row->committed == ROW_UNKNOWN;
         if (row->committed == ROW_UNKNOWN) continue;
         if (row->target > row->committed) skipped += row->target - row->committed;
         if (row->target < row->committed) repeated += row->committed - row->target;
     }
-    return confirm(&tool->command, tool->client, "set %zu offset(s) of group %.*s, which skips %lld record(s) and reads %lld again",
-                   rows->count, SLICE_ARG(group), skipped, repeated);
+    return confirm(&tool->command, tool->client, "set %zu offset(s) of group %.*s, which skips %lld record(s) and reads %lld again%s",
+                   rows->count, SLICE_ARG(group), skipped, repeated,
+                   unknown ? TEXT_OF(tool->arena, ", not counting %zu partition(s) without an offset", unknown) : "");
+}
+
+static void note_partitions_left_out(struct tool *tool, const struct group_rows *rows)
+{
+    struct group_rows others = group_find_other_partitions(tool->client, rows);
+    for (size_t i = 0; i < others.count; i = group_rows_topic_end(&others, i))
+        cli_note(&tool->command, "%zu partition(s) of %.*s have no offset and get none; to reset them too, add --topic %.*s",
+                 group_rows_topic_end(&others, i) - i, SLICE_ARG(others.at[i].topic), SLICE_ARG(others.at[i].topic));
 }
 
 static bool run_group_reset(struct tool *tool)
@@ -115,6 +126,7 @@ static bool run_group_reset(struct tool *tool)
     if (!group_reset_make_plan(tool->client, &options, &plan)) return false;
     if (plan.rows.count == 0)
         return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "group %.*s has no offsets: name its topics with --topic", SLICE_ARG(group));
+    if (tool_has(tool, "--to") && !options.topic_count) note_partitions_left_out(tool, &plan.rows);
     if (is_dry_run || !tool->is_json) print_reset_plan(tool, group, &plan.rows);
     if (is_dry_run) return true;
     if (!is_reset_confirmed(tool, group, &plan.rows) || !group_reset_commit_plan(tool->client, &options, &plan)) return false;

@@ -130,8 +130,18 @@ static enum lag_verdict verdict_of(const struct group_lag *lag, struct lag_evide
     if (seen.is_partial) return is_far && (!may_keep_up || lag->uncommitted) ? VERDICT_BEHIND : VERDICT_UNKNOWN;
     /* No broker knows whether the group reads only committed records. Either way so many are a problem. */
     if (!seen.has_records && seen.has_open_transaction) return is_far ? VERDICT_BEHIND : VERDICT_OPEN_TRANSACTION;
-    if (!seen.has_records) return lag->beyond_end ? VERDICT_UNKNOWN : VERDICT_CAUGHT_UP;
+    if (!seen.has_records) return lag->beyond_end || lag->unlisted ? VERDICT_UNKNOWN : VERDICT_CAUGHT_UP;
     return may_keep_up ? VERDICT_KEEPING_UP : is_far ? VERDICT_BEHIND : VERDICT_LAGGING;
+}
+
+/* Without members nothing shows which partitions a group reads. So those without an offset add no lag, but may hold unread records. */
+static size_t count_unlisted_partitions(struct client *client, const struct group_rows *rows)
+{
+    struct group_rows others = group_find_other_partitions(client, rows);
+    size_t count = 0;
+    group_measure_logs(client, &others);
+    for (size_t i = 0; i < others.count; i++) count += group_lag_of_row(&others.at[i]) != 0;
+    return count;
 }
 
 void group_lag_judge(struct client *client, struct group_lag *lag, const struct lag_budget *budget)
@@ -154,6 +164,7 @@ void group_lag_judge(struct client *client, struct group_lag *lag, const struct 
         seen.has_records |= row->next_record != ROW_UNKNOWN;
         seen.has_open_transaction |= row->is_at_open_transaction;
     }
+    if (!lag->has_members && !budget->seeks_only_behind) lag->unlisted = count_unlisted_partitions(client, &lag->rows);
     lag->verdict = verdict_of(lag, seen);
 }
 

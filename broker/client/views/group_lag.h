@@ -32,6 +32,7 @@ struct group_lag {
     enum lag_verdict verdict;
     int64_t oldest_ms; /* the greatest `lag_ms` of the rows; ROW_UNKNOWN if that of any is */
     size_t unjudged;   /* rows of which it is not known how long their records wait */
+    size_t unlisted;   /* partitions of its topics that have no row, and may have records */
     int64_t waited_ms; /* the longest that a record is known to have waited */
 };
 /* `topic` NULL: all. Returns a Kafka error. */

@@ -59,10 +59,12 @@ function previewOf(moves) {
       `${move.topic}-${move.partition}: ${move.offset ?? 'no offset'} → ${move.new_offset}`,
       el('span.soft', effectOf(move) && ` (${effectOf(move)})`),
     );
+  const unknown = moves.filter(({ offset }) => offset === null).length;
+  const limit = unknown ? `, not counting ${counted(unknown, 'partition')} without an offset` : '';
   const more = moves.length > PREVIEW_ROWS && el('li', `and ${count(moves.length - PREVIEW_ROWS)} more`);
   return notice(
     'warning',
-    el('p', `It will skip ${total(1)}, and read ${total(-1)} again.`),
+    el('p', `It will skip ${total(1)}, and read ${total(-1)} again${limit}.`),
     el('ul.moves', moves.slice(0, PREVIEW_ROWS).map(line), more),
   );
 }
