@@ -1,5 +1,6 @@
 /* The "log_dirs" of a plan: moves between the directories of one broker. */
 #include "broker/cli/admin/reassign_internal.h"
+#include "controller/metadata/cordon.h"
 
 /* NULL: the plan leaves the directory to the broker. */
 static const char *planned_dir(const struct partition_entry *entry, size_t replica)
@@ -34,10 +35,12 @@ static bool ask_for_dir(struct tool *tool, const struct partition_entry *entry, 
            TOOL_FAIL(tool, "%s cannot move to %s on broker %d: %s", entry->label, path, broker, explain_dir_refusal(tool, error));
 }
 
+static bool is_same_log_dir(const char *one, const char *other) { return cordon_is_same_path(slice_str(one), slice_str(other)); }
+
 /* Asks only where there is something to do, because older brokers do not know the request. */
 static bool send_dir_move(const struct reassign_run *run, const struct partition_entry *entry, int32_t broker, const char *path)
 {
-    bool is_there = strcmp(reassign_replica_dir(run, entry, broker), path) == 0 && !reassign_future(run, entry, broker);
+    bool is_there = is_same_log_dir(reassign_replica_dir(run, entry, broker), path) && !reassign_future(run, entry, broker);
     bool has_choice = run->log_dirs[reassign_broker_index(run, broker)].count > 1;
     if (!is_there && has_choice && !ask_for_dir(run->tool, entry, broker, path)) return false;
     tool_print(run->tool, "Successfully started moving log directory to %s for replica %s with broker %d \n", path, entry->label, broker);
@@ -72,17 +75,17 @@ static enum plan_state verify_planned_dir(const struct reassign_run *run, const 
 {
     const struct partition_entry *future = reassign_future(run, entry, broker);
     const char *now = reassign_replica_dir(run, entry, broker), *next = future ? future->log_dirs.at[0] : NULL;
-    if (next && strcmp(next, wanted) == 0)
+    if (next && is_same_log_dir(next, wanted))
         NAMES_ADD(lines, "Reassignment of replica %s-%d is still in progress.", entry->label, broker);
     else if (next)
         NAMES_ADD(lines, "Partition %s on broker %d is being moved to log dir %s instead of %s.", entry->label, broker, next, wanted);
-    else if (strcmp(now, wanted) == 0)
+    else if (is_same_log_dir(now, wanted))
         NAMES_ADD(lines, "Reassignment of replica %s-%d completed successfully.", entry->label, broker);
     else if (strcmp(now, REASSIGN_ANY_DIR) == 0)
         NAMES_ADD(lines, "Partition %s cannot be found in any live log directory on broker %d.", entry->label, broker);
     else
         NAMES_ADD(lines, "Partition %s on broker %d is not being moved from log dir %s to %s.", entry->label, broker, now, wanted);
-    return next ? PLAN_MOVING : strcmp(now, wanted) == 0 ? PLAN_COMPLETED : PLAN_DIFFERENT;
+    return next ? PLAN_MOVING : is_same_log_dir(now, wanted) ? PLAN_COMPLETED : PLAN_DIFFERENT;
 }
 
 enum plan_state reassign_verify_dirs(const struct reassign_run *run, const struct partition_entry *entry, struct names *lines)

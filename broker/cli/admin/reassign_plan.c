@@ -1,5 +1,6 @@
 /* Where replicas are, and where they could go. */
 #include "broker/cli/admin/reassign_internal.h"
+#include "controller/metadata/cordon.h"
 
 int32_t reassign_broker_index(const struct reassign_run *run, int32_t id)
 {
@@ -72,7 +73,9 @@ static bool check_planned_replica(const struct reassign_run *run, const struct p
     int32_t broker = entry->replicas.at[replica], index = reassign_broker_index(run, broker);
     const char *dir = entry->log_dirs.count ? entry->log_dirs.at[replica] : REASSIGN_ANY_DIR;
     if (index < 0) return TOOL_FAIL(run->tool, "Unknown broker id %d", broker);
-    if (strcmp(dir, REASSIGN_ANY_DIR) == 0 || names_contain(&run->log_dirs[index], dir)) return true;
+    if (strcmp(dir, REASSIGN_ANY_DIR) == 0) return true;
+    for (size_t i = 0; i < run->log_dirs[index].count; i++)
+        if (cordon_is_same_path(slice_str(run->log_dirs[index].at[i]), slice_str(dir))) return true;
     return TOOL_FAIL(run->tool, "%s cannot be put into %s: broker %d has only %s%s", entry->label, dir, broker,
                      names_join(&run->log_dirs[index], ", "),
                      tool_has(run->tool, "--dir") ? "" : ". Write one of those, or \"any\", in \"log_dirs\"");
