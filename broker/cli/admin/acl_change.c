@@ -1,5 +1,8 @@
 #include "broker/cli/admin/acl_change.h"
 
+#include "common/ip_text.h"
+#include "common/str.h"
+
 #include <ctype.h>
 #include <strings.h>
 
@@ -79,6 +82,21 @@ bool acl_choose_operations(struct tool *tool, enum acl_resource resource, const 
         *chosen |= 1u << found;
     }
     return true;
+}
+
+const char *acl_why_futile(const struct acl *acl)
+{
+    char address[IP_TEXT_MAX];
+    struct slice principal = acl->principal;
+    bool is_user = principal.n >= strlen("User:") && strncasecmp((const char *)principal.p, "User:", strlen("User:")) == 0;
+    if (is_user && !str_begins_with(principal, "User:")) return "a principal begins with User: in exactly this spelling";
+    if (str_begins_with(principal, "User: ") || str_trim(principal).n < principal.n) return "the user's name begins or ends with a blank";
+    if (!slice_equal_str(acl->host, "*") && !ip_text_canonical(acl->host, address))
+        return "its host must be one IP address, not a name or a network";
+    if (slice_equal_str(acl->name, "*")) return acl->pattern == ACL_PREFIXED ? "a star stands for all names only if it is no prefix" : NULL;
+    for (size_t i = 0; acl->resource == ACL_TOPIC && i < acl->name.n; i++)
+        if (!isalnum(acl->name.p[i]) && !strchr("._-", acl->name.p[i])) return "it must name one topic or prefix, not a list or a pattern";
+    return NULL;
 }
 
 void acl_list_add(struct tool *tool, struct acl_list *list, struct acl acl)

@@ -25,6 +25,9 @@ int acl_operation_parse(enum acl_resource resource, const char *text, struct nam
  * of them it is All. */
 NODISCARD bool acl_choose_operations(struct tool *tool, enum acl_resource resource, const struct cli_texts *names, uint32_t *chosen);
 
+/* Brokers store any ACL. Returns why this one can match no request, or NULL. */
+const char *acl_why_futile(const struct acl *acl);
+
 void acl_list_add(struct tool *tool, struct acl_list *list, struct acl acl);
 /* Adds the ACLs that match to the list. Those of one resource are in a row. */
 NODISCARD bool acl_send_describe(struct tool *tool, const struct acl *filter, struct acl_list *list);

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/os/terminal.h"
+#include "common/str.h"
 #include "proto/codec.h"
 
 #include <float.h>
@@ -130,4 +131,16 @@ bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject,
         if (text && (end == text || *end || !isfinite(value))) return TOOL_FAIL(tool, "%s takes a number, not '%s'", key, text);
     }
     return TOOL_ASK(tool, config_quotas_send(tool, subject, edit, false));
+}
+
+const char *config_quotas_doubt(const struct quota_subject *subject)
+{
+    for (int32_t i = 0; i < subject->count; i++) {
+        const char *name = subject->names[i] ? subject->names[i] : "";
+        if (strcmp(subject->types[i], "user") == 0 && str_begins_with(slice_str(name), "User:"))
+            return "unlike an ACL, a quota names its user without User: in front";
+        if (strchr(name, '*') || strcmp(name, "<default>") == 0)
+            return "a quota's name is no wildcard; to limit everybody, set the quota of the default user or client id";
+    }
+    return NULL;
 }

@@ -15,6 +15,8 @@ struct quota_subject {
     int32_t count;
     bool is_partial; /* in a read: entries with further parts match, too */
 };
+/* Returns why the quota will hardly limit those who are meant, or NULL. */
+const char *config_quotas_doubt(const struct quota_subject *subject);
 
 const struct describe_client_quotas_response *config_quotas_read(struct tool *tool, const struct quota_subject *subject);
 void config_quotas_put_json(struct tool *tool, const struct describe_client_quotas_response_entries *entry);

@@ -1,5 +1,6 @@
 #include "broker/cli/apply/plan.h"
 
+#include "broker/cli/admin/acl_change.h"
 #include "broker/cli/command/units.h"
 
 struct planner {
@@ -40,6 +41,19 @@ static const char *setting_with_unit(struct arena *arena, const char *name, cons
     return text ? text : *value ? value : "\"\"";
 }
 
+/* Such an entry is not refused, because an exported file may have it. */
+static void note_futile_entry(const struct planner *planner, const struct state_entry *entry)
+{
+    const char *why = entry->kind == STATE_ACL ? acl_why_futile(&entry->acl) : NULL;
+    if (entry->kind == STATE_QUOTA) why = config_quotas_doubt(&entry->quota);
+    if (entry->kind == STATE_ACL && entry->acl.name.n > 1 && entry->acl.name.p[entry->acl.name.n - 1] == '*')
+        cli_note(&planner->tool->command, "%s:%zu: the star in %.*s is no wildcard: for a prefix, leave it out and add prefixed: true",
+                 planner->plan->path, entry->line, SLICE_ARG(entry->acl.name));
+    if (why)
+        cli_note(&planner->tool->command, "%s:%zu: %s %s has no effect: %s", planner->plan->path, entry->line, state_kind_name(entry->kind),
+                 entry->title, why);
+}
+
 static void plan_creation(struct planner *planner, const struct state_entry *entry)
 {
     struct arena *arena = planner->tool->arena;
@@ -49,9 +63,7 @@ static void plan_creation(struct planner *planner, const struct state_entry *ent
         refuse_plan_entry(planner, entry, "does not exist, so it needs passwordFile or passwordEnv");
         return;
     }
-    if (entry->kind == STATE_ACL && entry->acl.name.n > 1 && entry->acl.name.p[entry->acl.name.n - 1] == '*')
-        cli_note(&planner->tool->command, "%s:%zu: the star in %.*s is no wildcard: for a prefix, leave it out and add prefixed: true",
-                 planner->plan->path, entry->line, SLICE_ARG(entry->acl.name));
+    note_futile_entry(planner, entry);
     if (entry->kind == STATE_TOPIC && entry->topic.partitions != STATE_UNSET) NAMES_ADD(&details, "partitions %d", entry->topic.partitions);
     if (entry->kind == STATE_TOPIC && entry->topic.replication_factor != STATE_UNSET)
         NAMES_ADD(&details, "replication factor %d", entry->topic.replication_factor);
@@ -156,6 +168,7 @@ bool plan_make(struct tool *tool, const struct cluster_state *wanted, const stru
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
         for (size_t i = 0; i < found->sections[kind].count; i++)
             if (!state_find(wanted, kind, found->sections[kind].at[i].key)) plan_deletion(&planner, &found->sections[kind].at[i]);
+        if (plan->steps[PLAN_DELETE][kind].count) spared_note_unused_patterns(tool, &wanted->sections[kind].kept, &found->sections[kind]);
         for (size_t i = 0; i < wanted->sections[kind].count; i++) {
             const struct state_entry *entry = &wanted->sections[kind].at[i], *before = state_find(found, kind, entry->key);
             if (!before) plan_creation(&planner, entry);

@@ -15,9 +15,8 @@ static bool is_name_kept(const struct names *patterns, const char *name)
     return false;
 }
 
-bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, const struct state_entry *entry)
+static bool is_entry_kept(struct arena *arena, const struct names *patterns, const struct state_entry *entry)
 {
-    const struct names *patterns = &wanted->sections[entry->kind].kept;
     if (entry->kind == STATE_ACL) {
         const char *principal = arena_text(arena, entry->acl.principal), *colon = strchr(principal, ':');
         return is_name_kept(patterns, principal) || (colon && is_name_kept(patterns, colon + 1)) ||
@@ -27,6 +26,23 @@ bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, con
     for (int32_t i = 0; i < entry->quota.count; i++)
         if (is_name_kept(patterns, entry->quota.names[i])) return true;
     return false;
+}
+
+bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, const struct state_entry *entry)
+{
+    return is_entry_kept(arena, &wanted->sections[entry->kind].kept, entry);
+}
+
+void spared_note_unused_patterns(struct tool *tool, const struct names *patterns, const struct state_section *found)
+{
+    for (size_t p = 0; p < patterns->count; p++) {
+        struct names one = {.at = &patterns->at[p], .count = 1};
+        struct arena_mark mark = arena_mark(tool->arena);
+        bool is_used = false;
+        for (size_t i = 0; !is_used && i < found->count; i++) is_used = is_entry_kept(tool->arena, &one, &found->at[i]);
+        arena_rewind(tool->arena, mark);
+        if (!is_used) cli_note(&tool->command, "'%s' under keep matches nothing; it is read as a shell pattern, such as 'team-*'", *one.at);
+    }
 }
 
 /* ---- what the caller needs ---- */

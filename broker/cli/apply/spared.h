@@ -15,6 +15,8 @@ struct spared {
 
 /* Whether a pattern under the file's `keep` matches this entry of the cluster. */
 bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, const struct state_entry *entry);
+/* Such a pattern may be a mistake, which would let the entries go that it was meant to keep. */
+void spared_note_unused_patterns(struct tool *tool, const struct names *patterns, const struct state_section *found);
 NODISCARD bool spared_find(struct tool *tool, const struct cluster_state *found, struct spared *spared);
 /* These two print a note if they return true. */
 bool spared_keeps_entry(struct tool *tool, const struct spared *spared, const struct state_entry *entry);

@@ -313,6 +313,11 @@ static bool read_state_kept(const struct state_reader *reader, const struct yaml
         const char *key = state_section_name(kind);
         if (!read_state_words(reader, yaml_get(keep, key), key, &reader->state->sections[kind].kept)) return false;
     }
+    const struct names *topics = &reader->state->sections[STATE_TOPIC].kept;
+    for (size_t i = 0; keep && i < topics->count; i++)
+        if (strpbrk(topics->at[i], ", {|($+") || *topics->at[i] == '^')
+            return FAIL_AT(reader, keep->line, "'%s' can match no topic: keep takes a list of shell patterns, such as [orders, \"team-*\"]",
+                           topics->at[i]);
     return true;
 }
 

@@ -154,12 +154,16 @@ static bool run_acl_add(struct tool *tool)
     if (!cli_count(&tool->command, OPERATION_OPTIONS)) return TOOL_MISUSED(tool, "say what for: --producer, --consumer or --operation");
     if (!expand_acl_options(tool, model, &list)) return false;
     if (list.count == 0) return TOOL_MISUSED(tool, "name a resource: --topic, --group, --transactional-id or --cluster");
+    const char *futility = NULL;
     for (const struct acl *acl = list.at; acl < list.at + list.count; acl++) {
+        if (!futility) futility = acl_why_futile(acl);
         if (acl_check(acl)) return TOOL_MISUSED(tool, "%s", acl_check(acl));
         if (acl->name.n > 1 && acl->name.p[acl->name.n - 1] == '*')
             return TOOL_MISUSED(tool, "a star stands only alone for all names: write %.*s with --prefix", (int)acl->name.n - 1,
                                 acl->name.p);
     }
+    if (futility && model.permission == ACL_DENY) return TOOL_MISUSED(tool, "an ACL would deny nothing: %s", futility);
+    if (futility) cli_note(&tool->command, "an ACL has no effect: %s", futility);
     sort_shown_acls(&list);
     if (!acl_send_create(tool, &list)) return false;
     access_print_acls(tool, &list, NULL);

@@ -85,6 +85,8 @@ static bool run_quota_set(struct tool *tool)
     const char *label = NULL;
     if (!take_quota_subject(tool, &subject, &label) || !settings_parse(tool, 0, NULL, &edit)) return false;
     if (!config_quotas_alter(tool, &subject, &edit)) return false;
+    const char *doubt = config_quotas_doubt(&subject);
+    if (doubt) cli_note(&tool->command, "%s", doubt);
     for (size_t i = 0; i < edit.keys.count; i++) {
         tool_print(tool, "%s: %s=%s\n", label, edit.keys.at[i], config_edit_value(tool, &edit, i));
         tool_put_result(tool, "quota", edit.keys.at[i], "set");

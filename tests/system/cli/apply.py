@@ -111,6 +111,8 @@ def test_mistakes():
     same("and none has changed anything", before, export())
     denial = "acls: [{principal: 'User:a', topic: 'pay*', deny: true, operations: Read}]"
     matches("a star that is no wildcard is pointed out", r":1: the star in pay\* .*prefixed: true", run("plan", denial))
+    matches("so is an ACL that matches nobody", ":1: .*has no effect.*User:", run("plan", denial.replace("User", "user")))
+    matches("and such a quota", ":1: .*no wildcard", run("plan", "quotas: [{clientId: '*', config: {producer_byte_rate: 1MB}}]"))
     billing = User(node, "billing", "second", "SCRAM-SHA-256")
     matches("a user's rights apply", "^1 .*topic new: .*nothing was changed", run("apply", new, user=billing))
     matches(
@@ -157,6 +159,8 @@ quotas: [{clientId: b-app, config: {producer_byte_rate: 1MB}}]
     run("apply", theirs)
     empty = "topics: [{name: orders, config: {retention.ms: 14d}}]\nusers: []\nacls: []\nquotas: []\n"
     matches("all that is not in the file would go", "6 to delete", run("plan", empty, "--prune"))
+    matches("a list needs its brackets", "^1 .*can match no topic", run("plan", empty + "keep:\n  topics: b-log, stray", "--prune"))
+    matches("a pattern that keeps nothing is named", "'b-.*' under keep matches no", run("plan", empty + "keep: {users: b-.*}", "--prune"))
     keep = "keep: {topics: b-*, users: [b-*], acls: ['User:b-*', b-*], quotas: [b-*]}"
     matches("but not what others manage", "^0 - topic stray.*\n0 created, 0 changed, 1 d", run("apply", empty + keep, "--prune", "-y"))
     run("apply", empty, "--prune", "--yes")

@@ -82,7 +82,7 @@ def test_nodes():
     source = next(disk for disk in DISKS if os.path.isdir(disk + "/logs-0"))
     target = next(disk for disk in DISKS if disk != source)
     says("topic move logs --node 1 --dir /nowhere", 1, "has only")
-    says(f"topic move logs --node 1 --dir {target} --throttle 10MB", 0, "in place")
+    says(f"topic move logs --node 1 --dir {target}/ --throttle 10MB", 0, "in place")
     check("the replica is on the other disk", os.path.isdir(target + "/logs-0"))
     same("the throttle is lifted", {}, objects("configs --describe --broker 1")[0]["configs"])
     says(f"node config 1 cordoned.log.dirs={source}", 0, "node 1: cordoned")
@@ -111,6 +111,16 @@ def trend_while(work, wanted):
 def test_consumer_groups():
     run("topic create orders")
     produce("orders", 20000)
+    run("topic create halves -p 2")
+    run("group reset half --topic halves:0 --to end -y")
+    same("an empty partition needs no offset", ["caught-up"], column("group describe half", "verdict"))
+    run("produce halves -p 1 unread")
+    same("a group that has not begun a partition has not caught up", [None], column("group describe half", "verdict"))
+    says("group describe half", 0, "no offset in 1 more partition")
+    says("group reset half --to earliest --dry-run", 0, "1 partition.s. of halves .*add --topic halves")
+    says("group reset half --topic halves --to latest", 1, "not counting 1 partition")
+    run("group delete half -y")
+    run("topic delete halves -y")
     says("group reset billing --to 10", 1, "has no offsets: name its topics")
     says("group reset billing --topic orders --to 10 -y", 0, "orders +0 +- +10")
     says("group reset billing --to latest", 1, "skips 19990 record.*add --yes")
@@ -186,6 +196,9 @@ def test_users_and_acls():
     check("a typed password is not shown", screen.startswith("status 0") and "sesame" not in screen, screen)
     says(f"topic list {as_alice('a,b=c', 'SCRAM-SHA-256')}", 1, "")
     alice = as_alice("sesame", "SCRAM-SHA-256")
+    for denial in "user:eve --topic t", "'User: eve' --topic t", "eve --topic t --host 10.0.0.0/8", "eve --topic a,b":
+        says(f"acl add --deny --operation Read {denial}", 2, "would deny nothing")
+    says("acl add --deny --operation Read eve --topic '*' --prefix", 2, "would deny nothing")
     says("acl add alice --topic orders", 2, "say what for")
     says("acl add alice --producer --topic orders --group g", 2, "needs no permission on a Group")
     says("acl add alice --consumer --topic 'ord*'", 2, "write ord with --prefix")
@@ -204,6 +217,8 @@ def test_users_and_acls():
 
 
 def test_quotas():
+    says("quota set --user User:eve producer_byte_rate=1MB", 0, "without User:")
+    run("quota delete --user User:eve -y")
     says("quota set producer_byte_rate=1MB", 2, "say whose")
     says("quota set --user '' producer_byte_rate=1MB", 2, "is empty")
     says("quota set --user alice producer_byte_rate=1MB request_percentage=50", 0, "1048576")
