@@ -23,7 +23,7 @@ struct resend {
     int64_t open_brackets;
     int64_t markers, uncommitted;         /* that were left out */
     uint64_t settled[RESEND_SETTLED_MAX]; /* hashes of the schemas that are known to mean the same in the topic */
-    bool has_noted_member, has_noted_encoding[PART_SIDES], has_noted_epoch;
+    bool has_noted_member, has_noted_encoding[PART_SIDES], has_noted_epoch, has_noted_tombstone;
 };
 
 /* `common` has what the options give to each record: headers to add, a timestamp and a partition. False: no further line is to be read. */

@@ -39,6 +39,15 @@ static void set_part_bytes(const struct part_task *task, struct slice bytes)
 
 static bool is_json_null(struct slice json) { return slice_equal_str(json, "null"); }
 
+/* jq also gives null for a misspelt path, and a tombstone deletes its key. */
+static bool resend_null(const struct part_task *task)
+{
+    if (task->side != PART_VALUE || task->resend->has_noted_tombstone) return true;
+    task->resend->has_noted_tombstone = true;
+    send_checks_note(task->checks, "its value is null now, so it is sent as a tombstone");
+    return true;
+}
+
 /* `why` says why the bytes cannot be compared with the JSON. */
 static bool refuse_uncompared(const struct part_task *task, const char *why)
 {
@@ -257,7 +266,7 @@ static bool resend_decoded_bytes(struct part_task *task)
     if (!comparison.is_changed)
         return comparison.is_misfit ? resend_bytes(task, task->part->json)
                                     : check_meaning_in_topic(task, match.schema, task->part->bytes, comparison.original);
-    if (is_json_null(task->part->json)) return true;
+    if (is_json_null(task->part->json)) return resend_null(task);
     if (!is_schema_of_line(task, match)) return refuse_uncompared(task, explain_other_schema(task, match));
     if (!comparison.original.p)
         return refuse_uncompared(task, ARENA_TEXT(task->arena, "they do not fit their schema in this registry (%s)", task->error.message));
@@ -313,7 +322,7 @@ static bool resend_by_decoder(struct part_task *task)
     const struct input_part *part = task->part;
     struct comparison comparison = compare_with_original(task, part->bytes.p ? show_by_decoder(task) : SLICE_NULL);
     if (!comparison.is_changed) return resend_bytes(task, SLICE_NULL);
-    if (is_json_null(part->json)) return true;
+    if (is_json_null(part->json)) return resend_null(task);
     if (!check_nothing_is_lost(task, comparison)) return false;
     struct slice bytes = plain_encode(task->decoder, part->json, task->arena);
     set_part_bytes(task, bytes);
@@ -357,7 +366,7 @@ static bool encode_by_option(struct part_task *task, struct record_encoder *enco
     ASSERT(schema);
     const char *given = task->side == PART_VALUE ? task->resend->message : NULL;
     struct slice message = slice_str(given ? given : schema->type == SCHEMA_PROTOBUF ? part->message : NULL);
-    if (is_json_null(part->json)) return true;
+    if (is_json_null(part->json)) return resend_null(task);
     if (part->json.p && part->bytes.p && !check_nothing_is_lost(task, compare_by_any_means(task, schema))) return false;
     struct slice bytes = part->json.p ? record_encode(encoder, message, part->json, &task->error) : encode_raw_text(task, encoder, message);
     if (!bytes.p && !part->json.p && task->has_frame)

@@ -185,7 +185,7 @@ def test_corrections():
     record = json.loads(line)
     said = resend("orders", [record | {"value": {"id": "x", "note": "", "price": 0}}]).said
     matches("a wrong correction is refused", f"^1 Wrote 0 .*does not fit schema {id_}: field id", said)
-    resend("orders", [record | {"value": None}])
+    matches("a value that has become null is pointed out", "^0 .*as a tombstone", resend("orders", [record | {"value": None}]).said)
     same("null makes a tombstone", [None], stored("orders", "value")[-1])
 
     good = {"id": 1, "note": "", "price": 0.0}
