@@ -72,6 +72,7 @@ bool topic_send_grow(struct tool *tool, const struct metadata_response_topics *t
     for (int32_t p = topic->partitions_count; p < shape->assignment_count; p++)
         grown.assignments[grown.assignments_count++] = (struct create_partitions_request_assignments){
             .broker_ids = shape->assignment[p].at, .broker_ids_count = shape->assignment[p].count};
+    if (topic->is_internal) cli_note(&tool->command, "%.*s " TOPIC_MUST_NOT_GROW, SLICE_ARG(topic->name));
     if (TOOL_ASK(tool, admin_grow_topics(tool->client, CLIENT_ANY_NODE, &grown, 1, false, &answer))) return true;
     if (answer && grown.count < topic->partitions_count)
         cli_note(&tool->command, "partitions can only be added: give more than %d, or create a new topic and copy the records",

@@ -1,6 +1,7 @@
 #include "broker/cli/apply/plan.h"
 
 #include "broker/cli/admin/acl_change.h"
+#include "broker/cli/admin/topic_change.h"
 #include "broker/cli/command/units.h"
 
 struct planner {
@@ -128,7 +129,9 @@ static void plan_topic_shape(struct planner *planner, const struct state_entry *
     struct arena *arena = planner->tool->arena;
     int32_t partitions = entry->topic.partitions, factor = entry->topic.replication_factor;
     bool has_file = planner->plan->path != NULL;
-    if (partitions > before->topic.partitions)
+    if (partitions > before->topic.partitions && before->topic.is_internal)
+        refuse_plan_entry(planner, entry, has_file ? TOPIC_MUST_NOT_GROW : "it " TOPIC_MUST_NOT_GROW);
+    else if (partitions > before->topic.partitions)
         add_plan_change(planner,
                         (struct plan_change){.action = PLAN_GROW,
                                              .entry = entry,

@@ -33,6 +33,7 @@ struct state_entry {
             int32_t partitions, replication_factor;
             int32_t thinnest;   /* in the cluster: the first partition with that few replicas */
             bool may_have_more; /* partitions */
+            bool is_internal;   /* in the cluster: a coordinator keeps its state in it */
         } topic;
         struct quota_subject quota;
         struct {

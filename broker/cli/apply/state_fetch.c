@@ -53,6 +53,7 @@ static struct state_entry entry_of_topic(struct arena *arena, const struct metad
     struct state_entry entry = {.kind = STATE_TOPIC,
                                 .title = arena_text(arena, topic->name),
                                 .topic = {.partitions = topic->partitions_count, .replication_factor = INT32_MAX}};
+    entry.topic.is_internal = topic->is_internal;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         if (topic->partitions[i].replica_nodes_count >= entry.topic.replication_factor) continue;
         entry.topic.replication_factor = topic->partitions[i].replica_nodes_count;

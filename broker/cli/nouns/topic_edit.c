@@ -67,6 +67,7 @@ static void warn_of_moving_keys(struct tool *tool, struct slice topic)
 static bool grow_named_topic(struct tool *tool, const struct metadata_response_topics *topic, int64_t partitions)
 {
     const char *name = tool->command.words[0];
+    if (partitions != topic->partitions_count && topic->is_internal) return TOOL_FAIL(tool, "%s " TOPIC_MUST_NOT_GROW, name);
     if (partitions != topic->partitions_count) warn_of_moving_keys(tool, topic->name);
     if (partitions != topic->partitions_count && !topic_send_grow(tool, topic, &(struct topic_shape){.partitions = partitions}))
         return false;

@@ -119,6 +119,8 @@ def test_consumer_groups():
     says("group describe half", 0, "no offset in 1 more partition")
     says("group reset half --to earliest --dry-run", 0, "1 partition.s. of halves .*add --topic halves")
     says("group reset half --topic halves --to latest", 1, "not counting 1 partition")
+    for growth in "add-partitions __consumer_offsets 1", "alter __consumer_offsets -p 99", "apply __consumer_offsets -p 99":
+        says(f"topic {growth}", 1, "must keep its number of partitions")
     run("group delete half -y")
     run("topic delete halves -y")
     says("group reset billing --to 10", 1, "has no offsets: name its topics")
