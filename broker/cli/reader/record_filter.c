@@ -1,5 +1,6 @@
 #include "broker/cli/reader/filter_internal.h"
 
+#include "broker/cli/reader/json_text.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -99,11 +100,17 @@ static bool has_wanted_header(const struct plain_record *record, const struct fi
     return false;
 }
 
-static bool has_wanted_key(struct record_reader *reader, struct slice wanted)
+static bool has_wanted_key(struct record_filter *filter, struct record_reader *reader, struct slice wanted)
 {
     if (slice_equal(record_reader_record(reader)->key, wanted)) return true;
     const struct record_part *key = record_reader_part(reader, PART_KEY, false);
     if (key->is_json && key->text.p[0] == '"' && slice_equal(slice_make(key->text.p + 1, key->text.n - 2), wanted)) return true;
+    if (key->is_json && json_text_is_value(wanted)) { /* the console shows it with blanks */
+        struct writer *compact = filter_scratch(filter, 0);
+        if (slice_equal(key->text, wanted)) return true;
+        json_text_compact(wanted, false, compact);
+        wanted = writer_slice(compact);
+    }
     return slice_equal(key->text, wanted) || slice_equal(record_reader_part(reader, PART_KEY, true)->text, wanted);
 }
 
@@ -127,7 +134,7 @@ static enum filter_truth test_filter_condition(struct record_filter *filter, con
     bool holds = false;
     switch (condition->kind) {
     case CONDITION_HEADER: holds = has_wanted_header(record_reader_record(reader), condition); break;
-    case CONDITION_KEY: holds = has_wanted_key(reader, condition->value); break;
+    case CONDITION_KEY: holds = has_wanted_key(filter, reader, condition->value); break;
     case CONDITION_TEXT: holds = text_search_matches(filter, condition->search, reader); break;
     case CONDITION_EXPRESSION: return filter_evaluate(filter, condition->expression, reader, reason);
     }

@@ -19,6 +19,7 @@ struct produce_run {
     struct cli_texts headers;
     const char *key, *key_separator, *null_text;
     int64_t version; /* 0: the latest */
+    bool has_noted_key_version;
 };
 
 /* ---- one record ---- */
@@ -42,6 +43,18 @@ static struct slice keep_encoded_key(struct produce_run *run, struct slice key)
     if (run->encoded_key.buf) run->encoded_key.buf->size = 0;
     writer_bytes(&run->encoded_key, key);
     return writer_slice(&run->encoded_key);
+}
+
+/* Compaction compares the bytes of keys, and those include the schema's id. */
+static void note_tombstone_key_version(struct produce_run *run)
+{
+    const struct record_schema *schema = run->resend.encoders[PART_KEY] ? record_encoder_schema(run->resend.encoders[PART_KEY]) : NULL;
+    if (!schema || schema->version <= 1 || run->has_noted_key_version) return;
+    run->has_noted_key_version = true;
+    cli_note(run->console.command,
+             "a tombstone deletes only the records whose key has version %d of its schema, too. For an older record, set the value in "
+             "its line from consume --json to null, and send that with --records",
+             schema->version);
 }
 
 static bool send_record_line(struct line_producer *lines, struct slice line)
@@ -68,6 +81,7 @@ static bool send_produced_line(struct line_producer *lines, struct slice value)
     record.plain.key = keep_encoded_key(run, key);
     if (!encode_produced_part(run, PART_VALUE, &value)) return false;
     record.plain.value = value;
+    if (slice_is_null(value)) note_tombstone_key_version(run);
     /* All that an encoder writes has the format of its first record. */
     for (enum part_side side = PART_KEY; side < PART_SIDES; side++)
         record.is_judged[side] = run->resend.encoders[side] && lines->sender.sent > 0;

@@ -406,6 +406,15 @@ def test_refused_by_the_broker():
         same("--resume completes the copy, in any mix of partitions", True, values == sorted(range(6000), key=lambda n: n % 3))
 
 
+def test_key_versions():
+    create("rekeyed")
+    for doc in "old", "new":
+        register("rekeyed-key", {"type": "record", "name": "K", "doc": doc, "fields": [{"name": "id", "type": "int"}]})
+    said = admin.run("produce", "rekeyed", "-", "--null", "-", "--encode-key", "--key", '{"id": 1}').said
+    matches("a tombstone misses the keys of older schemas, and says so", "^0 .*whose key has version 2", said)
+    same("a decoded key is found as it was typed", ["null"], admin.lines("consume", "rekeyed", "-e", "--key", '{"id": 1}'))
+
+
 for test in [function for name, function in globals().items() if name.startswith("test_")]:
     test()
 node.stop()
