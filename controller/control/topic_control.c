@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/config/topic_config.h"
 #include "common/mem.h"
 #include "common/str.h"
 #include "controller/control/assignment.h"
@@ -487,6 +488,9 @@ static struct refusal grow_one(struct control *control, struct placement *placem
     if (topic->count < now->partition_count)
         return REFUSE(control, INVALID_PARTITIONS, "The topic %s currently has %d partition(s); %d would not be an increase.", now->name,
                       now->partition_count, topic->count);
+    if (topic_is_of_coordinators(topic->name))
+        return REFUSE(control, INVALID_PARTITIONS, "%s must keep its %d partition(s): its coordinators find their state by that number.",
+                      now->name, now->partition_count);
     struct growth growth = {.control = control,
                             .placement = placement,
                             .topic_id = now->id,

@@ -29,7 +29,7 @@ void topic_delete_records(struct tool *tool, struct group_rows *rows);
 struct partition_entries;
 NODISCARD bool topic_elect_leaders(struct tool *tool, const struct partition_entries *entries, bool is_unclean);
 
-/* Why a coordinator's topic must not grow, to follow its name. Kafka's tool only warns, because brokers allow it. */
+/* Why a coordinator's topic must not grow, to follow its name. Kafka's tool only warns, because Kafka's brokers allow it. */
 #define TOPIC_MUST_NOT_GROW "must keep its number of partitions, or the brokers no longer find the offsets or transactions in it"
 
 #endif

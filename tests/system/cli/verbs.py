@@ -121,6 +121,7 @@ def test_consumer_groups():
     says("group reset half --topic halves --to latest", 1, "not counting 1 partition")
     for growth in "add-partitions __consumer_offsets 1", "alter __consumer_offsets -p 99", "apply __consumer_offsets -p 99":
         says(f"topic {growth}", 1, "must keep its number of partitions")
+    says("topics --alter --topic __consumer_offsets --partitions 99", 1, "coordinators find their state by that number")
     run("group delete half -y")
     run("topic delete halves -y")
     says("group reset billing --to 10", 1, "has no offsets: name its topics")
