@@ -3,8 +3,8 @@
  * The files are read first for damage and for the markers of transactions, then for what the partition still has, and then for the records.
  * After each request a file in the directory gets the offset up to which they are restored, so that a second run does not repeat them.
  *
- * While a request is under way, that file also has its producer and sequence number. After an interruption the next run makes the same
- * batch, and sends it with these. The leader then takes it for a retry. */
+ * While a request is under way, that file also has its producer, sequence number and size limit. After an interruption the next run makes
+ * the same batch, and sends it with these. The leader then takes it for a retry. */
 #include "broker/cli/backup/set_aside.h"
 
 #include "broker/cli/backup/repack.h"
@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #define ASIDE_MERGED_MAX    ((size_t)256 << 10) /* each batch costs a flush on every replica */
-#define ASIDE_PROGRESS_SIZE 84                  /* four lines of 20 characters */
+#define ASIDE_PROGRESS_SIZE 105                 /* five lines of 20 characters */
 
 /* The markers of one producer that the last reading has not passed yet. */
 struct aside_markers {
@@ -175,8 +175,9 @@ static int32_t next_aside_sequence(const struct aside_restore *r) { return (int3
 static bool save_aside_progress(struct job *job, const struct aside_restore *r, bool is_sending)
 {
     char text[ASIDE_PROGRESS_SIZE + 1];
-    (void)snprintf(text, sizeof text, "%020lld\n%020lld\n%020lld\n%09d %010d\n", (long long)r->done_end,
-                   is_sending ? (long long)r->done_end : -1, (long long)r->producer_id, r->producer_epoch, next_aside_sequence(r));
+    (void)snprintf(text, sizeof text, "%020lld\n%020lld\n%020lld\n%09d %010d\n%020zu\n", (long long)r->done_end,
+                   is_sending ? (long long)r->done_end : -1, (long long)r->producer_id, r->producer_epoch, next_aside_sequence(r),
+                   r->merged_max);
     if (pwrite(r->progress_fd, text, ASIDE_PROGRESS_SIZE, 0) == ASIDE_PROGRESS_SIZE && os_sync(r->progress_fd) == 0) return true;
     return job_fail(job, "cannot note the progress in %s: %s", job->options->directory, strerror(errno));
 }
@@ -196,7 +197,8 @@ static bool open_aside_progress(struct job *job, struct aside_restore *r)
     if (!r->is_resumed) return save_aside_progress(job, r, false);
     r->producer_id = strtoll(rest, &rest, 10);
     r->producer_epoch = (int16_t)strtol(rest, &rest, 10);
-    r->first_sequence = strtoll(rest, NULL, 10) & INT32_MAX;
+    r->first_sequence = strtoll(rest, &rest, 10) & INT32_MAX;
+    r->merged_max = min_size(strtoul(rest, NULL, 10), ASIDE_MERGED_MAX);
     (void)fprintf(stderr, "note: an earlier run ended during a request, which is sent again. If the partition has forgotten that run's "
                           "producer (producer.id.expiration.ms, one day by default), the request's records may appear twice.\n");
     return true;
@@ -314,8 +316,8 @@ bool set_aside_restore(const struct backup_options *options)
     bool is_ready = set_aside_open(&job, &r.aside) && set_aside_read(&job, &r.aside, note_aside_marker, &r) && job_connect(&job) &&
                     job_run(&job, step_name_aside_topic, &r.aside) && job_run(&job, step_find_aside_topic, &r) &&
                     (options->topic_count > 0 || job_run(&job, step_refuse_compacted, &r)) && open_aside_progress(&job, &r) &&
-                    pass_shared_records(&job, &r) && job_run(&job, step_limit_merging, &r) &&
-                    (r.is_resumed || job_run(&job, step_get_producer_id, &r));
+                    pass_shared_records(&job, &r) &&
+                    (r.is_resumed || (job_run(&job, step_limit_merging, &r) && job_run(&job, step_get_producer_id, &r)));
     bool ok = is_ready && set_aside_read(&job, &r.aside, take_aside_batch, &r) && produce_merged(&job, &r);
     if (is_ready) (options->is_json ? put_aside_result : print_aside_result)(&r);
     FILE *advice = options->is_json ? stderr : stdout;

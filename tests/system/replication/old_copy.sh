@@ -99,6 +99,8 @@ must "a restore has sent its records" await 30 grep -qr txn-2 "$work/cluster/1/d
 { kill -KILL "$running" && wait "$running"; } 2>/dev/null
 cluster kill 2
 must "the follower comes back" cluster restart 2 --wait
+must "the topic gets a limit at which a new run would merge fewer records" \
+  "$tools/skiff" topic config resumed max.message.bytes=250 --bootstrap-server "$bootstrap"
 matches "the next run repeats the request" "ended during a request.*Restored 5 records to resumed-0, from offset 1 on.*status 0" \
   "$(set_aside "${restore[@]}" "$aside" --topic resumed)"
 same "and each record is there once" "$(echo before; seq -f plain-%g 3; seq -f txn-%g 2)" "$(kcat -q -b "$bootstrap" -C -e -t resumed)"
