@@ -17,6 +17,7 @@
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/notes.h"
+#include "controller/metadata/setting_levels.h"
 #include "controller/metadata/topic_rules.h"
 #include "proto/table_status.h"
 
@@ -230,35 +231,19 @@ static struct refusal check_topic_value(struct control *control, struct slice to
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
     if (!setting) return REFUSE(control, INVALID_CONFIG, "Unknown topic config name: %.*s", SLICE_ARG(name));
-    if (setting == &topic_config_table[TOPIC_CONFIG_DISK_PRIORITY]) {
-        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_STORAGE, "Topics with a disk.priority");
+    struct setting_level needed = topic_setting_level(name);
+    if (needed.level > 0) {
+        struct refusal refusal = feature_check_level(control, needed.level, needed.topics);
         if (is_refused(refusal)) return refusal;
     }
     if (setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE] && topic_flag_is_on(value)) return check_tiering(control);
-    if (setting == &topic_config_table[TOPIC_CONFIG_INTERNAL_SEGMENT_BYTES]) {
-        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Topics with internal.segment.bytes");
-        if (is_refused(refusal)) return refusal;
-    }
-    if (topic_config_is_of_schemas(setting)) {
-        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SCHEMA_CHECK, "Topics that check schemas");
-        if (is_refused(refusal)) return refusal;
-        if (topic_is_written_by_brokers(topic))
-            return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name,
-                          SLICE_ARG(topic));
-    }
-    if (setting == &topic_config_table[TOPIC_CONFIG_FLUSH_POLICY]) {
-        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_FLUSH_POLICY, "Topics with a flush.policy");
-        if (is_refused(refusal)) return refusal;
-        if (topic_is_written_by_brokers(topic))
-            return REFUSE(control, INVALID_CONFIG, "flush.policy cannot be set on %.*s: internal topics follow log.flush.policy.",
-                          SLICE_ARG(topic));
-    }
+    if (topic_config_is_of_schemas(setting) && topic_is_written_by_brokers(topic))
+        return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name, SLICE_ARG(topic));
+    if (setting == &topic_config_table[TOPIC_CONFIG_FLUSH_POLICY] && topic_is_written_by_brokers(topic))
+        return REFUSE(control, INVALID_CONFIG, "flush.policy cannot be set on %.*s: internal topics follow log.flush.policy.",
+                      SLICE_ARG(topic));
     if (topic_config_is_of_tables(setting)) {
         struct refusal refusal = check_table_setting(control, topic, setting, value);
-        if (is_refused(refusal)) return refusal;
-    }
-    if (topic_config_is_of_delays(setting)) {
-        struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_QUEUES, "Topics with delayed records");
         if (is_refused(refusal)) return refusal;
     }
     return check_value(control, setting, value);
