@@ -155,7 +155,36 @@ def check_level_9(what, tools, source):
     west.stop()
 
 
+def check_newer_setting(what):
+    """One site has raised its level and uses a new setting, while the other one can still go back."""
+
+    def settings(topic):
+        return west.run("configs", "--describe", "--topic", topic)
+
+    rig.TOOL = TOOLS[NEW]
+    east, west = Cluster(what + "-east", 1, SETTINGS).start(), start_at_level_8(what + "-west", NEW)
+    east.create("saved", "flush.policy=fsync", "disk.priority=low")
+    east.write("saved", batch("a"))
+    east.run("backup", "backup")
+    status, output = rig.tool("restore", "backup", "--bootstrap-server", west.address)
+    matches("a restore leaves the setting out", "^0: .*loses its setting flush.policy=fsync", f"{status}: {output}")
+    check("and keeps the others", status == 0 and "disk.priority=low" in settings("saved"))
+
+    east.create("orders", "retention.ms=600000")
+    west.create_link("dr", east, "--topic orders --topic later")
+    east.run("configs", "--alter", "--topic", "orders", "--add-config", "flush.policy=fsync,retention.ms=900000")
+    east.create("later", "flush.policy=fsync")
+    check("a link still follows a longer retention", eventually(lambda: "retention.ms=900000" in settings("orders")))
+    check("and copies a new topic", eventually(lambda: "later" in west.run("topics", "--list")))
+    west.reaches("its status names the setting", "dr", "flush.policy=fsync is not copied")
+    west.run("features", "upgrade")
+    check("which follows at the next level", eventually(lambda: "flush.policy=fsync" in settings("orders")))
+    east.stop()
+    west.stop()
+
+
 CASES = {
+    "newer-setting": check_newer_setting,
     "promoted": lambda _: check_promoted_by_release(),
     "upgraded": lambda what: check_level_8(what, NEW, NEW, NEW),
     "old-controller": lambda what: check_level_8(what, NEW, OLD, NEW, OLD),
