@@ -27,6 +27,20 @@ refused "a mistyped file, of which Docker makes a folder" 'is not a file' -v "$w
 check "that user's container takes the folder" keeps_records -v "$work/folder:/bitnami/kafka" --user 1001
 refused "a second container on it" 'in use by another process' -v "$work/folder:/bitnami/kafka" --user 1001
 docker rm -fv kafka >/dev/null
+
+mkdir secured
+printf '%s\n' listeners=SASL_PLAINTEXT://:9092 sasl.enabled.mechanisms=PLAIN >secured/server.properties
+reads_config() { shows '^listeners=SASL' docker run --rm -v "$work/$1" skiff /opt/skiff/print-config; } # MOUNT
+for path in {/opt,}/bitnami/kafka/{conf,config}; do check "a folder with a config counts at $path" reads_config "secured:$path"; done
+check "so does a file in place of Apache's defaults" reads_config secured/server.properties:/etc/kafka/docker/server.properties
+for path in /etc/kafka{,/docker} /opt/kafka/config/kraft; do
+  refused "security in a file at $path, which is not read" 'would lack the security' -e KAFKA_NODE_ID=1 \
+    -v "$work/secured/server.properties:$path/server.properties"
+done
+check "a node with data starts beside such a file" run_node -v other:/bitnami -v "$work/secured:/etc/kafka"
+check "a new volume has only the image's example" warns '/opt/kafka/config/server.properties is not read' -v config:/opt/kafka/config
+docker rm -fv kafka >/dev/null
+
 mkdir -p with-zookeeper/orders-0 && printf '%s\n' version=0 broker.id=1 cluster.id=4L6g3nShT-eMCtK--X86sw >with-zookeeper/meta.properties
 refused "the directory of a Kafka with ZooKeeper" 'used ZooKeeper' -v "$work/with-zookeeper:/var/lib/kafka/data" --user 0
 

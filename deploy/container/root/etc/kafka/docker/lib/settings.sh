@@ -3,7 +3,7 @@
 shopt -s lastpipe
 declare -A settings=()
 declare -A variable_of=() # the settings that are not from the mounted file, each with its variable, if it has one
-mounted_text=''
+mounted_config='' mounted_text=''
 
 note() { echo "skiff: $*" >&2; }
 refuse() { note "$@"; exit 1; }
@@ -69,6 +69,8 @@ read_text() { # FILE WHAT
 read_mounted_config() { # FILE
   local line whole='' text
   read_text "$1" 'the mounted config'
+  # shellcheck disable=SC2034 # for start.sh
+  mounted_config=$1
   mounted_text=$text$'\n\n' # the empty line ends a last one with a backslash
   printf %s "$mounted_text" | while read -r line; do
     [[ $whole || $line != [#!]* ]] || continue

@@ -9,6 +9,7 @@ for part in settings variables volumes tls logins zookeeper topics; do
   . "${BASH_SOURCE[0]%/*}/$part.sh"
 done
 usual_config=/opt/kafka/config/server.properties
+apache_defaults=/opt/skiff/server.properties # Apache's image reads this file of /etc/kafka/docker only if nothing else is set
 
 # Only a config for Apache's or Confluent's image moves the default listener. In any other, the advertised port is mapped to 9092.
 advertises_default_listener() {
@@ -35,13 +36,39 @@ configure_identity() {
   put controller.quorum.bootstrap.servers "$(echo "$KAFKA_INITIAL_CONTROLLERS" | sed -E 's/[0-9]+@([^,]*):[^,:]{22}/\1/g')"
 }
 
+# The folders named conf are those of Bitnami's older images.
+find_mounted_config() {
+  local files=({/mnt/shared/config,/bitnami/kafka/config}/server.properties)
+  ! is_mounted_config "$usual_config" || files+=("$usual_config")
+  first_existing "${files[@]}" {/opt,}/bitnami/kafka/conf/server.properties
+}
+
+has_security() { # FILE
+  grep -qsE -e '^[^#!=]*(jaas\.config|keystore\.(location|key)|authorizer\.class\.name|enabled\.mechanisms) *= *[[:graph:]]' \
+    -e '^[^#!=]*listeners *=.*(SSL|SASL)' "$1"
+}
+
+# Whoever mounts a config expects it to count. As with variables, a node with data always goes on.
+check_unread_configs() {
+  local file advice='To use it, mount it at /mnt/shared/config/server.properties'
+  for file in {/opt/kafka/config,/etc/kafka}/{,kraft/}server.properties /etc/kafka/kafka.properties "$apache_defaults"; do
+    [[ -f $file && $(mount_of "$file") && ! $file -ef $mounted_config ]] || continue
+    if has_security "$file" && ! has_security - <<<"$(print_settings)"; then
+      note "$file is not read, so the node would lack the security that it sets up. $advice"
+      has_own_data || exit 1
+    elif [[ -z $mounted_config ]]; then
+      note "WARNING: $file is not read. $advice"
+    fi
+  done
+}
+
 # A mounted file, then the variables, which count more, then defaults for what both leave open. Changes nothing.
 collect_settings() {
   local mounted
-  mounted=$(first_existing {/mnt/shared/config,/bitnami/kafka/config}/server.properties)
-  [[ $mounted || $(mount_of "$usual_config") != "$usual_config" ]] || mounted=$usual_config
+  mounted=$(find_mounted_config)
   [[ -z $mounted ]] || read_mounted_config "$mounted"
   read_variables
+  if ((${#settings[@]} == 0)) && [[ -e $apache_defaults ]]; then read_mounted_config "$apache_defaults"; fi
   configure_listeners
   restore_listener_names
   configure_log_dirs
@@ -57,6 +84,7 @@ config_path() { if is_ours_to_write "$1"; then echo "$1"; else echo "/dev/shm/sk
 write_config() { # FILE
   collect_settings
   check_variables
+  check_unread_configs
   [[ ${is_adopting:-} ]] || check_data_of_kafka
   check_log_dirs
   note_unused_data

@@ -141,5 +141,5 @@ check_variables() {
   ((${#ignored[@]} == 0)) || note "WARNING: these variables name no setting, and are ignored: $(sorted "${ignored[@]}")"
   ((${#doubtful[@]})) || return 0
   note "there is no setting for $(sorted "${doubtful[@]}"): correct or remove each variable, or list it in SKIFF_IGNORE_VARIABLES"
-  has_data && ! has_kafka_data "$metadata_dir" || exit 1
+  has_own_data || exit 1
 }

@@ -10,22 +10,24 @@ first_existing() { # PATH...
   for path; do [[ ! -e $path ]] || { echo "$path" && return; }; done
 }
 
-# Sets `target` to where the mount with that path begins, or to nothing for the root. Sets `anonymous` to the name of an anonymous volume.
+# Sets `target` to where the mount with that path begins, or to nothing for the root. Sets `volume` to the name of an engine's
+# volume, and `anonymous` too if the engine has chosen that name.
 find_mount() { # PATH
   local source each
-  target='' anonymous=''
+  target='' volume='' anonymous=''
   [[ -r /proc/self/mountinfo ]] || return 0
   while read -r _ _ _ source each _; do
     each=${each//\\040/ }
     [[ $1/ == "$each"/* && ${#each} -ge ${#target} ]] || continue
-    target=$each anonymous=''
+    target=$each volume='' anonymous=''
+    [[ ! $source =~ /volumes/([^/]+)/_data$ ]] || volume=${BASH_REMATCH[1]}
     [[ ! $source =~ /volumes/([0-9a-f]{64})(/_data)?$ ]] || anonymous=${BASH_REMATCH[1]}
   done </proc/self/mountinfo
 }
 
 # Prints where the user's mount with that path begins. The root and anonymous volumes, which go with the container, do not count.
 mount_of() { # PATH
-  local target anonymous
+  local target volume anonymous
   find_mount "$1"
   [[ $anonymous ]] || echo "$target"
 }
@@ -33,6 +35,13 @@ mount_of() { # PATH
 # A mount at /tmp is for temporary files, or shared between containers.
 is_on_volume() { [[ ! $(mount_of "$1") =~ ^(/tmp)?$ ]]; }
 is_ours_to_write() { [[ -w ${1%/*} && -z $(mount_of "$1") ]]; } # FILE
+
+# A volume at the config folder does not count, because Docker fills a new one with the image's example.
+is_mounted_config() { # FILE
+  local target volume anonymous
+  find_mount "$1"
+  [[ -e $1 && $target && -z $volume$anonymous ]]
+}
 
 choose_log_dir() {
   local dir
@@ -62,7 +71,7 @@ configure_log_dirs() {
 # records, so the node starts without them. It uses a folder outside the volume, because Kafka stops at a folder that it does not know.
 # Sets `inherited_dir`.
 avoid_inherited_volume() {
-  local target anonymous
+  local target volume anonymous
   find_mount "$metadata_dir"
   [[ $anonymous && ${log_dirs[*]} == "$metadata_dir" && -w ${usual_dirs[-1]%/*} ]] && has_kafka_data "$metadata_dir" || return 0
   inherited_dir=$metadata_dir
@@ -72,6 +81,7 @@ avoid_inherited_volume() {
 }
 
 has_data() { [[ $(first_existing "${log_dirs[@]/%//meta.properties}") ]]; }
+has_own_data() { has_data && ! has_kafka_data "$metadata_dir"; }
 stored_node_id() { sed -n 's/^node\.id=//p' "${log_dirs[0]}/meta.properties" 2>/dev/null || true; }
 
 # Only the first directory must be writable: a node goes on without another one that has failed.
@@ -104,7 +114,7 @@ note_unused_data() {
 
 # A node cannot tell from its config whether it is the only one, so the steps are always those of a cluster.
 note_adoption_steps() { # DIR
-  local target anonymous owner run
+  local target volume anonymous owner run
   if ! has_kraft_data "$1"; then
     note "That Kafka used ZooKeeper, so its records cannot be converted in place. A link copies them (docs/operate/migrate.md)"
     return
@@ -126,7 +136,7 @@ note_adoption_steps() { # DIR
 
 # The node itself refuses a directory of Kafka, but cannot know these commands.
 check_data_of_kafka() {
-  local target anonymous advice='give the service another volume'
+  local target volume anonymous advice='give the service another volume'
   if [[ ${inherited_dir:-} ]]; then
     note "WARNING: $inherited_dir is an anonymous volume with Kafka's data, which stays unchanged." \
       "This node starts without those records in ${log_dirs[0]}, and its own go whenever the container is replaced"
