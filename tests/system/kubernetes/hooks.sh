@@ -15,18 +15,20 @@ must "the services have names" mount --bind hosts /etc/hosts
 # Writes a ConfigMap's files into FOLDER/chart, with the pod's paths moved below FOLDER.
 unpack() { # FOLDER CONFIG-MAP HELM-ARGUMENT...
   local data file text
-  mkdir -p "$1/chart" && ln -sfn ../node/chart "$1/installed"
+  mkdir -p "$1"/{chart,upgrade} && ln -sfn ../node/chart "$1/installed"
   sed -E "s#/var/lib/kafka/data|/(var/lib/kafka|bitnami|tmp)#$work/$1#g" "$root/deploy/container/root/etc/kafka/docker/lib/volumes.sh" \
     >"$1/volumes.sh"
-  data=$(render_json --set replicas=1 "${@:3}" | jq --arg name "ConfigMap/$2" '.[$name].data' |
+  render_json --set replicas=1 "${@:3}" >objects.json
+  jq -j '.["ConfigMap/kafka-skiff-upgrade"].data["access-checksum"]' objects.json >"$1/upgrade/access-checksum"
+  data=$(jq --arg name "ConfigMap/$2" '.[$name].data' objects.json |
     sed -E "s#/(etc|run)/skiff|/var/lib/kafka/data|/etc/kafka/docker/lib#$work/$1#g")
   [[ $data == '{'* ]] || return 1
   jq -j 'to_entries[] | .key, "\u0000", .value, "\u0000"' <<<"$data" |
     while read -rd '' file && IFS= read -rd '' text; do echo "$text" >"$1/chart/$file"; done
 }
 
-run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh" "${@:2}"; } # NAME ARGUMENT...
-hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                          # NAME VALUES
+run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh"; } # NAME
+hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                 # NAME VALUES
 
 start_pod() { POD_NAME=kafka-skiff-0 SKIFF_COMMAND_CONFIG=$1/client.properties exec timeout 300 bash "$1/chart/node.sh"; } # FOLDER
 is_final() { # REGEX COMMAND...: it says so, and exits with the status after which a job does not try again
@@ -116,18 +118,18 @@ older='{"sasl": {"existingSecret": "a"}, "users": [{"name": "bob", "existingSecr
            {"principal": "User:bob", "topic": "allowed-later", "operations": ["Read"], "absent": true},
            {"principal": "User:bob", "topic": "denied-later", "operations": ["Read"], "deny": true, "absent": true}]}'
 on_event() { # HOOK HELM-EVENT: runs the older revision's job for that event
-  local arguments
   unpack "$1" "kafka-skiff-$1" --set-json "$older" && cp "$1"/chart/{*.json,removals.sh} "$1" &&
     unpack "$1" "kafka-skiff-$1" && cp "$1"/{*.json,removals.sh} "$1/chart" || return
-  mapfile -t arguments < <(render_json | jq -r --arg event "$2" '.[] | select(.kind == "Job" and
-    (.metadata.annotations["helm.sh/hook"] | contains($event))).spec.template.spec.containers[0].args[]?')
-  run_hook "$1" "${arguments[@]}"
+  [[ $(jq '.["ConfigMap/kafka-skiff-upgrade"].metadata.annotations["helm.sh/hook"]' objects.json) == *"$2"* ]] || rm "$1"/upgrade/*
+  run_hook "$1"
 }
 access() { { tool user list --json && tool acls --list --json; } | jq -r '.user // .name' | sort | xargs; }
 must "a later revision allows something" tool acls --add --allow-principal User:bob --operation Read --topic allowed-later
 must "and denies something" tool acls --add --deny-principal User:bob --operation Read --topic denied-later
 check "a rollback begins" on_event prepare pre-rollback
 check "and ends" on_event apply post-rollback
+unpack failed kafka-skiff-apply --set-json "$older" --set 'users[0].absent=true' && cp failed/upgrade/* apply/upgrade
+check "also beside what a failed upgrade has left" run_hook apply
 same "it has only taken rights away" "denied denied-later" "$(access)"
 check "and has restored the quota" shows 'producer_byte_rate: 1K' tool export --only quotas
 check "the same values pass as an upgrade" on_event apply post-upgrade

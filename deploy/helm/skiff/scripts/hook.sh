@@ -4,8 +4,9 @@
 # shellcheck source=/dev/null
 . /etc/skiff/chart/hook-values.sh
 
-# The values of an older revision do not know what was revoked since, so a rollback must only take rights away.
-if [[ ${1:-} == rollback ]]; then is_rollback=true; else is_rollback=false; fi
+# The values of an older revision do not know what was revoked since, so a rollback must only take rights away. The file exists
+# during an install or an upgrade. If one of those has failed and left it behind, it permits only the access that was asked for last.
+if grep -qsxF "$ACCESS_CHECKSUM" /etc/skiff/upgrade/access-checksum; then is_rollback=false; else is_rollback=true; fi
 
 # The job does not try again after this status.
 refuse() { echo "$*" >&2; exit 2; }

@@ -7,6 +7,7 @@ terminationGracePeriodSeconds: 1
 {{ include "skiff.pod" . }}
   - {name: chart, configMap: {name: {{ $name }}-{{ $hook }}}}
   - {name: installed, configMap: {name: {{ quote $name }}, optional: true}}
+  - {name: upgrade, configMap: {name: {{ $name }}-upgrade, optional: true}}
   - {name: data, emptyDir: {}}
   - name: users
     projected:
@@ -26,6 +27,7 @@ containers:
       limits: {{ ($root.Values.resources).limits | toJson }}
     {{- include "skiff.container" $root | nindent 4 }}
       - {name: installed, mountPath: /etc/skiff/installed}
+      - {name: upgrade, mountPath: /etc/skiff/upgrade}
       - {name: users, mountPath: /etc/skiff/users}
 {{- end }}
 
@@ -35,10 +37,20 @@ containers:
 {{- range .Values.topics }}{{ $highest_factor = max $highest_factor .replicationFactor }}{{ end }}
 {{- $has_issuer := false }}
 {{- range include "skiff.secrets" . | fromJson }}{{ $has_issuer = or .isIssued $has_issuer }}{{ end }}
+{{- $before_jobs := dict "helm.sh/hook-weight" "-2" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $access_checksum := pick .Values "users" "acls" | toJson | sha256sum }}
+{{- $without_rollback := merge (dict "helm.sh/hook" "post-install,pre-upgrade,post-upgrade") $before_jobs }}
+---
+# Helm does not tell a job which event has started it, so the job looks for this. A rollback must not have jobs with other names, because
+# those would not replace the jobs of an upgrade that has timed out.
+apiVersion: v1
+kind: ConfigMap
+{{ include "skiff.metadata" (list . (print (include "skiff.fullname" .) "-upgrade") $without_rollback) }}
+data:
+  access-checksum: {{ quote $access_checksum }}
 {{- range $hook, $events := dict "prepare" "pre-upgrade,pre-rollback" "apply" "post-install,post-upgrade,post-rollback" "test" "test" }}
 {{- $name := print (include "skiff.fullname" $) "-" $hook }}
-{{- $annotations := dict "helm.sh/hook" $events "helm.sh/hook-weight" "-2"
-      "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $annotations := merge (dict "helm.sh/hook" $events) $before_jobs }}
 ---
 # A hook has its own copy of the config, because the nodes' ConfigMap is still the old one before an upgrade.
 apiVersion: v1
@@ -55,6 +67,7 @@ data:
     IS_TIERED={{ get $settings "remote.log.storage.system.enable" | toString | eq "true" }}
     HAS_TABLES={{ or (get $settings "iceberg.warehouse") (get $settings "iceberg.catalog.uri") | empty | not }}
     HAS_ISSUER={{ $has_issuer }}
+    ACCESS_CHECKSUM={{ $access_checksum }}
     DRAIN_THROTTLE={{ $.Values.drainThrottle }}
   {{- if ne $hook "test" }}
   {{- $files := dict "topics.json" (include "skiff.topicsFile" $) "access.json" (include "skiff.accessFile" $) }}
@@ -71,24 +84,19 @@ automountServiceAccountToken: false
 {{- /* The weight puts a hook before those of a parent chart, which may need the topics. */}}
 {{- $annotations = merge (dict "helm.sh/hook-weight" "-1" "helm.sh/hook-output-log-policy" "hook-failed") $annotations }}
 {{- $template := include "skiff.podTemplate" (list $ $hook dict (include "skiff.hookSpec" (list $ $hook)) $.Values.hookPodTemplate) }}
-{{- $pod := fromYaml $template }}
-{{- if eq $hook "test" }}
-{{- $_ := set $annotations "helm.sh/hook-delete-policy" "before-hook-creation" }}
 ---
+{{- if eq $hook "test" }}
+{{- $pod := fromYaml $template }}
+{{- $_ := set $annotations "helm.sh/hook-delete-policy" "before-hook-creation" }}
 # `helm test --logs` needs a pod with the hook's name, which is still there afterwards.
 apiVersion: v1
 kind: Pod
 {{ include "skiff.metadata" (list $ $name (merge $annotations $pod.metadata.annotations) $pod.metadata.labels) }}
 spec: {{- toYaml $pod.spec | nindent 2 }}
 {{- else }}
-{{- /* Helm does not tell a job which event has started it, so a rollback has jobs of its own. */}}
-{{- $rollback := splitList "," $events | last }}
-{{- range $suffix, $job_events := dict "" (trimSuffix (print "," $rollback) $events) "-back" $rollback }}
-{{- if $suffix }}{{ $_ := set (first $pod.spec.containers) "args" (list "rollback") }}{{ end }}
----
 apiVersion: batch/v1
 kind: Job
-{{ include "skiff.metadata" (list $ (print $name $suffix) (merge (dict "helm.sh/hook" $job_events) $annotations)) }}
+{{ include "skiff.metadata" (list $ $name $annotations) }}
 spec:
   # Without --wait, the second hook runs while pods restart, so it gets more tries, except after a mistake in the values.
   backoffLimit: {{ eq $hook "apply" | ternary 3 0 }}
@@ -98,7 +106,6 @@ spec:
   {{- end }}
   activeDeadlineSeconds: 86400
   ttlSecondsAfterFinished: 86400
-  template: {{- toYaml $pod | nindent 4 }}
-{{- end }}
+  template: {{- $template | nindent 4 }}
 {{- end }}
 {{- end }}
