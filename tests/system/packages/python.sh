@@ -23,7 +23,7 @@ check "it has the command" shows '^skiff ' in_root /venv/bin/skiff-kafka --versi
 must "pytest and a client install" pip install --no-compile --no-index --find-links /wheels "${libraries[@]}"
 cp "$suites/recipes/right.py" "$bare/app/shop.py"
 for example in "def test_orders" "def shared_kafka"; do manual_block "$example"; done >"$bare/app/test_manual.py"
-check_suite " 225 passed"
+check_suite " 228 passed"
 
 declare -A caught=([lost_acknowledgement]="assert 2 == 1" [refused_record]="DID NOT RAISE" [failed_work]="assert 0 == 1"
   [failed_commit]="assert 2 == 1" [dead_leader]="_MSG_TIMED_OUT")

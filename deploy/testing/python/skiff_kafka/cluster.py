@@ -16,6 +16,9 @@ from .program import find_program
 
 RETRY_S = 0.02
 
+# The garbage collector would close the pipes of a cluster whose user has kept only its address, and that would end it.
+_started: set[Kafka] = set()
+
 
 class SkiffError(Exception):
     """The cluster has refused something, or has not done it in time."""
@@ -96,6 +99,7 @@ class Kafka:
         self.bootstrap: str = addresses["bootstrap"]
         self.nodes = [Node(node["id"], node["address"], node["registry_url"], node["admin_url"], self) for node in addresses["nodes"]]
         self._running = list(range(len(self.nodes)))
+        _started.add(self)
 
     def __enter__(self) -> Kafka:
         return self
@@ -107,6 +111,7 @@ class Kafka:
         """Ends the nodes and removes their data."""
         with self._lock:
             self._running = []
+            _started.discard(self)
             if self._process.returncode is None:
                 self._process.communicate(b"stop\n")
 

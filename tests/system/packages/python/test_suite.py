@@ -1,5 +1,7 @@
+import gc
 import json
 import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from urllib.error import HTTPError
@@ -36,8 +38,8 @@ def register(kafka, subject, schema):
     return json.load(urlopen(post))["id"]
 
 
-def transactional_producer(kafka):
-    producer = Producer({"bootstrap.servers": kafka.bootstrap, "transactional.id": "pay"})
+def transactional_producer(kafka, name="pay"):
+    producer = Producer({"bootstrap.servers": kafka.bootstrap, "transactional.id": name})
     producer.init_transactions()
     return producer
 
@@ -163,6 +165,37 @@ def test_transactions(kafka):
         kafka.records("orders", 1, timeout=0)
     producer.commit_transaction()
     assert values(kafka) == [b"committed"]
+
+
+@pytest.mark.kafka(config={"num.partitions": 1})
+def test_transactions_behind_an_open_one(kafka):
+    stuck, producer = transactional_producer(kafka, "stuck"), transactional_producer(kafka)
+    begin(stuck, b"open")
+    begin(producer, b"aborted")
+    producer.abort_transaction()
+    begin(producer, b"committed")
+    producer.commit_transaction()
+    begin(producer, b"open, too")
+    assert values(kafka) == [b"committed"]
+
+
+@pytest.mark.kafka(nodes=3)
+def test_record_that_a_follower_lacks(kafka):
+    kafka.create_topic("orders", 1)
+    producer = Producer({"bootstrap.servers": kafka.bootstrap, "acks": 1})
+    producer.produce("orders", b"first")
+    producer.flush()
+    kafka.nodes[kafka.leader_of("orders").id - 1].pause()
+    producer.produce("orders", b"second")
+    producer.flush()
+    assert values(kafka) == [b"first", b"second"]
+
+
+def test_cluster_that_nobody_refers_to():
+    cluster = weakref.ref(Kafka())
+    gc.collect()
+    with cluster() as kafka:
+        kafka.send("orders", "two oars")
 
 
 @pytest.mark.parametrize("action", [Kafka.fence_producer, Kafka.expire_transaction])
