@@ -9,7 +9,22 @@ const { Supervisor } = require('./supervisor');
 const fromBase64 = (text) => (text === null ? null : Buffer.from(text, 'base64'));
 
 /** @param {import('./types').Bytes | undefined} data */
-const toBase64 = (data) => (data === null || data === undefined ? null : Buffer.from(data).toString('base64'));
+function toBase64(data) {
+  // Buffer.from() would turn each other item into a zero byte.
+  if (Array.isArray(data) && !data.every(Number.isInteger)) throw new TypeError('give a string or a Buffer, not an array');
+  return data === null || data === undefined ? null : Buffer.from(data).toString('base64');
+}
+
+/**
+ * A number or a Map would otherwise count as an object without members.
+ * @template T
+ * @param {T} value
+ * @param {string} example
+ */
+function asObject(value, example) {
+  if (Object.prototype.toString.call(value) !== '[object Object]') throw new TypeError(`give an object such as ${example}, not ${value}`);
+  return value;
+}
 
 /** @param {Row} row */
 function toRecord({ key, value, headers, ...position }) {
@@ -27,7 +42,7 @@ const toRule = ({ times = 1, ...fault }) => toSnakeCase(times === Infinity ? fau
 
 /** @param {import('./types').Message} message */
 function toSentRecord({ key, value, headers = {}, ...others }) {
-  const pairs = Object.entries(headers).map(([name, data]) => ({ key: name, value: toBase64(data) }));
+  const pairs = Object.entries(asObject(headers, '{ name: value }')).map(([name, data]) => ({ key: name, value: toBase64(data) }));
   return { ...toSnakeCase(others), key: toBase64(key), value: toBase64(value), headers: pairs };
 }
 
@@ -35,13 +50,13 @@ function toSentRecord({ key, value, headers = {}, ...others }) {
 function toFlags({ nodes = 1, config = {}, port = 0, registryPort = 0, host = '127.0.0.1', ...unknown }) {
   const names = Object.keys(unknown).filter((name) => name !== 'quiet');
   if (names.length) throw new TypeError(`the options are nodes, config, port, registryPort, host and quiet, not ${names}`);
-  const overrides = Object.entries(config).flatMap(([name, value]) => ['--override', `${name}=${value}`]);
+  const overrides = Object.entries(asObject(config, '{ name: value }')).flatMap(([name, value]) => ['--override', `${name}=${value}`]);
   return ['--nodes', nodes, '--port', port, '--registry-port', registryPort, '--host', host, ...overrides].map(String);
 }
 
 /** @type {typeof import('./types').startKafka} */
 exports.startKafka = async function startKafka(options = {}) {
-  const supervisor = new Supervisor(toFlags(options));
+  const supervisor = new Supervisor(toFlags(asObject(options, '{ nodes: 3 }')));
   /** @type {Addresses} */
   const addresses = await supervisor.reply();
   supervisor.running = addresses.nodes.map((node) => node.id);
@@ -88,9 +103,15 @@ exports.startKafka = async function startKafka(options = {}) {
       return nodes[supervisor.running[0]].registryUrl;
     },
     nodes,
-    createTopic: (topic, shape = {}) => run('create-topic', { ...shape, topic }),
-    send: async (topic, message) => run('send', { ...toSentRecord(message), topic }),
-    records: async (topic, query = {}) => Array.from((await supervisor.ask('records', { ...toSnakeCase(query), topic })).records, toRecord),
+    async createTopic(topic, shape = {}) {
+      const config = asObject(asObject(shape, '{ partitions: 3 }').config ?? {}, '{ name: value }');
+      await run('create-topic', { ...shape, config, topic });
+    },
+    send: async (topic, message) => run('send', { ...toSentRecord(asObject(message, '{ key, value }')), topic }),
+    async records(topic, query = {}) {
+      const reply = await supervisor.ask('records', { ...toSnakeCase(asObject(query, '{ count: 3 }')), topic });
+      return Array.from(reply.records, toRecord);
+    },
     leaderOf: async (topic, partition = 0) => nodes[(await supervisor.ask('leader', { topic, partition })).leader],
     fault,
     rebalance: (group) => run('do', { action: { action: 'rebalance', group } }),

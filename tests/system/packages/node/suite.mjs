@@ -80,6 +80,10 @@ testWithKafka('passing: topics, sending, waiting and schemas', { port: 9092, reg
   assert.equal(String((await kafka.records('orders'))[0].value), '\0\0\0\0\x01\x06oar');
   // @ts-expect-error
   await assert.rejects(kafka.records('orders', { timeout: 1 }), /no member 'timeout'/);
+  // @ts-expect-error
+  for (const method of [kafka.records, kafka.createTopic, kafka.send]) await assert.rejects(method('orders', 3), /give an object/);
+  // @ts-expect-error
+  await assert.rejects(kafka.send('orders', { value: 'oar', headers: { colours: ['red', 'blue'] } }), /not an array/);
 });
 
 testWithKafka('passing: faults on a node that restarts or pauses', {}, async (kafka) => {
