@@ -38,8 +38,12 @@ fresh_container
 start "it starts without a variable" /etc/kafka/docker/run
 check "it takes records" produce 127.0.0.1:9092
 check "SIGTERM reaches the node" stop_node
-start "it starts again, with HTTP" KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 /etc/kafka/docker/run
+start "it starts again, with HTTP" HOSTNAME=localhost KAFKA_ADMIN_HTTP_LISTENER=127.0.0.1:9644 \
+  'KAFKA_CREATE_TOPICS=ledger:1:1:delete --config=retention.ms=-1 --config segment.ms=60000, last:1:1' /etc/kafka/docker/run
 check "with its records" has_records 127.0.0.1:9092
+must "and creates topics" await 60 grep 'the topic last exists' "$work/log"
+check "with the options behind them" shows 'retention.ms=-1,segment.ms=60000' \
+  "$root/build/release/skiff" topics --describe --topic ledger --bootstrap-server 127.0.0.1:9092
 is_read_inside() (enter /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server localhost:9092 --include '.*' --from-beginning --max-messages 1)
 check "which the console consumer reads" is_read_inside
 is_ready() (enter wget -q -O - http://127.0.0.1:9644/ready)
@@ -56,6 +60,12 @@ start "it starts with a TLS listener" KAFKA_LISTENERS=SSL://localhost:9095 KAFKA
   KAFKA_SSL_KEYSTORE_LOCATION=/node.pem KAFKA_SSL_TRUSTSTORE_LOCATION=/node.crt /etc/kafka/docker/run
 check "which serves" "$root/build/release/skiff" topics --list --bootstrap-server localhost:9095 --command-config "$work/tls.properties"
 stop_node
+echo 'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret"; };' >"$work/root/jaas.conf"
+for family in kafka confluent; do
+  start "the script in /etc/$family finds the JAAS file of EXTRA_ARGS" KAFKA_LISTENERS=PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9095 \
+    KAFKA_SASL_ENABLED_MECHANISMS=PLAIN 'EXTRA_ARGS=-name kafkaServer -Djava.security.auth.login.config=/jaas.conf' "/etc/$family/docker/run"
+  stop_node
+done
 refused "the id of another cluster" 'has the data of cluster' CLUSTER_ID=4L6g3nShT-eMCtK--X86sw
 refused "any other text as its id" 'not of mine' CLUSTER_ID=mine
 refused "a wrong value" 'num.partitions=many' KAFKA_NUM_PARTITIONS=many
@@ -110,6 +120,7 @@ for host in localhost kafka1; do # as Testcontainers, and as a compose file
 done
 
 printf '\xef\xbb\xbfbroker.id = 3\r\nlog.dir=/tmp/data' >"$work/root/mnt/shared/config/server.properties"
+# shellcheck disable=SC2016 # a password
 printf 'a\\b$c\r\n' >"$work/root/etc/kafka/secrets/pw"
 # shellcheck disable=SC2016 # a password
 same "a mounted file, then variables; none of the JVM or of Kubernetes" 'skiff: these variables have no effect here: KAFKA_JMX_PORT KAFKA_MINE

@@ -18,12 +18,15 @@ foreign+='|(ADVERTISED_)?HOSTNAME|ALLOW_PLAINTEXT_LISTENER|(CONFLUENT_)?SCHEMA_R
 foreign+='|.*_TOPIC_REPLICAS|ADVERTISED_HOST'
 # Settings of the node that those patterns match as well.
 still_settings='ZOOKEEPER_CONNECT|PRODUCER_(ID_EXPIRATION|PURGATORY)_.*'
+# Whole names that have an effect only in other images.
+unprefixed='(JMX|JAVA|CONFLUENT_(METRICS|SUPPORT))_.*|EXTRA_ARGS|(HOSTNAME|PORT|RACK)_COMMAND|CUSTOM_INIT_SCRIPT'
 # Parts of the names of settings on which users rely to keep others out, or to keep records.
 about_security='ssl|tls|sasl|jaas|kerberos|gssapi|auth|acl|rbac|ldap|principal|super|secur|encrypt|password|secret|credential|cert'
 about_security+='|store\.|(key|trust)store|scram|keytab|token'
 about_safety='in\.?sync|min\.isr|unclean|flush|fsync|retention'
 
 declare -A bitnami_aliases=([logs.dirs]=log.dirs [segment.bytes]=log.segment.bytes [max.message.bytes]=message.max.bytes)
+other_java_options=(KAFKA_JMX_OPTS KAFKA_JVM_PERFORMANCE_OPTS EXTRA_ARGS JAVA_TOOL_OPTIONS)
 passed_over=()
 
 is_bitnami() { [[ ${!KAFKA_CFG_*}${ALLOW_PLAINTEXT_LISTENER:-} ]]; }
@@ -55,9 +58,10 @@ put_variable() { # VARIABLE VALUE
 
 take_variable() { # VARIABLE VALUE
   local ignored=${SKIFF_IGNORE_VARIABLES:-}
-  if [[ $1 =~ ^KAFKA_($for_scripts|$from_kubernetes)$ || $1=$2 == *PORT=tcp://* || $1=$2 == KAFKA_OPTS=*-Djava.security.* ]]; then
+  if [[ $1 =~ ^KAFKA_($for_scripts|$from_kubernetes)$ || $1=$2 == *PORT=tcp://* ]] ||
+    [[ " KAFKA_OPTS ${other_java_options[*]} " == *" $1 "* && $2 == *-Djava.security.* ]]; then
     return
-  elif [[ ,${ignored// /}, == *,"$1",* || $1 =~ ^(JMX_|JAVA_|CONFLUENT_(METRICS|SUPPORT)_|EXTRA_ARGS$) ]]; then
+  elif [[ ,${ignored// /}, == *,"$1",* || $1 =~ ^($unprefixed)$ ]]; then
     passed_over+=("$1")
   elif [[ ! $1 =~ ^KAFKA_(CFG_)?($still_settings)$ && $1 =~ ^KAFKA_(CFG_)?($for_java|$obsolete|$foreign)$ ]]; then
     passed_over+=("$1")
@@ -77,9 +81,22 @@ run_command_variables() {
   done
 }
 
+# Kafka's JVM gets options from several variables, but the node reads only KAFKA_OPTS.
+collect_java_options() {
+  local variable option ignored=${SKIFF_IGNORE_VARIABLES:-}
+  for variable in "${other_java_options[@]}"; do
+    [[ ,${ignored// /}, != *,"$variable",* ]] || continue
+    for option in -Djava.security.{auth.login.config,krb5.conf}=; do
+      [[ ${KAFKA_OPTS:-} != *"$option"* && ${!variable:-} =~ "$option"[^[:space:]]+ ]] || continue
+      export KAFKA_OPTS="${KAFKA_OPTS:-} ${BASH_REMATCH[0]}"
+    done
+  done
+}
+
 read_variables() {
   local entry entries
   read_file_variables
+  collect_java_options
   env -0 | sort -z | mapfile -d '' entries # bash has no variables for names with hyphens or dots
   for entry in "${entries[@]}"; do [[ $entry != KAFKA_CFG_* ]] || take_variable "${entry%%=*}" "${entry#*=}"; done
   for entry in "${entries[@]}"; do [[ $entry == KAFKA_CFG_* ]] || take_variable "${entry%%=*}" "${entry#*=}"; done
