@@ -106,6 +106,23 @@ static enum request_progress relay_to_source(struct call *call, const Skiff__Lin
     return REQUEST_BLOCKED;
 }
 
+/* The `promote` of release 0.2.0 relies on a gap or a missed tombstone to stop the partition. It would say that nothing is lost. */
+static void show_losses_as_stuck(const struct image *image, const Skiff__LinkAnswer *answer, struct arena *arena)
+{
+    for (size_t t = 0; t < answer->n_topics; t++) {
+        const Skiff__LinkTopicStatus *topic = answer->topics[t];
+        const Skiff__LinkedTopic *linked = linked_topic_read(image_topic_by_name(image, slice_str(topic->name)), arena);
+        for (size_t p = 0; linked && p < topic->n_partitions; p++) {
+            Skiff__LinkProgress *row = topic->partitions[p];
+            if (row->state != LINK_COPYING || (size_t)row->index >= linked->n_partitions) continue;
+            const Skiff__LinkedPartition *stored = linked->partitions[row->index];
+            if (stored->gap_end <= row->log_start && stored->unsure_end <= row->log_start) continue;
+            row->state = LINK_STUCK;
+            row->problem = pb_lend("it has a gap or may have missed tombstones, which this skiff cannot judge: use the nodes' version");
+        }
+    }
+}
+
 enum request_progress handle_link_query(struct call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
@@ -118,7 +135,9 @@ enum request_progress handle_link_query(struct call *call, const void *message)
     if (query->relay) return relay_to_source(call, query->relay);
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    (void)respond_to_link_query(call, KAFKA_NONE, NULL, links_answer(call->dispatch->links, query, &arena));
+    Skiff__LinkAnswer *answer = links_answer(call->dispatch->links, query, &arena);
+    if (query->is_urgent && call->api_key == API_DESCRIBE_CLUSTER) show_losses_as_stuck(call->dispatch->image, answer, &arena);
+    (void)respond_to_link_query(call, KAFKA_NONE, NULL, answer);
     arena_deinit(&arena);
     return REQUEST_DONE;
 }

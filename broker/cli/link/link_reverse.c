@@ -286,6 +286,13 @@ bool link_reverse(struct link_run *run)
     }
     if (!link_view_load(&theirs, &run->source, &run->selection)) return link_run_fail(run, "the other cluster does not show its links");
     change->link = reversed_link(run, theirs.link);
+    if (change->link->n_excluded_groups > 0 && level < SKIFF_LEVEL_STANDBY) {
+        cli_note(run->command,
+                 NOT_REVERSED ": excluded groups need skiff.version %d, and the other cluster has %d. Upgrade that cluster, or "
+                              "remove them with `skiff link alter %s --remove-excluded-group PATTERN`",
+                 SKIFF_LEVEL_STANDBY, level, change->name);
+        return false;
+    }
     change->link->cluster_id = arena_text(run->arena, run->own.view.metadata->cluster_id);
     bool can_follow = link_take_source_options(run, change->link) && link_reach_from_all_brokers(run, &back, change->link);
     link_cluster_deinit(&back);

@@ -183,7 +183,34 @@ def check_newer_setting(what):
     west.stop()
 
 
+def check_newer_link(what):
+    """A link at level 9 has state that the release's cluster and tools do not know."""
+    rig.TOOL = TOOLS[NEW]
+    east, west = start_at_level_8(what + "-east", OLD), Cluster(what + "-west", 1, SETTINGS).start()
+    for name in ("orders", "whole"):
+        east.create(name)
+        east.write(name, batch("a"))
+    west.create_link("dr", east, "--topic * --exclude-group test")
+    west.await_copy("dr", east, "orders", "whole")
+    matches("a reversal that the other cluster cannot follow is refused", "^1: .*not reversed: excluded groups", west.link("reverse dr"))
+    west.link("pause dr")
+    west.reaches("the link is paused", "dr", "paused")
+    east.write("orders", batch("missed"))
+    east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 2)))
+    east.write("orders", batch("b"))
+    west.link("resume dr")
+    west.reaches("the copy has a gap", "dr", "lacks offsets 1 to 1")
+    rig.TOOL = OLD
+    matches("the release does not promote it", "^1: .*orders-0: .*has a gap", west.link("promote dr"))
+    matches("but it promotes the other topic", "^0: .*nothing is lost", west.link("promote dr --topic whole"))
+    rig.TOOL = TOOLS[NEW]
+    matches("today's tool decides for itself", "^0: ", west.link("promote dr --accept-loss"))
+    east.stop()
+    west.stop()
+
+
 CASES = {
+    "newer-link": check_newer_link,
     "newer-setting": check_newer_setting,
     "promoted": lambda _: check_promoted_by_release(),
     "upgraded": lambda what: check_level_8(what, NEW, NEW, NEW),
