@@ -68,6 +68,7 @@ bool quorum_has_metadata(const char *directory)
 static bool check_metadata_place(const struct config *config, bool is_only_voter, const char *directory, const struct logger *logger)
 {
     char other[PATH_BYTES_MAX + 16];
+    if (!config_has_role(config, "broker")) return true; /* it may share its config, and so log.dirs, with another node */
     for (struct slice rest = config_log_dirs(config), dir; !quorum_has_metadata(directory) && str_split(&rest, ',', &dir);) {
         (void)snprintf(other, sizeof other, "%.*s/controller", SLICE_ARG(str_trim(dir)));
         if (str_trim(dir).n == 0 || !quorum_has_metadata(other)) continue;
