@@ -111,7 +111,8 @@ static void show_losses_as_stuck(const struct image *image, const Skiff__LinkAns
 {
     for (size_t t = 0; t < answer->n_topics; t++) {
         const Skiff__LinkTopicStatus *topic = answer->topics[t];
-        const Skiff__LinkedTopic *linked = linked_topic_read(image_topic_by_name(image, slice_str(topic->name)), arena);
+        const struct image_topic *known = image_topic_by_name(image, slice_str(topic->name));
+        const Skiff__LinkedTopic *linked = known ? linked_topic_read(known, arena) : NULL;
         for (size_t p = 0; linked && p < topic->n_partitions; p++) {
             Skiff__LinkProgress *row = topic->partitions[p];
             if (row->state != LINK_COPYING || (size_t)row->index >= linked->n_partitions) continue;
