@@ -52,6 +52,16 @@ status_of() { (enter "$@" >/dev/null); echo $?; }
 same "or nc, or cub" '0 0 1 0 1' "$(status_of nc -z localhost 9092) $(status_of nc localhost 9092 -vzw1) $(status_of nc -z localhost 9093) $(
   status_of cub kafka-ready -b localhost:9092 1 30) $(status_of cub kafka-ready 2 0 -b localhost:9092)"
 stop_node
+mkdir -p "$work/root/opt/bitnami/kafka/conf"
+config_beside() { # LINE
+  echo "$1" >"$work/root/opt/bitnami/kafka/conf/server.properties"
+  (enter /opt/skiff/print-config)
+}
+matches "a config in Bitnami's older folder counts" 'num.partitions=7' "$(config_beside num.partitions=7)"
+printed=$(config_beside log.dirs=/tmp/elsewhere)
+matches "unless it would leave the records behind" "WARNING: .* lacks this node's records" "$printed"
+check "the node then keeps its directory" lacks elsewhere echo "$printed"
+rm "$work/root/opt/bitnami/kafka/conf/server.properties"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost \
   -keyout "$work/root/node.pem" -out "$work/root/node.crt" 2>/dev/null
 cat "$work/root/node.crt" >>"$work/root/node.pem" && chmod a+r "$work/root/node.pem"

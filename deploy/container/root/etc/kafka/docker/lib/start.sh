@@ -36,11 +36,30 @@ configure_identity() {
   put controller.quorum.bootstrap.servers "$(echo "$KAFKA_INITIAL_CONTROLLERS" | sed -E 's/[0-9]+@([^,]*):[^,:]{22}/\1/g')"
 }
 
+finds_data_with() ( # [FILE]
+  [[ -z ${1:-} ]] || read_mounted_config "$1"
+  read_variables
+  configure_log_dirs
+  has_own_data
+) &>/dev/null
+
+# Image 0.2.0 read a config at fewer places. One that it has ignored must not lead its node away from the records.
+keeps_data() { # FILE
+  (read_mounted_config "$1") &>/dev/null || return 0 # so that an unreadable file stops the start
+  if ! finds_data_with || finds_data_with "$1"; then return; fi
+  note "WARNING: $1 is not read, because its log.dirs lacks this node's records. Correct or remove that setting"
+  return 1
+}
+
 # The folders named conf are those of Bitnami's older images.
 find_mounted_config() {
-  local files=({/mnt/shared/config,/bitnami/kafka/config}/server.properties)
-  ! is_mounted_config "$usual_config" || files+=("$usual_config")
-  first_existing "${files[@]}" {/opt,}/bitnami/kafka/conf/server.properties
+  local file
+  file=$(first_existing {/mnt/shared/config,/bitnami/kafka/config}/server.properties)
+  [[ $file || $(mount_of "$usual_config") != "$usual_config" ]] || file=$usual_config
+  [[ -z $file ]] || { echo "$file" && return; }
+  file=$(first_existing {/opt,}/bitnami/kafka/conf/server.properties)
+  ! is_mounted_config "$usual_config" || file=$usual_config
+  if [[ $file ]] && keeps_data "$file"; then echo "$file"; fi
 }
 
 has_security() { # FILE
@@ -68,7 +87,9 @@ collect_settings() {
   mounted=$(find_mounted_config)
   [[ -z $mounted ]] || read_mounted_config "$mounted"
   read_variables
-  if ((${#settings[@]} == 0)) && [[ -e $apache_defaults ]]; then read_mounted_config "$apache_defaults"; fi
+  if ((${#settings[@]} == 0)) && [[ -e $apache_defaults ]] && keeps_data "$apache_defaults"; then
+    read_mounted_config "$apache_defaults"
+  fi
   configure_listeners
   restore_listener_names
   configure_log_dirs
