@@ -459,7 +459,7 @@ static enum err read_from_tiers(const struct replica_fetch *request, const struc
 {
     bool wants_aborted = request->is_read_committed && !is_follower(request);
     if (read->offset < replica->partition.log_start) {
-        enum err err = replica_tier_read(replica, read, wants_aborted ? aborted : NULL);
+        enum err err = replica_tier_read(replica, read, sees_every_batch(request), wants_aborted ? aborted : NULL);
         if (err != ERR_NOT_FOUND) return err;
         read->offset = replica->partition.log_start;
     }

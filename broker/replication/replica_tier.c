@@ -186,7 +186,7 @@ int64_t replica_tier_told_start(const struct replica *replica, int64_t leader_st
 static bool find_source(const struct replica *replica, int64_t offset, struct tier_source *source)
 {
     struct replica_tier *tier = tier_part(replica)->tier;
-    *source = (struct tier_source){tier->tiers->cache, tier_place_of(tier), tier_manifest_beyond(tier, offset)};
+    *source = (struct tier_source){tier->tiers->cache, tier_place_of(tier), tier_manifest_beyond(tier, offset), false};
     return source->manifest != NULL;
 }
 
@@ -202,10 +202,11 @@ bool replica_tier_must_wait(const struct replica *replica, int64_t offset)
     return !find_source(replica, offset, &source) || judge_stored_read(replica, &source, tier_prepare_read(&source, offset)) == ERR_AGAIN;
 }
 
-enum err replica_tier_read(const struct replica *replica, struct plog_read *read, struct plog_aborted *aborted)
+enum err replica_tier_read(const struct replica *replica, struct plog_read *read, bool wants_every_batch, struct plog_aborted *aborted)
 {
     struct tier_source source;
     if (!find_source(replica, read->offset, &source)) return ERR_AGAIN;
+    source.wants_every_batch = wants_every_batch;
     enum err err = judge_stored_read(replica, &source, tier_read(&source, read, aborted));
     if (read->bytes > 0) env_mark(replica->manager->env, "records were read from the object store");
     return err;

@@ -80,7 +80,8 @@ enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t e
 /* Whether replica_tier_read() would have to wait. */
 bool replica_tier_must_wait(const struct replica *replica, int64_t offset);
 /* As tier_read(). ERR_NOT_FOUND: the next record is in the local log. */
-NODISCARD enum err replica_tier_read(const struct replica *replica, struct plog_read *read, struct plog_aborted *aborted);
+NODISCARD enum err replica_tier_read(const struct replica *replica, struct plog_read *read, bool wants_every_batch,
+                                     struct plog_aborted *aborted);
 /* ERR_NOT_FOUND: the local log has the answer, if there is one. */
 NODISCARD enum err replica_tier_find_timestamp(const struct replica *replica, int64_t timestamp_ms, struct plog_found_offset *out);
 NODISCARD enum err replica_tier_max_timestamp(const struct replica *replica, int64_t *timestamp_ms);

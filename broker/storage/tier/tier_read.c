@@ -77,8 +77,8 @@ static enum err head_in_chunk(const struct buf *batches, size_t position, struct
     return record_batch_parse_header(rest, head, size) != ERR_OK || *size > rest.n ? ERR_CORRUPT : ERR_OK;
 }
 
-/* Also passes batches that compaction has emptied, unless they end the chunk: kafkajs does not get past an answer of only these. */
-static enum err seek_in_chunk(const struct chunk_spot *spot, size_t *position)
+/* For consumers it also passes empty batches, unless they end the chunk: kafkajs does not get past an answer of only these. */
+static enum err seek_in_chunk(const struct chunk_spot *spot, bool wants_every_batch, size_t *position)
 {
     const struct tier_item *item = spot->item;
     struct record_batch head;
@@ -86,7 +86,7 @@ static enum err seek_in_chunk(const struct chunk_spot *spot, size_t *position)
     for (*position = spot->offset >= item->read_offset ? item->read_position : 0; *position < item->batches->size; *position += size) {
         enum err err = head_in_chunk(item->batches, *position, &head, &size);
         bool is_last = *position + size == item->batches->size;
-        if (err || (record_batch_next_offset(&head) > spot->offset && (head.count > 0 || is_last))) return err;
+        if (err || (record_batch_next_offset(&head) > spot->offset && (head.count > 0 || is_last || wants_every_batch))) return err;
     }
     return ERR_CORRUPT;
 }
@@ -135,7 +135,7 @@ enum err tier_read(const struct tier_source *source, struct plog_read *read, str
     read->bytes = 0;
     read->next_offset = read->offset;
     enum err err = find_chunk(source, read->offset, INT64_MIN, &spot);
-    if (!err) err = seek_in_chunk(&spot, &from);
+    if (!err) err = seek_in_chunk(&spot, source->wants_every_batch, &from);
     if (!err) err = measure_chunk_read(spot.item->batches, from, read);
     if (err || read->bytes == 0) return err;
     struct tier_item *item = spot.item;

@@ -11,6 +11,7 @@ struct tier_source {
     struct tier_cache *cache;
     struct tier_place place;
     const Skiff__TierManifest *manifest;
+    bool wants_every_batch; /* also the empty ones, as a link or a repair does */
 };
 
 /* What tier_read() at this offset would return, without reading. */

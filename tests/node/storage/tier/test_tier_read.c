@@ -26,6 +26,7 @@ static struct shelf {
     Skiff__TierSegment segments[SEGMENTS], *pointers[SEGMENTS];
     int64_t stored_bytes;
     int errors;
+    bool begins_chunks_with_gaps;
 } shelf;
 
 static void shelve_object(const Skiff__TierSegment *segment, enum tier_kind kind, struct buf *bytes)
@@ -34,6 +35,17 @@ static void shelve_object(const Skiff__TierSegment *segment, enum tier_kind kind
     tier_object_key(shelf.source.place, tier_object_of(segment, kind), key);
     sim_store_put(shelf.sim, key, buf_slice(bytes));
     buf_unref(bytes);
+}
+
+static struct buf *empty_shelved_batch(struct buf *batch)
+{
+    struct record_batch head;
+    struct writer w = {0};
+    CHECK_EQ(record_batch_parse(buf_slice(batch), &head), ERR_OK);
+    head.count = 0;
+    CHECK_EQ(record_batch_write(&head, SLICE_LITERAL(""), &w), ERR_OK);
+    buf_unref(batch);
+    return writer_take(&w);
 }
 
 static void shelve_segment(int64_t base_offset, Skiff__TierAborted **aborted, size_t aborted_count)
@@ -53,6 +65,7 @@ static void shelve_segment(int64_t base_offset, Skiff__TierAborted **aborted, si
         for (int b = 0; b < CHUNK_BATCHES; b++) {
             struct buf *batch = batch_make(&(struct batch_wish){
                 .base_offset = segment->end++, .records = 1, .value_bytes = 200, .producer_id = (int64_t)segment->token});
+            if (b == 0 && shelf.begins_chunks_with_gaps) batch = empty_shelved_batch(batch);
             writer_bytes(&w, buf_slice(batch));
             chunk->crc = crc32c_extend(chunk->crc, buf_slice(batch));
             chunk->bytes += (int64_t)batch->size;
@@ -86,7 +99,8 @@ static void shelf_begin(void)
     host_start_idle(&shelf.host, shelf.sim, "reader");
     shelf.store = store_open(shelf.host.env, &(struct store_options){.url = "s3://simulated"}, reason);
     struct tier_cache_options options = {shelf.store, CACHE_BYTES, 4, on_shelf_change, on_shelf_error, NULL};
-    shelf.source = (struct tier_source){tier_cache_create(shelf.host.env, &options), {"cluster", BENCH_TOPIC_ID, 0}, &shelf.manifest};
+    shelf.source =
+        (struct tier_source){tier_cache_create(shelf.host.env, &options), {"cluster", BENCH_TOPIC_ID, 0}, &shelf.manifest, false};
 }
 
 static void shelf_end(void)
@@ -118,6 +132,18 @@ static int64_t read_one_batch(int64_t offset, struct plog_aborted *aborted)
     }
     FAIL("offset %lld does not come", (long long)offset);
 }
+
+START_TEST(only_consumers_are_spared_an_empty_batch)
+{
+    shelf_begin();
+    shelf.begins_chunks_with_gaps = true;
+    shelve_segment(0, NULL, 0);
+    ck_assert_int_eq(read_one_batch(0, NULL), 1);
+    shelf.source.wants_every_batch = true;
+    ck_assert_int_eq(read_one_batch(0, NULL), 0);
+    shelf_end();
+}
+END_TEST
 
 /* The readers' chunks are three times the cache. Each takes a batch at a time, from a range of its own. */
 START_TEST(more_readers_than_fit_all_get_on_and_little_is_loaded_twice)
@@ -300,6 +326,7 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
+        TEST(only_consumers_are_spared_an_empty_batch),
         TEST(more_readers_than_fit_all_get_on_and_little_is_loaded_twice),
         TEST(readers_that_stay_at_their_offsets_starve_nobody),
         TEST(readers_that_have_left_hold_no_room_for_long),
