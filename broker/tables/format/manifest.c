@@ -33,6 +33,7 @@
         FIELD(102, "partition", RECORD("r102", "{\"name\":\"%s\",\"type\":[\"null\",%s],\"default\":null,\"field-id\":%" PRId64 "}")) "," \
         FIELD(103, "record_count", LONG) "," \
         FIELD(104, "file_size_in_bytes", LONG) "," \
+        BY_COLUMN(108, "column_sizes", 117, 118, LONG) "," \
         BY_COLUMN(109, "value_counts", 119, 120, LONG) "," \
         BY_COLUMN(110, "null_value_counts", 121, 122, LONG) "," \
         BY_COLUMN(137, "nan_value_counts", 138, 139, LONG) "," \
@@ -61,8 +62,9 @@
 /* clang-format on */
 
 /* The maps of a data file, in the order of ENTRY_SCHEMA. */
-enum statistic { VALUE_COUNTS, NULL_COUNTS, NAN_COUNTS, LOWER_BOUNDS, UPPER_BOUNDS, STATISTICS };
-static const char *const STATISTIC_NAMES[] = {"value_counts", "null_value_counts", "nan_value_counts", "lower_bounds", "upper_bounds"};
+enum statistic { COLUMN_SIZES, VALUE_COUNTS, NULL_COUNTS, NAN_COUNTS, LOWER_BOUNDS, UPPER_BOUNDS, STATISTICS };
+static const char *const STATISTIC_NAMES[] = {"column_sizes",     "value_counts", "null_value_counts",
+                                              "nan_value_counts", "lower_bounds", "upper_bounds"};
 
 /* In the order of LIST_SCHEMA. Older writers have the second name. */
 static const struct {
@@ -131,11 +133,11 @@ static size_t put_statistic(struct writer *items, enum statistic which, int64_t 
 struct slice manifest_encode_statistics(const struct column_statistics *columns, size_t count, struct arena *arena)
 {
     struct writer out = {0};
-    for (enum statistic which = VALUE_COUNTS; which < STATISTICS; which++) {
+    for (enum statistic which = COLUMN_SIZES; which < STATISTICS; which++) {
         struct writer items = {0};
         size_t item_count = 0;
         for (const struct column_statistics *column = columns; column < columns + count; column++) {
-            const int64_t numbers[STATISTICS] = {column->values, column->nulls, column->nans};
+            const int64_t numbers[STATISTICS] = {column->bytes, column->values, column->nulls, column->nans};
             item_count += put_statistic(&items, which, column->id, numbers[which], which == LOWER_BOUNDS ? column->lower : column->upper);
         }
         put_optional_array(&out, &items, item_count);
@@ -265,7 +267,7 @@ static bool is_count(int64_t number) { return number >= 0 && number <= COUNT_MAX
 static struct slice copy_statistics(struct avro_item file, struct arena *arena)
 {
     struct writer out = {0};
-    for (enum statistic which = VALUE_COUNTS; which < STATISTICS; which++) {
+    for (enum statistic which = COLUMN_SIZES; which < STATISTICS; which++) {
         struct avro_item map = avro_item_field(file, STATISTIC_NAMES[which]);
         struct writer items = {0};
         size_t count = 0;

@@ -8,6 +8,7 @@
 /* What a file has in a column that lies in no list or map. */
 struct column_statistics {
     int32_t id;
+    int64_t bytes;             /* in the file */
     int64_t values, nulls;     /* the values include the nulls */
     int64_t nans;              /* -1 unless it is a float or a double, or if all values are NaN */
     struct slice lower, upper; /* in Iceberg's form; null if there is no such bound */

@@ -172,6 +172,7 @@ struct column_statistics parquet_chunk_statistics(const struct parquet_chunk *ch
 {
     bool counts_nans = is_real_kind(chunk->column->kind) && chunk->nan_count < chunk->value_count;
     return (struct column_statistics){.id = chunk->column->id,
+                                      .bytes = chunk->end - chunk->start,
                                       .values = chunk->value_count,
                                       .nulls = chunk->null_count,
                                       .nans = counts_nans ? chunk->nan_count : -1,

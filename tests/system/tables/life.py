@@ -43,6 +43,8 @@ def columns_follow_the_schema():
     same("a node without tables has no worker", [], workers_of(node))
     cluster.run("topic", "config", "orders", *APPEND)
     check("a table begins at the oldest record", cluster.reaches("orders", state="running", rows=1), node.log())
+    [entry] = cluster.catalog().load_table("kafka.orders").inspect.entries().to_pylist()
+    check("its manifest has the size of each column", 0 < entry["readable_metrics"]["country"]["column_size"] < 200, entry)
     register([{"name": "id", "type": "long"}, ORDER[1], {"name": "amount", "type": "double", "default": 0}])
     cluster.produce("orders", ['{"id": 5000000000, "country": "fr", "amount": 2.5}'], "--encode")
     ask_any(peers, "Produce", 9, wire_cases.produce(None, 9, wire_cases.batch([b"\0\0\0\0\1\xff"]), "orders"))
