@@ -209,23 +209,38 @@ static void put_layout_text(const struct layout_output *output, const struct tex
     arena_deinit(&arena);
 }
 
+/* %s is filled in first, because strftime() would take the time for a local one there. */
+static size_t format_utc_time(char *text, size_t size, const char *format, time_t seconds)
+{
+    struct writer filled = {0};
+    struct tm parts;
+    if (!gmtime_r(&seconds, &parts)) return 0;
+    (void)snprintf(text, size, "%lld", (long long)seconds);
+    for (const char *at = format; *at;) {
+        struct slice next = slice_make(at, *at == '%' && at[1] ? 2 : 1);
+        writer_bytes(&filled, slice_equal_str(next, "%s") ? slice_str(text) : next);
+        at += next.n;
+    }
+    writer_u8(&filled, 0);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* strftime() takes no arguments that a format could misread */
+    size = strftime(text, size, (const char *)writer_slice(&filled).p, &parts);
+#pragma GCC diagnostic pop
+    writer_deinit(&filled);
+    return size;
+}
+
 static void put_layout_number(const struct layout_output *output, const struct text_piece *piece, int64_t number)
 {
     char text[TIME_BYTES_MAX];
     uint64_t bits = piece->bits ? (uint64_t)number & UINT64_MAX >> (64 - piece->bits) : 0;
-    time_t seconds = (time_t)(number / 1000);
-    struct tm parts;
     size_t size = 0;
     if (piece->style == STYLE_PLAIN) size = (size_t)snprintf(text, sizeof text, "%" PRId64, number);
     if (piece->style == STYLE_HEX) size = (size_t)snprintf(text, sizeof text, "%0*" PRIx64, (int)piece->bits / 4, bits);
     if (piece->style == STYLE_BOOL) size = (size_t)snprintf(text, sizeof text, number ? "true" : "false");
     for (; (piece->style == STYLE_BIG || piece->style == STYLE_LITTLE) && size < piece->bits / 8; size++)
         text[size] = (char)(bits >> (piece->style == STYLE_BIG ? piece->bits - 8 - 8 * size : 8 * size));
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* strftime() takes no arguments that a format could misread */
-    if (piece->style == STYLE_STRFTIME && gmtime_r(&seconds, &parts))
-        size = strftime(text, sizeof text, (const char *)piece->text.p, &parts);
-#pragma GCC diagnostic pop
+    if (piece->style == STYLE_STRFTIME) size = format_utc_time(text, sizeof text, (const char *)piece->text.p, (time_t)(number / 1000));
     writer_bytes(output->out, slice_make(text, size));
 }
 

@@ -310,6 +310,8 @@ def test_formats():
         check("--format prints what kcat does # SKIP kcat is not installed", True)
     said = read("shown", "-n", 1, "--format", "%i %v{hex} %k{base64raw} %V{little16}%o{hex8} %H%h{ %k=%v} %{%d{strftime[%Y]}%}").said
     same("and takes rpk's modifiers", f"0 1 6f6e65 aw \3\00000 2 a=1 b= {{{time.gmtime(NOW_MS / 1000).tm_year}}}", said)
+    seconds, ms = run("consume", "shown", "-n", 1, "--format", "%d{strftime[%s]} %d", env=os.environ | {"TZ": "JST-9"}).stdout.split()
+    same("the seconds since 1970 do not depend on the time zone", ms[:-3], seconds)
     matches("an unknown one is an error", r"^2 .*%v takes \{hex\}", read("shown", "--format", "%v{unpack[i]}").said)
 
 
