@@ -21,6 +21,7 @@ struct refusal client_refusal(const struct client *client)
     return (struct refusal){client_error(client), slice_str(client_reason(client))};
 }
 enum err client_failure(const struct client *client) { return client->core->failure; }
+int64_t client_timeout_ms(const struct client *client) { return client->core->timeout_us / 1000; }
 void client_set_timeout(struct client *client, int64_t timeout_ms) { client->core->timeout_us = timeout_ms * 1000; }
 struct arena *client_arena(struct client *client) { return &client->core->arena; }
 struct env *client_env(struct client *client) { return io_env(client->core->io); }

@@ -60,6 +60,7 @@ void client_destroy(struct client *client);
 struct slice client_cluster_id(const struct client *client);
 /* What a node has said that has halted for a rollback of the metadata; null: none has. */
 struct slice client_rollback(const struct client *client);
+int64_t client_timeout_ms(const struct client *client);
 void client_set_timeout(struct client *client, int64_t timeout_ms);
 struct arena *client_arena(struct client *client);
 struct env *client_env(struct client *client);

@@ -199,6 +199,18 @@ static void warn_of_piped_commits(const struct consume_run *run)
              run->group);
 }
 
+/* Other members may have read the new topic properly, so only the user can decide whether the group goes back. */
+static void warn_of_recreated_topics(struct consume_run *run, struct receiver *receiver)
+{
+    struct names names = topic_list_find_recreated(&run->topics, &run->access, &run->console);
+    for (size_t i = 0; i < names.count; i++)
+        cli_note(run->console.command,
+                 "topic %s was deleted and created anew, and group %s may have skipped its first records. To read them, stop the group "
+                 "and use skiff group reset",
+                 names.at[i], run->group);
+    receiver->has_skipped |= names.count > 0;
+}
+
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
@@ -213,13 +225,19 @@ static bool consume_with_group(struct consume_run *run)
     run->lines.follows = !receiver.stops_at_end;
     if (!receiver_open(&receiver)) return false;
     warn_of_piped_commits(run);
+    int64_t checked_us = console_now_us();
     while (wants_more_records(run) && receiver_may_go_on(&receiver)) {
+        if (console_now_us() - checked_us >= TOPIC_LIST_REFRESH_US) {
+            warn_of_recreated_topics(run, &receiver);
+            checked_us = console_now_us();
+        }
         rd_kafka_message_t *message = receiver_next(&receiver, CONSOLE_POLL_MS);
         if (!message) continue;
         print_consumed(run, message);
         if (console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
+    warn_of_recreated_topics(run, &receiver);
     if (run->console.output_errno == EPIPE && run->lines.printed_count > 1)
         cli_note(run->console.command,
                  "the next program has ended early, but group %s commits all %lld records that have entered the pipe. To read them "

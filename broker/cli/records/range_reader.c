@@ -9,7 +9,6 @@
 
 #include <strings.h>
 
-#define REFRESH_PERIOD_US  5000000
 #define REFRESH_TIMEOUT_MS 500
 #define QUEUE_BACKOFF      "fetch.queue.backoff.ms" /* of librdkafka from 2.2 on */
 #define FULL_QUEUE_BYTES   (16 << 20)               /* less than its queue holds by default, with RECORD_BYTES for each record */
@@ -179,7 +178,29 @@ void range_reader_start(struct range_reader *reader)
 {
     for (int32_t i = 0; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
     reader->progress_us = console_now_us();
-    reader->refresh_at_us = reader->progress_us + REFRESH_PERIOD_US;
+    reader->refresh_at_us = reader->progress_us + TOPIC_LIST_REFRESH_US;
+}
+
+/* A reader that follows begins such a topic again. For any other, the ranges have lost their meaning. Returns whether there was one. */
+static bool handle_recreated_topics(struct range_reader *reader, bool begins_again)
+{
+    struct names names = topic_list_find_recreated(reader->list, reader->access, reader->console);
+    for (size_t i = 0; i < names.count; i++) {
+        const struct read_topic *topic = map_get(&reader->topics, slice_str(names.at[i]));
+        if (!topic) continue;
+        cli_note(reader->console->command, "topic %s was deleted and created anew, so %s", topic->name,
+                 begins_again ? "it is read from its beginning. Records of the last seconds may be printed again"
+                              : "records of both the old and the new topic may be missing");
+        reader->has_failed |= !begins_again;
+        for (int32_t partition = 0; partition < topic->count; partition++) {
+            struct read_range *range = &reader->ranges[topic->range_indexes[partition]];
+            if (range->is_reading) stop_read_range(reader, range);
+            if (!begins_again) continue;
+            range->from = 0;
+            start_read_range(reader, range);
+        }
+    }
+    return names.count > 0;
 }
 
 /* All records of a partition that has appeared since the opening are new. */
@@ -188,13 +209,14 @@ static void follow_new_partitions(struct range_reader *reader)
     const struct rdkafka *rd = &reader->console->rd;
     const rd_kafka_metadata_t *metadata = NULL;
     int32_t known_count = reader->count;
-    reader->refresh_at_us = console_now_us() + REFRESH_PERIOD_US;
+    reader->refresh_at_us = console_now_us() + TOPIC_LIST_REFRESH_US;
     if (!reader->follows || rd->metadata(reader->handle, reader->list->is_regex, NULL, &metadata, REFRESH_TIMEOUT_MS)) return;
     for (const rd_kafka_metadata_topic_t *topic = metadata->topics; topic < metadata->topics + metadata->topic_cnt; topic++)
         if (map_get(&reader->topics, slice_str(topic->topic)) || topic_list_matches(reader->list, topic->topic))
             add_read_ranges(reader, topic->topic, topic->partition_cnt);
     rd->metadata_destroy(metadata);
     for (int32_t i = known_count; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
+    (void)handle_recreated_topics(reader, true);
 }
 
 static void give_up_stalled_ranges(struct range_reader *reader)
@@ -238,6 +260,11 @@ static void pass_deleted_records(struct range_reader *reader, struct read_range 
     struct console *console = reader->console;
     int64_t start = 0, end = 0;
     if (!range->is_reading) return;
+    if (reader->follows && handle_recreated_topics(reader, true)) {
+        if (range->is_reading) stop_read_range(reader, range);
+        start_read_range(reader, range); /* if it is of another topic, the error comes again */
+        return;
+    }
     const char *name = range_reader_name(reader, range);
     bool is_known = !console->rd.query_watermark_offsets(reader->handle, range->topic->name, range->partition, &start, &end,
                                                          (int)min_i64(reader->timeout_ms, LEADER_WAIT_MS));
@@ -340,15 +367,18 @@ static void wake_range_fetchers(struct range_reader *reader)
 rd_kafka_message_t *range_reader_next(struct range_reader *reader, int timeout_ms)
 {
     const struct rdkafka *rd = &reader->console->rd;
+    if (console_now_us() >= reader->refresh_at_us) {
+        (void)rd->poll(reader->handle, 0);
+        follow_new_partitions(reader);
+    }
     rd_kafka_message_t *message = rd->consume_queue(reader->queue, timeout_ms);
     if (message) reader->taken_bytes += message->len + RECORD_BYTES;
     if (!message && reader->taken_bytes >= FULL_QUEUE_BYTES) wake_range_fetchers(reader);
-    int64_t now_us = console_now_us();
-    if (!message || now_us >= reader->refresh_at_us) (void)rd->poll(reader->handle, 0);
-    if (now_us >= reader->refresh_at_us) follow_new_partitions(reader);
+    if (!message) (void)rd->poll(reader->handle, 0);
     if (message && take_range_message(reader, message)) return message;
     if (message) rd->message_destroy(message);
     /* The clock starts only now, so that the time in which the caller waited for its output does not count. */
+    int64_t now_us = console_now_us();
     if (!reader->progress_us) reader->progress_us = now_us;
     if (!reader->follows && (now_us - reader->progress_us) / 1000 >= reader->timeout_ms) give_up_stalled_ranges(reader);
     return NULL;
@@ -362,6 +392,7 @@ bool range_reader_has_more(const struct range_reader *reader)
 bool range_reader_close(struct range_reader *reader)
 {
     const struct rdkafka *rd = &reader->console->rd;
+    if (reader->queue && !console_signal()) (void)handle_recreated_topics(reader, false);
     for (int32_t i = 0; i < reader->count; i++)
         if (reader->ranges[i].is_reading) stop_read_range(reader, &reader->ranges[i]);
     if (reader->queue) rd->queue_destroy(reader->queue);

@@ -24,7 +24,7 @@ struct read_range {
 struct range_reader {
     struct console *console;
     const struct topic_access *access;
-    const struct topic_list *list;
+    struct topic_list *list;
     int64_t timeout_ms;        /* for which a range with an end may make no progress */
     int64_t from_ms, until_ms; /* records outside this span are left out; INT64_MIN and INT64_MAX for none */
     bool reads_ahead;          /* behind `to`, for records of the span whose timestamps are not in order */

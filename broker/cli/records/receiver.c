@@ -272,11 +272,24 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
     rd->error_destroy(error);
 }
 
+/* Only its log says that librdkafka has reset an offset which the partition no longer has. */
+static void on_member_log(const rd_kafka_t *member, int level, const char *facility, const char *text)
+{
+    (void)member, (void)level;
+    if (strcmp(facility, "OFFSET") == 0 && strstr(text, "offset reset"))
+        (void)fprintf(stderr, "skiff consume: the group's offset is outside the log, so records may be missing: %s\n", text);
+}
+
 static bool open_group_member(struct receiver *receiver)
 {
     struct console *console = receiver->console;
     rd_kafka_conf_t *conf = console->rd.conf_new();
     console->rd.conf_set_rebalance_cb(conf, on_member_rebalance);
+    if (receiver->places_group && pairs_number(&console->settings, "log_level", -1) == 0) {
+        pairs_set(&console->settings, "log_level", "4");
+        pairs_set(&console->settings, "log.thread.name", "false");
+        console->rd.conf_set_log_cb(conf, on_member_log);
+    }
     pairs_set(&console->settings, "group.id",
               receiver->group ? receiver->group : CONSOLE_TEXT(console, "console-consumer-%u", console_random() % 100000));
     if (!receiver->group) pairs_set(&console->settings, "partition.assignment.strategy", "range");

@@ -19,6 +19,7 @@ struct topic_access {
     const char *registry_urls; /* from the options, as is the next */
     int64_t partition;         /* or ALL_PARTITIONS */
     const char *topic;
+    struct uuid topic_id;
     int32_t partition_count;
     struct client *client;
     struct registry_client *registry;

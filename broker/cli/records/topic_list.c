@@ -1,13 +1,29 @@
 #include "broker/cli/records/topic_list.h"
 
-#include "broker/cli/admin/names.h"
 #include "broker/cli/reader/decoders.h"
 #include "broker/cli/records/receiver.h"
 #include "common/array.h"
 #include "gen/kmsg.h"
 
-static void add_listed_topic(struct topic_list *list, struct console *console, const char *name, int32_t partition_count)
+#define TOPIC_IDS_TIMEOUT_MS 1000 /* no record is printed meanwhile */
+
+/* Returns whether the topic has had another id. A missing topic has none, nor has any topic of Kafka before 2.8. */
+static bool update_topic_id(struct topic_list *list, struct console *console, const char *name, struct uuid id)
 {
+    if (uuid_is_zero(id)) return false;
+    struct uuid *known = map_get(&list->ids, slice_str(name));
+    bool has_changed = known && !uuid_equal(*known, id);
+    if (!known) {
+        known = arena_alloc(&console->arena, sizeof *known);
+        map_put(&list->ids, arena_copy(&console->arena, slice_str(name)), known);
+    }
+    *known = id;
+    return has_changed;
+}
+
+static void add_listed_topic(struct topic_list *list, struct console *console, const char *name, int32_t partition_count, struct uuid id)
+{
+    (void)update_topic_id(list, console, name, id);
     ARRAY_GROW_IN(&console->arena, list->at, list->count, list->capacity, 4);
     list->at[list->count++] = (struct listed_topic){name, partition_count};
 }
@@ -28,7 +44,7 @@ static bool list_matching_topics(struct topic_list *list, struct topic_access *a
     for (int32_t i = 0; i < all->topics_count; i++) {
         const char *name = arena_text(&console->arena, all->topics[i].name);
         if (topic_list_matches(list, name) && all->topics[i].partitions_count > access->partition)
-            add_listed_topic(list, console, name, all->topics[i].partitions_count);
+            add_listed_topic(list, console, name, all->topics[i].partitions_count, all->topics[i].topic_id);
     }
     return list->count ||
            !cli_failed(console->command, "no topic matches %s; a pattern must match a whole name, as 'orders.*' does", list->pattern);
@@ -47,6 +63,7 @@ bool topic_list_open(struct topic_list *list, struct topic_access *access, struc
     struct names words = {.arena = &console->arena}, patterns = {.arena = &console->arena};
     for (size_t i = 0; i < console->command->word_count; i++) names_add(&words, console->command->words[i]);
     names_sort(&words);
+    map_init(&list->ids, 0);
     list->is_regex = cli_has(console->command, "--regex");
     for (size_t i = 0; i < words.count; i++) names_add(&patterns, list->is_regex ? words.at[i] : pattern_of_name(console, words.at[i]));
     if (list->is_regex || words.count > 1) list->pattern = names_join(&patterns, "|");
@@ -54,12 +71,34 @@ bool topic_list_open(struct topic_list *list, struct topic_access *access, struc
     if (list->is_regex) return list_matching_topics(list, access, console);
     for (size_t i = 0; i < words.count; i++) {
         if (!topic_access_choose(access, console, words.at[i])) return false;
-        add_listed_topic(list, console, words.at[i], access->partition_count);
+        add_listed_topic(list, console, words.at[i], access->partition_count, access->topic_id);
     }
     return true;
 }
 
+struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console)
+{
+    struct names recreated = {.arena = &console->arena};
+    struct arena *arena = client_arena(access->client);
+    struct arena_mark mark = arena_mark(arena);
+    struct slice *names = arena_calloc(arena, list->count, sizeof *names);
+    struct metadata_response *response;
+    int64_t timeout_ms = client_timeout_ms(access->client);
+    for (size_t i = 0; i < list->count; i++) names[i] = slice_str(list->at[i].name);
+    client_set_timeout(access->client, TOPIC_IDS_TIMEOUT_MS);
+    (void)admin_metadata(access->client, CLIENT_ANY_NODE, names, list->is_regex ? ADMIN_ALL : (int32_t)list->count, &response);
+    client_set_timeout(access->client, timeout_ms);
+    for (int32_t i = 0; response && i < response->topics_count; i++) {
+        const char *name = arena_text(arena, response->topics[i].name);
+        if (list->is_regex && !topic_list_matches(list, name)) continue;
+        if (update_topic_id(list, console, name, response->topics[i].topic_id)) NAMES_ADD(&recreated, "%s", name);
+    }
+    arena_rewind(arena, mark);
+    return recreated;
+}
+
 void topic_list_close(struct topic_list *list)
 {
+    map_deinit(&list->ids);
     if (list->is_compiled) regfree(&list->expression);
 }

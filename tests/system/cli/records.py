@@ -5,6 +5,7 @@ import os
 import pty
 import signal
 import subprocess
+import threading
 import time
 
 import secured_node
@@ -140,17 +141,49 @@ def test_lost_records():
     matches("and a search says how far it got", r"found among (\d+); not searched: partition 0 from offset \1 to 1999", errors)
 
 
+def start_consumer(user, *words):
+    return subprocess.Popen(user.command("consume", *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
 def test_overtaken_reader():
     create("expiring")
     for _ in range(20):
         send("expiring", 0, ["x" * 1000] * 100)
     slow = User(node, **{"queued.min.messages": "1", "max.partition.fetch.bytes": "1000"})
-    with subprocess.Popen(slow.command("consume", "expiring", "-e"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+    with start_consumer(slow, "expiring", "-e") as reader:
         reader.stdout.readline()
         admin.lines("topic", "empty", "expiring", "-p", 0, "--before-offset", 1990, "--yes")
         count, errors = 1 + len(reader.stdout.readlines()), reader.stderr.read()
     expected = f"^1 .*offsets {count - 10} to 1989 of partition 0 were deleted"
     matches("records that are deleted ahead of the reader are named, and the rest is read", expected, f"{reader.returncode} {errors}")
+    for _ in range(20):
+        send("expiring", 0, ["x" * 1000] * 100)
+    with start_consumer(slow, "expiring", "-e", "-g", "overtaken") as reader:
+        reader.stdout.readline()
+        admin.lines("topic", "empty", "expiring", "-p", 0, "--before-offset", 3990, "--yes")
+        matches("a group that is overtaken is told", "offset is outside the log.*expiring", reader.communicate(timeout=120)[1])
+
+
+def test_recreated_topic():
+    """The readers are paused until the new topic has passed their offset, so they get no error."""
+    create("again")
+    send("again", 0, ["old"])
+    with start_consumer(admin, "again") as alone, start_consumer(admin, "again", "-g", "again", "-n", 2) as member:
+        for reader in alone, member:
+            reader.stdout.readline()
+            reader.send_signal(signal.SIGSTOP)
+        admin.lines("topic", "delete", "again", "--yes")
+        create("again")
+        send("again", 0, ["first", "second"])
+        for reader in alone, member:
+            reader.send_signal(signal.SIGCONT)
+        deadline = threading.Timer(60, alone.kill)
+        deadline.start()
+        check("a reader that follows gets the first record of a topic that was created anew", "first\n" in alone.stdout)
+        deadline.cancel()
+        alone.terminate()
+        errors = member.communicate(timeout=120)[1]
+    matches("a group is told of it", "^1 .*may have skipped its first records", f"{member.returncode} {errors}")
 
 
 def test_group_keeps_its_place():
@@ -261,6 +294,7 @@ for test in (
     test_group_in_pipe,
     test_lost_records,
     test_overtaken_reader,
+    test_recreated_topic,
     test_group_stops_at_end,
     test_transactions,
     test_schemas,
