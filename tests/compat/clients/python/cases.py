@@ -247,11 +247,16 @@ class Group:
 def share(lib, suffix, **settings):
     """Two share, one leaves, the other has all, a third goes on from what is committed."""
     group = Group(lib, suffix, 4, **settings)
+    # The group gets offsets first. If librdkafka loses a partition while it waits for ListOffsets, it asks again and reads it anyway.
+    group.send(1, 100)
+    group.join("first")
+    group.await_handled(100)
+    group.leave("first")
     group.join("a")
     group.await_owned(a=4)
     group.join("b")
     group.await_owned(a=2, b=2)
-    group.send(1, 400)
+    group.send(101, 400)
     group.await_handled(400)
     expect(all(group.handled.values()), f"one member has handled everything: {group.handled}")
     group.leave("b")
