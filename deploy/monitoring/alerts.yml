@@ -161,7 +161,7 @@ groups:
           runbook: docs/operate/runbook.md#skiffgrouplag
 
       - alert: SkiffLinkBehind
-        expr: max by (job, link) (skiff_link_stuck_partitions > 0 or skiff_link_lag_seconds > 60 or skiff_link_offsets_age_seconds > 1200)
+        expr: max by (job, link) (skiff_link_stuck_partitions > 0 or skiff_link_problems > 0 or skiff_link_lag_seconds > 60 or skiff_link_offsets_age_seconds > 1200)
         for: 5m
         labels: {severity: warning}
         annotations:

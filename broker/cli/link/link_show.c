@@ -106,8 +106,9 @@ static void print_link_health(const struct link_run *run, const struct link_heal
     else if (health->fitness == LINK_HEALTHY)
         link_print(run, "%s%s: a failover would lose at most the last %.1f s", name, but, seconds);
     else /* a first copy lacks records that are older than the copy */
-        link_print(run, "%s: a failover would lose the last %.1f s%s", name, seconds,
-                   health->loss_records > 0 ? ARENA_TEXT(run->arena, ", and at least %lld records", (long long)health->loss_records) : "");
+        link_print(run, "%s: a failover would lose the last %.1f s%s%s", name, seconds,
+                   health->loss_records > 0 ? ARENA_TEXT(run->arena, ", and at least %lld records", (long long)health->loss_records) : "",
+                   health->may_lack_topics ? ", besides any topic that is not copied" : "");
     print_link_lines(run, "  ", &health->reasons);
     print_link_lines(run, "warning: ", &health->warnings);
 }

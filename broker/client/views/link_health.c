@@ -133,6 +133,7 @@ struct link_health link_health_of(const struct link_view *view, struct arena *ar
             if ((link_lag_of(topic).state == LINK_STUCK) == is_stuck && !linked_is_all_own(topic->linked))
                 add_topic_health(&health, view, topic, arena);
     judge_group_offsets(&health, view, arena);
+    health.may_lack_topics = view->sync && view->sync->n_problems > 0;
     if (copied_count > health.dropped_count) return health;
     add_health_reason(&health, LINK_UNHEALTHY, copied_count ? "the source has none of its topics any more" : "it has no topic yet");
     health.loss_ms = health.loss_records = -1;

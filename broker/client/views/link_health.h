@@ -14,6 +14,7 @@ struct link_health {
     /* The next two leave out the topics that the source no longer has. -1 means unknown. */
     int64_t loss_ms; /* the copy has all that the source had so long ago */
     int64_t loss_records;
+    bool may_lack_topics;       /* which those two figures would leave out */
     struct link_lines reasons;  /* why it is not healthy */
     struct link_lines warnings; /* about single topics, which leave the rest healthy */
     size_t dropped_count;       /* topics that the source has deleted */

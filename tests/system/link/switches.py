@@ -7,7 +7,7 @@ from pathlib import Path
 
 import wire_cases
 from clusters import Cluster, Transaction, batch
-from rig import AUTHORIZER, check, eventually, finish, matches, same
+from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
@@ -193,6 +193,9 @@ def refused_copies():
     west.create("a_b")
     east.create("a.b")
     check("nor if a topic is", eventually(lambda: is_unhealthy(west, "collides")))
+    matches("the seconds of loss leave that topic out, and say so", "besides any topic that is not copied", west.link("status dr"))
+    matches("the alert's metric counts it", r'skiff_link_problems\{link="dr"\} [1-9]', west.http("/metrics"))
+    matches("and the doctor names it", "link dr does not copy everything", tool("doctor", "-b", west.address)[1])
     matches("a failover leaves out metadata that is too large", "^0: .*without their metadata", west.link("failover dr --exact"))
     same("and sets the group", 3, west.committed("billing", "orders")[0])
     return east, west
