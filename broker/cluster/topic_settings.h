@@ -27,6 +27,7 @@ struct topic_settings {
     bool is_tiered;         /* remote.storage.enable */
     bool is_copy_disabled;  /* remote.log.copy.disable */
     bool is_recompressed;   /* compression.type is not "producer" */
+    bool is_of_groups;      /* __consumer_offsets or __share_group_state */
     enum compression compression;
     enum disk_priority disk_priority;
     enum flush_rule flush_rule; /* flush.policy */

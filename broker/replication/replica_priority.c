@@ -17,6 +17,7 @@ static bool has_low_priority(const struct replica *replica) { return replica->se
 
 bool replica_lacks_space(const struct replica *replica)
 {
+    if (replica->settings->is_of_groups) return log_dir_is_exhausted(replica->dir);
     return log_dir_is_full(replica->dir) || (has_low_priority(replica) && log_dir_is_scarce(replica->dir));
 }
 

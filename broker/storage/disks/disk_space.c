@@ -6,7 +6,7 @@
  *   controller  learns it with the next heartbeat, and prefers other replicas as leaders and in the ISR
  *
  * Records can still be read, and deletions and retention make room. While a directory is full, retention runs more often, and also before
- * this broker is registered.
+ * this broker is registered. A group cannot read without writing, so the topics of groups may use half of the reserved bytes.
  *
  * Two steps come before that, for topics that ask for them (replica_priority.c). When less than log.dir.priority.bytes is free above the
  * reserved bytes, expendable topics are trimmed. At half of that the directory is scarce. Deleted segments and topics that are still
@@ -73,7 +73,6 @@ static void change_fullness(struct log_dir *dir, bool is_full)
     dir->space.is_full = is_full;
     log_change(dir);
     env_mark(disks->env, is_full ? "a log directory was full" : "a full log directory had space again");
-    disks->options.events->on_space(disks->options.user, dir);
 }
 
 /* ---- the space that is kept for a start ---- */
@@ -128,9 +127,11 @@ static int64_t limit_of(const struct log_dir *dir)
     return dir->space.is_full ? reserved + reserved / 4 : reserved;
 }
 
-/* The same for a scarce directory. */
+/* The same for an exhausted and for a scarce directory. */
+static int64_t exhausted_limit_of(const struct log_dir *dir) { return reserved_bytes(dir) / 8 * (dir->space.is_exhausted ? 5 : 4); }
 static int64_t scarce_limit_of(const struct log_dir *dir) { return priority_limit(dir, dir->space.is_scarce ? 5 : 4); }
 
+bool log_dir_is_exhausted(const struct log_dir *dir) { return dir->space.is_exhausted; }
 bool log_dir_is_scarce(const struct log_dir *dir) { return dir->space.is_scarce; }
 
 static void refuse_low_priority(struct log_dir *dir)
@@ -189,7 +190,11 @@ static bool look_at_space(struct log_dir *dir, int64_t now_us)
     int64_t left = space->free_bytes - limit_of(dir);
     space->look_after_bytes = max_i64(left / 2, LOOK_STEP_MIN);
     bool is_full = left < 0 || now_us < space->refused_until_us;
+    bool is_exhausted = space->free_bytes < exhausted_limit_of(dir) || now_us < space->refused_until_us;
+    bool has_changed = is_full != space->is_full || is_exhausted != space->is_exhausted;
+    space->is_exhausted = is_exhausted;
     if (is_full != space->is_full) change_fullness(dir, is_full);
+    if (has_changed) dir->disks->options.events->on_space(dir->disks->options.user, dir);
     dir->produce_refusal = NULL;
     space->is_filling = is_full || space->free_bytes < priority_limit(dir, 8);
     note_scarcity(dir);

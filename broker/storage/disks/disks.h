@@ -60,7 +60,7 @@ struct disk_events {
     void (*on_failed)(void *user, const struct log_dir *dir, const char *reason);
     /* Optional. log_dir_is_stalled() or disk_log_is_stalled() has changed. Also comes each second while the directory is stalled. */
     void (*on_stall)(void *user, const struct log_dir *dir);
-    /* The directory has become full, or has space again: log_dir_is_full(). */
+    /* log_dir_is_full() or log_dir_is_exhausted() has changed. */
     void (*on_space)(void *user, const struct log_dir *dir);
     /* The directory is full: delete now what retention allows. Comes again and again while it is full. */
     void (*on_space_wanted)(void *user, struct log_dir *dir);
@@ -178,6 +178,8 @@ bool log_dir_was_clean(const struct log_dir *dir); /* at the start */
 /* If the last stop was not clean, the next one leaves no mark of a clean shutdown in the log's directory either. */
 void disk_log_keep_crash_known(const struct disk_log *log);
 bool log_dir_is_full(const struct log_dir *dir);
+/* It is full, and half of the reserved bytes are gone too, or the file system refuses writes. */
+bool log_dir_is_exhausted(const struct log_dir *dir);
 bool log_dir_is_stalled(const struct log_dir *dir);
 /* Also while the log is frozen by a move whose other directory is stalled. */
 bool disk_log_is_stalled(const struct disk_log *log);

@@ -64,6 +64,7 @@ struct log_dir_space {
     bool keeps_some;                         /* there is a file that keeps some space for the next start */
     bool is_short;                           /* too little is left to reserve space for each log ahead of its appends */
     bool is_full;                            /* the partitions here take no records */
+    bool is_exhausted;                       /* not even those of groups do */
     char refusal[512];                       /* the reason, for producers */
 
     bool is_scarce;

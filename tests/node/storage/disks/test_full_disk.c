@@ -1,4 +1,5 @@
 /* A cluster some of whose disks are full: who leads, who is in sync, what producers are told, and how it ends. */
+#include "common/array.h"
 #include "tests/node/fixture/nodes.h"
 #include "tests/support/suite.h"
 
@@ -82,6 +83,38 @@ START_TEST(a_leader_names_the_full_disks_of_others)
     sim_run_for(f->sim, 3 * SIM_SECOND);
     ck_assert_int_eq(produce(f, -1), KAFKA_NOT_ENOUGH_REPLICAS);
     ck_assert_msg(strstr(reason, "1 of 3 replicas are in sync") && strstr(reason, "are full: "), "%s", reason);
+    fixture_end(f);
+}
+END_TEST
+
+static int16_t commit_at_coordinator(struct fixture *f)
+{
+    struct offset_commit_request_partitions partition = {.committed_offset = 1, .committed_leader_epoch = -1};
+    struct offset_commit_request_topics topic = {.name = SLICE_LITERAL("events"), .partitions = &partition, .partitions_count = 1};
+    struct offset_commit_request request = {.group_id = SLICE_LITERAL("readers"),
+                                            .generation_id_or_member_epoch = -1,
+                                            .member_id = SLICE_LITERAL(""),
+                                            .topics = &topic,
+                                            .topics_count = 1};
+    fixture_connect_to(f, fixture_topic(f, 0, "__consumer_offsets")->partitions[0].leader);
+    const struct offset_commit_response *response = fixture_ask(f, API_OFFSET_COMMIT, 8, &request);
+    return response->topics[0].partitions[0].error_code;
+}
+
+START_TEST(groups_may_use_half_of_the_reserve)
+{
+    static const int FREE_PERCENT[] = {9, 4, 9}; /* the reserve is 10 */
+    struct fixture *f = fixture_create_nodes("offsets.topic.num.partitions=1\nmin.insync.replicas=2\n", 3);
+    ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
+    (void)fixture_ask(f, API_FIND_COORDINATOR, 3, &(struct find_coordinator_request){.key = SLICE_LITERAL("readers")});
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    for (size_t step = 0; step < ARRAY_COUNT(FREE_PERCENT); step++) {
+        for (int32_t i = 0; i < 3; i++)
+            sim_disk_set_capacity(f->nodes[i].host.node, sim_disk_used(f->nodes[i].host.node) * 100 / (100 - FREE_PERCENT[step]));
+        sim_run_for(f->sim, 5 * SIM_SECOND);
+        ck_assert_int_eq(produce(f, -1), KAFKA_NOT_ENOUGH_REPLICAS);
+        ck_assert_int_eq(commit_at_coordinator(f), FREE_PERCENT[step] > 5 ? KAFKA_NONE : KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
     fixture_end(f);
 }
 END_TEST
@@ -260,6 +293,7 @@ int main(void)
         TEST_LOOP(a_full_follower_holds_nobody_back, 0, 2),
         TEST(a_full_leader_gives_its_leadership_away),
         TEST(full_everywhere_means_refused_and_nothing_else),
+        TEST(groups_may_use_half_of_the_reserve),
         TEST(records_can_be_deleted_where_all_is_full),
         TEST_LOOP(retention_bytes_frees_a_full_disk_that_has_only_one_segment, 0, 16),
         TEST_LOOP(a_full_directory_with_nothing_to_free_holds_no_other_back, 0, 2),
