@@ -5,6 +5,7 @@
 #include "broker/cli/nodes/node_checks.h"
 #include "broker/cli/nodes/node_job.h"
 #include "broker/cli/nodes/node_list.h"
+#include "broker/client/views/deleted_names.h"
 #include "common/array.h"
 
 static const struct cli_verb NODE_VERBS[] = {
@@ -42,7 +43,7 @@ static bool is_node_removal_confirmed(const struct cli_command *command, const s
     if (!client) return !cli_refused(command, why);
     bool is_confirmed = view_load(&view, client) || !cli_refused(command, client_refusal(client));
     const struct view_node *node = is_confirmed ? view_node(&view, job->id) : NULL;
-    struct slice needing = node ? node_list_deleted_topics(client, node->id) : SLICE_NULL;
+    struct slice needing = node ? deleted_names_ask(client, node->id).only_on_broker : SLICE_NULL;
     if (needing.n) cli_note(command, "these deleted topics can then no longer be undeleted: %.*s", SLICE_ARG(needing));
     struct slice warning = node ? node_warn_of_vote(&view, node) : SLICE_NULL;
     if (warning.n) cli_note(command, "%.*s", SLICE_ARG(warning));

@@ -4,8 +4,6 @@
 #include "common/config/drain_order.h"
 #include "controller/control/move_plan.h"
 
-#define DELETED_TOPICS_SHOWN 10
-
 /* ---- nodes ----------------------------------------------------------------------------------------------------------- */
 
 static bool takes_replicas(const struct view_node *node) { return node->is_broker && !node->is_drained && !node->is_cordoned; }
@@ -74,21 +72,6 @@ struct slice node_check_job(const struct cluster_view *view, const struct node_j
     if (!refusal.n) refusal = check_receivers(view, job);
     if (!refusal.n && job->action == NODE_REMOVE) refusal = node_check_quorum(view, node);
     return refusal;
-}
-
-struct slice node_list_deleted_topics(struct client *client, int32_t broker_id)
-{
-    const struct delete_topics_response *list = deleted_topics_ask(client, DELETED_LIST, UUID_ZERO);
-    struct slice text = SLICE_NULL;
-    int32_t count = 0;
-    for (int32_t i = 0; list && i < list->skiff_topics_count; i++) {
-        const struct delete_topics_response_skiff_topics *topic = &list->skiff_topics[i];
-        bool is_needed = node_ids_contain((struct node_ids){topic->sole_brokers, (uint32_t)topic->sole_brokers_count}, broker_id);
-        if (is_needed && ++count <= DELETED_TOPICS_SHOWN)
-            text = arena_printf(client_arena(client), "%.*s%s%.*s", SLICE_ARG(text), text.n ? ", " : "", SLICE_ARG(topic->name));
-    }
-    if (count <= DELETED_TOPICS_SHOWN) return text;
-    return arena_printf(client_arena(client), "%.*s and %d more", SLICE_ARG(text), count - DELETED_TOPICS_SHOWN);
 }
 
 /* ---- a drain --------------------------------------------------------------------------------------------------------- */

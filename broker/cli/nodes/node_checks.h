@@ -20,8 +20,6 @@ struct slice node_check_job(const struct cluster_view *view, const struct node_j
 struct slice node_check_quorum(const struct cluster_view *view, const struct view_node *node);
 /* A warning if the quorum would no longer tolerate a failure without this node; otherwise null. */
 struct slice node_warn_of_vote(const struct cluster_view *view, const struct view_node *node);
-/* The deleted topics of which this broker has the only copy of a partition; null if there are none. A drain does not move them. */
-struct slice node_list_deleted_topics(struct client *client, int32_t broker_id);
 /* Plans the whole drain as the controller would. Needs view_load_min_isr(). */
 struct node_work node_drain_work(const struct cluster_view *view, const struct node_job *job);
 struct node_work node_refill_work(const struct cluster_view *view, int32_t broker_id);

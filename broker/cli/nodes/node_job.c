@@ -5,6 +5,7 @@
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/units.h"
 #include "broker/cli/nodes/node_progress.h"
+#include "broker/client/views/deleted_names.h"
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/config/drain_order.h"
@@ -151,10 +152,12 @@ static enum round_end check_node_job(struct run *run, const struct view_node *no
         return end_round(run, ROUND_FAILED, "%.*s would be in fewer racks: add a broker in rack %.*s first, or give --allow-fewer-racks",
                          SLICE_ARG(work->rack_loss), SLICE_ARG(node->rack));
     bool empties = job->action == NODE_DRAIN || job->action == NODE_REMOVE;
-    struct slice needing = empties ? node_list_deleted_topics(run->view.client, job->id) : SLICE_NULL;
-    if (needing.n)
+    struct deleted_names deleted = {0};
+    if (job->action != NODE_UNDRAIN) deleted = deleted_names_ask(run->view.client, job->id);
+    if (deleted.all.n) node_progress_say(&run->progress, "notice", "Deleted topics " DELETED_TOPICS_STAY ": %.*s.", SLICE_ARG(deleted.all));
+    if (empties && deleted.only_on_broker.n)
         node_progress_say(&run->progress, "notice", "These deleted topics cannot be undeleted without broker %d: %.*s.", job->id,
-                          SLICE_ARG(needing));
+                          SLICE_ARG(deleted.only_on_broker));
     struct slice warning = node && job->action == NODE_REMOVE ? node_warn_of_vote(&run->view, node) : SLICE_NULL;
     if (warning.n) node_progress_say(&run->progress, "notice", "%.*s", SLICE_ARG(warning));
     announce_work(run, work);

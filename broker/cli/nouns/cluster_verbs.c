@@ -6,6 +6,7 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/nouns/view.h"
+#include "broker/client/views/deleted_names.h"
 
 #include <time.h>
 #include <uv.h>
@@ -127,6 +128,16 @@ static const char *find_reason_to_wait(const struct tool *tool, struct client *c
     return NULL;
 }
 
+/* An operator takes the end of the wait to mean that the disks of a stopped node are not needed. */
+static void warn_of_offline_deleted_topics(const struct tool *tool, struct client *client)
+{
+    struct slice names = deleted_names_ask(client, NO_BROKER).offline;
+    if (names.n)
+        cli_note(&tool->command,
+                 "some deleted topics have records only on brokers or disks that are down, so keep those disks if you may undelete: %.*s",
+                 SLICE_ARG(names));
+}
+
 /* Connects anew, since any broker may be restarting. Returns true if the wait is over; `reason` is then empty unless it has failed. */
 static bool check_awaited_cluster(const struct tool *tool, const char *servers, char reason[static REASON_BYTES])
 {
@@ -138,6 +149,7 @@ static bool check_awaited_cluster(const struct tool *tool, const char *servers, 
     if (!text) admin_await_metadata(client);
     if (!text) text = find_reason_to_wait(tool, client, &is_final);
     (void)snprintf(reason, REASON_BYTES, "%s", text ? text : "");
+    if (!text && !tool_has(tool, "--up")) warn_of_offline_deleted_topics(tool, client);
     client_destroy(client);
     return !text || is_final;
 }

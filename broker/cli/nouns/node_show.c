@@ -5,6 +5,7 @@
 #include "broker/cli/nouns/view.h"
 #include "broker/cli/schemas/registry_client.h"
 #include "broker/client/local_brokers.h"
+#include "broker/client/views/deleted_names.h"
 #include "broker/registry/core/document.h"
 #include "common/ip_text.h"
 #include "common/str.h"
@@ -13,6 +14,8 @@
 
 #define HTTP_OK          200
 #define HTTP_UNAVAILABLE 503
+
+#define DELETED_NOTE_TIMEOUT_MS 2000 /* the disks are also listed while no controller is active */
 
 /* ---- disks ---- */
 
@@ -51,6 +54,9 @@ static bool run_node_disks(struct tool *tool)
         if (!node->log_dirs) is_whole = TOOL_FAIL(tool, "broker %d is down or does not respond, so its disks are unknown", node->id);
     }
     listing_end(&listing, NULL);
+    client_set_timeout(tool->client, DELETED_NOTE_TIMEOUT_MS);
+    struct slice deleted = deleted_names_ask(tool->client, NO_BROKER).all;
+    if (deleted.n) cli_note(&tool->command, "deleted topics are not counted here, and " DELETED_TOPICS_STAY ": %.*s", SLICE_ARG(deleted));
     return is_whole;
 }
 

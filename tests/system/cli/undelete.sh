@@ -41,3 +41,14 @@ must "a fourth broker, so that one can go" cluster add --wait
 for verb in drain remove; do
   check "node $verb names it" shows 'cannot be undeleted without broker 2: lone' "$tools/skiff" node "$verb" 2 --dry-run -b "$bootstrap"
 done
+
+must "a topic on two brokers" run topics --create --topic pair --replica-assignment 1:3
+must "is deleted" run topics --delete --topic pair
+for verb in replace disks drain; do
+  matches "node $verb says that it is left behind" 'neither moved nor copied.*: lone, pair' \
+    "$("$tools/skiff" node "$verb" 3 -b "$bootstrap" 2>&1)"
+done
+check_online() { "$tools/skiff" cluster wait --online --timeout 30s -b "$bootstrap" 2>&1; }
+same "a cluster with all its brokers has no warning" "A controller is active, and each partition has a leader." "$(check_online)"
+must "a broker stops, to get a new disk" cluster stop 2
+check "the check before that names what only the old disk has" await 20 shows 'keep those disks.*: lone$' check_online
