@@ -162,6 +162,20 @@ static void await_new_levels(const struct feature_survey *survey)
             answer = ask_features(client, &survey->view.nodes[n]);
 }
 
+/* The controller knows only which release a stopped node ran last. */
+static void warn_of_unwell_cluster(struct tool *tool, const struct feature_survey *survey)
+{
+    struct ids silent = list_nodes_in_the_way(survey, NULL);
+    if (silent.count)
+        cli_note(&tool->command, "node(s) %s have not answered. With the new levels, they cannot return with an older release",
+                 ids_text(tool->arena, silent));
+    if (survey->view.under_replicated || survey->view.offline)
+        cli_note(&tool->command,
+                 "%lld partition(s) are under-replicated, and %lld are offline. Levels should be raised only while all replicas are in "
+                 "sync, which `skiff cluster wait` checks",
+                 (long long)survey->view.under_replicated, (long long)survey->view.offline);
+}
+
 static int upgrade_features(struct tool *tool, const struct feature_survey *survey, bool is_dry_run)
 {
     const struct cli_command *command = &tool->command;
@@ -178,6 +192,7 @@ static int upgrade_features(struct tool *tool, const struct feature_survey *surv
         if (too_old.n == 0) too_old = slice_str(ids_text(tool->arena, list_nodes_in_the_way(survey, row)));
     }
     bool has_work = count > 0;
+    if (has_work) warn_of_unwell_cluster(tool, survey);
     if (has_work && !is_dry_run && command->arguments &&
         !confirm(command, client, "raise %d feature level(s); afterwards no node can go back to an older release", count))
         return CLI_FAILED;

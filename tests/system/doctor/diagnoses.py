@@ -60,6 +60,11 @@ def lacking_rights():
 def upgrade():
     all_show("an unfinished upgrade", "upgrade is not finished: skiff.version is 7")
     matches("so does health", "upgrade is not finished", skiff("health"))
+    nodes[2].stop()
+    shows("finishing it warns of a node that is down", lambda: skiff("cluster upgrade --dry-run"),
+          r"(?s)node\(s\) 2 have not answered.*[1-9] partition\(s\) are under-replicated")
+    nodes[2].start()
+    skiff("cluster wait --node 2 --timeout 60s")
     matches("finishing it says that there is no way back", "no way back", skiff("features upgrade"))
     all_show("none afterwards", "", "upgrade is not finished")
 
