@@ -1,6 +1,7 @@
 /* `skiff leader-election`: Kafka's kafka-leader-election. */
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_change.h"
+#include "broker/cli/admin/undelete_groups.h"
 #include "broker/cli/command/cli.h"
 
 #include <strings.h>
@@ -51,8 +52,10 @@ bool topic_elect_leaders(struct tool *tool, const struct partition_entries *entr
     int32_t count = ADMIN_ALL;
     struct elect_leaders_request_topic_partitions *topics = entries ? list_election_partitions(tool, *entries, &count) : NULL;
     struct elect_leaders_response *answer;
-    return TOOL_ASK(tool, admin_elect_leaders(tool->client, CLIENT_ANY_NODE, topics, count, is_unclean, &answer)) &&
-           print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
+    if (!TOOL_ASK(tool, admin_elect_leaders(tool->client, CLIENT_ANY_NODE, topics, count, is_unclean, &answer))) return false;
+    bool is_whole = print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
+    if (is_unclean) election_warn_of_skipping_groups(tool, answer);
+    return is_whole;
 }
 
 static bool run_leader_election_tool(struct tool *tool)

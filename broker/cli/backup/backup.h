@@ -9,7 +9,8 @@
 
 #define BACKUP_LACKS                                                                                                                       \
     "a backup or an object store has no ACLs, users, quotas or broker configs. Save users, ACLs and quotas with "                          \
-    "`skiff export --only users,acls,quotas`, and bring them back with `skiff apply`. Set broker configs again yourself."
+    "`skiff export --only users,acls,quotas`, and bring them back with `skiff apply`. Set broker configs again yourself. "                 \
+    "Share groups lose their progress, and skip the restored records unless you first run `skiff group reset GROUP --share`."
 
 struct backup_setting {
     struct slice name, value;

@@ -11,8 +11,11 @@ static inline bool source_read(struct job *job, const Skiff__BackupTopic *topic,
 }
 
 /* committed.c */
-/* Adds what every group has committed for the topics of the manifest. */
-bool committed_save(struct job *job, Skiff__Backup *backup);
+/* Adds what every group has committed for the topics of the manifest. `routes` has an item for each topic. */
+bool committed_save(struct job *job, Skiff__Backup *backup, struct topic_route *routes);
+/* With an offset beyond the end a consumer would be reset, or would skip new records. Groups are usually ahead of a store, which lacks the
+ * open segments. They are ahead of a backup after an unclean election. */
+void committed_lower_to_ends(struct job *job, const Skiff__BackupTopic *topic);
 /* Fails if a group of the topic has members, or has committed an offset for a topic of that name. */
 bool committed_check_free(struct job *job, const Skiff__BackupTopic *topic);
 /* Goes on after a group that fails, and prints the offsets of that group. */

@@ -374,12 +374,9 @@ bool bucket_check_unchanged(struct job *job, const Skiff__Backup *backup)
 
 /* ---- committed offsets --------------------------------------------------------------------------------------------- */
 
-/* Groups are usually ahead of the store, which lacks the open segments. With an offset beyond the end a consumer would be reset, or would
- * skip new records. */
 static void add_bucket_group(struct job *job, Skiff__BackupTopic *topic, const Skiff__BackupGroup *told)
 {
     Skiff__BackupGroup *group = MANIFEST_NEW(job, backup_group);
-    long long lowered_count = 0, lowered_by = 0;
     group->name = pb_lend_bytes(arena_copy(&job->arena, pb_slice(told->name)));
     group->offsets = manifest_list(job, told->n_offsets);
     for (size_t i = 0; i < told->n_offsets; i++) {
@@ -387,16 +384,10 @@ static void add_bucket_group(struct job *job, Skiff__BackupTopic *topic, const S
         if ((size_t)committed->partition >= topic->n_partitions) continue;
         Skiff__BackupOffset *saved = group->offsets[group->n_offsets++] = MANIFEST_NEW(job, backup_offset);
         saved->partition = committed->partition;
-        saved->offset = min_i64(committed->offset, topic->partitions[committed->partition]->end_offset);
+        saved->offset = committed->offset;
         saved->metadata = pb_lend_bytes(arena_copy(&job->arena, pb_slice(committed->metadata)));
-        lowered_count += saved->offset < committed->offset;
-        lowered_by = max_i64(lowered_by, committed->offset - saved->offset);
     }
     if (group->n_offsets > 0) manifest_add_group(job, topic, group);
-    if (lowered_count > 0)
-        (void)fprintf(stderr,
-                      "note: %s: group %s had read more than the store has: %lld of its offsets are lowered to the end, by up to %lld\n",
-                      topic->name, job_printable(job, pb_slice(group->name)), lowered_count, lowered_by);
 }
 
 static bool add_bucket_offsets(struct bucket_survey *survey, const Skiff__CatalogOffsets *offsets, const char *key)

@@ -1,10 +1,14 @@
 /* The committed offsets of groups, into a manifest and out of it. */
 #include "broker/cli/backup/backup_internal.h"
 #include "broker/client/group_questions.h"
+#include "common/array.h"
 #include "common/checked.h"
+#include "common/mem.h"
 #include "common/reader.h"
 #include "common/str.h"
 #include "proto/table_status.h"
+
+#include <stdlib.h>
 
 #define REPLACEMENT_CHARACTER "\xef\xbf\xbd"
 /* A commit is one record batch, which must fit max.message.bytes of the offsets topic. */
@@ -41,12 +45,26 @@ static const struct offset_fetch_response_groups *ask_committed(struct job *job,
     return *attempt == ATTEMPT_DONE ? answer : NULL;
 }
 
+struct offset_with_epoch {
+    const char *topic;
+    struct slice group;
+    int32_t partition, epoch;
+    int64_t offset;
+};
+
+struct group_to_save {
+    Skiff__Backup *backup;
+    struct slice name;
+    struct offset_with_epoch *with_epoch; /* of all groups so far */
+    size_t with_epoch_count;
+};
+
 /* Leaves out partitions that were added after the backup began. */
-static void note_committed(struct job *job, Skiff__BackupTopic *topic, struct slice name,
+static void note_committed(struct job *job, Skiff__BackupTopic *topic, struct group_to_save *saving,
                            const struct offset_fetch_response_groups_topics *of)
 {
     Skiff__BackupGroup *group = MANIFEST_NEW(job, backup_group);
-    group->name = pb_lend_bytes(arena_copy(&job->arena, name));
+    group->name = pb_lend_bytes(arena_copy(&job->arena, saving->name));
     group->offsets = manifest_list(job, (size_t)of->partitions_count);
     for (int32_t i = 0; i < of->partitions_count; i++) {
         const struct offset_fetch_response_groups_topics_partitions *told = &of->partitions[i];
@@ -56,18 +74,17 @@ static void note_committed(struct job *job, Skiff__BackupTopic *topic, struct sl
         saved->offset = told->committed_offset;
         saved->metadata = pb_lend_bytes(arena_copy(&job->arena, told->metadata));
         group->offsets[group->n_offsets++] = saved;
+        if (told->committed_leader_epoch < 0) continue;
+        ARRAY_GROW_BY_COUNT(saving->with_epoch, saving->with_epoch_count);
+        saving->with_epoch[saving->with_epoch_count++] =
+            (struct offset_with_epoch){topic->name, pb_slice(group->name), saved->partition, told->committed_leader_epoch, saved->offset};
     }
     if (group->n_offsets > 0) manifest_add_group(job, topic, group);
 }
 
-struct group_to_save {
-    Skiff__Backup *backup;
-    struct slice name;
-};
-
 static enum attempt step_save_group(struct job *job, void *context)
 {
-    const struct group_to_save *group = context;
+    struct group_to_save *group = context;
     enum attempt attempt;
     const struct offset_fetch_response_groups *answer = ask_committed(job, group->name, &attempt);
     if (!answer) return attempt;
@@ -77,25 +94,96 @@ static enum attempt step_save_group(struct job *job, void *context)
                       job_printable(job, group->name));
     for (int32_t t = 0; t < answer->topics_count; t++) {
         Skiff__BackupTopic *topic = manifest_find(group->backup, answer->topics[t].name);
-        if (topic) note_committed(job, topic, group->name, &answer->topics[t]);
+        if (topic) note_committed(job, topic, group, &answer->topics[t]);
     }
     return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;
 }
 
-bool committed_save(struct job *job, Skiff__Backup *backup)
+struct epoch_question {
+    struct topic_route *route;
+    const struct offset_with_epoch *of;
+    int64_t end; /* of the epoch; -1: it has not ended */
+};
+
+static enum attempt step_ask_epoch_end(struct job *job, void *context)
 {
+    struct epoch_question *question = context;
+    struct admin_partition partition = {.topic = slice_str(question->of->topic), .index = question->of->partition};
+    if (!job_find_leader(job, question->route, partition.index)) return ATTEMPT_AGAIN;
+    struct partition_leader leader = question->route->leaders[partition.index];
+    question->end = -1;
+    if (question->of->epoch >= leader.epoch) return ATTEMPT_DONE;
+    return job_outcome(job, admin_epoch_end(job->client, leader.id, partition, leader.epoch, question->of->epoch, &question->end));
+}
+
+static int compare_offset_epochs(const void *left, const void *right)
+{
+    const struct offset_with_epoch *a = left, *b = right;
+    if (a->topic != b->topic) return strcmp(a->topic, b->topic);
+    return a->partition != b->partition ? COMPARE_VALUES(a->partition, b->partition) : COMPARE_VALUES(a->epoch, b->epoch);
+}
+
+/* A consumer can tell from the epoch that the log was truncated (KIP-320), but a restored offset has no epoch. The offset is not lowered
+ * here, because a client that commits a wrong epoch would then read much of the partition again. */
+static bool warn_of_truncated_offsets(struct job *job, struct offset_with_epoch *offsets, size_t count, struct topic_route *routes)
+{
+    struct epoch_question question = {0};
+    if (count > 0) qsort(offsets, count, sizeof *offsets, compare_offset_epochs);
+    for (size_t i = 0; i < count; i++) {
+        const struct offset_with_epoch *at = &offsets[i];
+        if (i == 0 || compare_offset_epochs(at - 1, at) != 0) {
+            question = (struct epoch_question){.route = routes, .of = at};
+            while (question.route->name != at->topic) question.route++;
+            if (!job_run(job, step_ask_epoch_end, &question)) return job_fail(job, "%s-%d: %s", at->topic, at->partition, job->reason);
+        }
+        if (question.end >= 0 && question.end < at->offset)
+            (void)fprintf(stderr,
+                          "note: %s-%d: group %s has offset %lld of leader epoch %d, but that epoch ends at offset %lld. If an unclean "
+                          "election has caused that, the group skips records after a restore: reset it to that end\n",
+                          at->topic, at->partition, job_printable(job, at->group), (long long)at->offset, at->epoch,
+                          (long long)question.end);
+    }
+    return true;
+}
+
+bool committed_save(struct job *job, Skiff__Backup *backup, struct topic_route *routes)
+{
+    struct group_to_save group = {.backup = backup};
     struct writer names;
     writer_init(&names, 0);
     bool ok = job_run(job, step_list_groups, &names);
     for (struct reader r = reader_make(writer_slice(&names)); ok && r.left > 0;) {
-        struct group_to_save group = {backup, reader_bytes(&r, reader_uvarint32(&r))};
+        group.name = reader_bytes(&r, reader_uvarint32(&r));
         ok = job_run(job, step_save_group, &group);
     }
     writer_deinit(&names);
+    ok = ok && warn_of_truncated_offsets(job, group.with_epoch, group.with_epoch_count, routes);
+    mem_free(group.with_epoch);
     return ok || job_fail(job, "committed offsets (--no-offsets leaves them out): %s", job->reason);
 }
 
 /* ---- restoring ----------------------------------------------------------------------------------------------------- */
+
+void committed_lower_to_ends(struct job *job, const Skiff__BackupTopic *topic)
+{
+    for (size_t g = 0; g < topic->n_groups; g++) {
+        const Skiff__BackupGroup *group = topic->groups[g];
+        long long lowered_count = 0, lowered_by = 0;
+        for (size_t i = 0; i < group->n_offsets; i++) {
+            Skiff__BackupOffset *saved = group->offsets[i];
+            int64_t end = topic->partitions[saved->partition]->end_offset;
+            if (saved->offset <= end) continue;
+            lowered_count++;
+            lowered_by = max_i64(lowered_by, saved->offset - end);
+            saved->offset = end;
+        }
+        if (lowered_count > 0)
+            (void)fprintf(
+                stderr, "note: %s: group %s had read more than the %s has: %lld of its offsets are lowered to the end, by up to %lld%s\n",
+                topic->name, job_printable(job, pb_slice(group->name)), job->store ? "store" : "backup", lowered_count, lowered_by,
+                job->store ? "" : ". If an unclean election has caused that, reset the group to a time before that election");
+    }
+}
 
 struct group_to_restore {
     const char *topic;

@@ -63,6 +63,7 @@ static const Skiff__Backup *open_backup(struct job *job)
 {
     Skiff__Backup *backup = job->options->store_url ? bucket_read_catalog(job) : archive_read_manifest(job);
     if (!backup || (!job->store && !manifest_choose(job, backup, "the backup"))) return NULL;
+    for (size_t t = 0; t < backup->n_topics; t++) committed_lower_to_ends(job, backup->topics[t]);
     const char *when = units_time_text(&job->arena, backup->began_ms);
     if (job->options->is_json)
         put_backup_origin(backup);

@@ -97,7 +97,7 @@ static bool save_topics(struct job *job, Skiff__Backup *backup)
         routes[t] = topic_route_make(&job->arena, topic->name, id, (int32_t)topic->n_partitions);
         if (!job_run(job, step_save_settings, topic)) return job_fail(job, "the settings of %s: %s", topic->name, job->reason);
     }
-    if (!job->options->is_without_offsets && !committed_save(job, backup)) return false;
+    if (!job->options->is_without_offsets && !committed_save(job, backup, routes)) return false;
     for (size_t t = 0; t < backup->n_topics; t++)
         if (!save_ranges(job, backup->topics[t], &routes[t])) return false;
     for (size_t t = 0; t < backup->n_topics; t++) {

@@ -42,9 +42,9 @@ def trim(topic, offset):
     ask("DeleteRecords", 2, {"TimeoutMs": 9000, "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": int(offset)}]}]})
 
 
-def commit(group, topic, offset, metadata):
+def commit(group, topic, offset, metadata, epoch=5):
     ask("FindCoordinator", 3, {"Key": group})
-    partition = {"PartitionIndex": 0, "CommittedOffset": int(offset), "CommittedLeaderEpoch": 5, "CommittedMetadata": metadata}
+    partition = {"PartitionIndex": 0, "CommittedOffset": int(offset), "CommittedLeaderEpoch": int(epoch), "CommittedMetadata": metadata}
     ask("OffsetCommit", 8, {"GroupId": group, "Topics": [{"Name": topic, "Partitions": [partition]}]})
 
 

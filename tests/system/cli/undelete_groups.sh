@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# An undelete makes no consumer skip records, and a deletion on a disk that is short of space says what will follow.
+# An undelete makes no consumer skip records, and an unclean election names those that would. A deletion on a disk that is short of space
+# says what will follow.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own commands"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
@@ -71,6 +72,31 @@ start_consumer running
 must "the consumer reads that one" await 60 grep -qx 110 "$work/read"
 same "from its start" "$(seq 40; seq 101 110)" "$(<"$work/read")"
 stop_consumer
+
+# ---- An unclean election makes it shorter ----
+raw() { python3 "$root/tests/system/backup/ask.py" "$bootstrap" "$@"; }
+must "a group has read all 50 records" raw commit ahead orders 50 "" 0
+must "so has the share group" group reset workers --topic orders --to 50 --yes
+must "and one with an odd name" raw commit "a;b" orders 50 ""
+must "another group has read 40" raw commit behind orders 40 "" 0
+cluster stop 1
+cp "$work"/copy/*.log "$data"/orders-0/
+must "the broker returns with 40 records" cluster restart 1 --wait
+said=$(topic elect orders --unclean --yes)
+for name in ahead workers; do
+  matches "the election says how to reset group $name" "skiff group reset $name --topic orders:0 --to 40.*status 0" "$said"
+done
+matches "a name that a shell would interpret stays out of the command" "group a;b is beyond.* reset GROUP --topic" "$said"
+prints_nothing "and does not name the other one" matching behind <<<"$said"
+said=$("$tools/skiff" backup "$work/backup" -b "$bootstrap" 2>&1)
+matches "a backup finds it by its leader epoch" "group ahead has offset 50 .* ends at offset 40" "$said"
+prints_nothing "and does not name the other one either" matching behind <<<"$said"
+matches "it says what becomes of the share group" "Share groups lose their progress" "$said"
+says "the topic is deleted" 'status 0' delete orders --yes
+said=$("$tools/skiff" restore "$work/backup" -b "$bootstrap" 2>&1)
+matches "a restore lowers the offset" "group ahead had read more than the backup has" "$said"
+same "to the end" 40 "$("$tools/admin" "$bootstrap" committed ahead orders)"
+says "the topic is on its broker again" 'status 0' move orders --partition 0 --replicas 1
 
 # ---- A disk that is short of space ----
 echo log.dir.priority.bytes=1000000000000000 >>"$work/cluster/1/server.properties"

@@ -87,6 +87,16 @@ static void cut_off_broker(struct cluster *cluster, const struct cluster_node *n
     cluster_pass(cluster, cluster->session_timeout_ms * SIM_MS);
 }
 
+/* A restore lowers these. The offsets that transactions commit here are their numbers, and can be beyond the end. */
+static void expect_lowered_offsets(const Skiff__BackupTopic *topic)
+{
+    for (size_t g = 0; g < topic->n_groups; g++)
+        for (size_t i = 0; i < topic->groups[g]->n_offsets; i++) {
+            Skiff__BackupOffset *saved = topic->groups[g]->offsets[i];
+            saved->offset = min_i64(saved->offset, topic->partitions[saved->partition]->end_offset);
+        }
+}
+
 static void restore_and_compare(struct cluster *cluster, struct job *job, Skiff__Backup *manifest)
 {
     struct backups *backups = backups_of(cluster);
@@ -97,6 +107,7 @@ static void restore_and_compare(struct cluster *cluster, struct job *job, Skiff_
         factor = 2;
     }
     keep_one_topic_renamed(cluster, job, manifest);
+    expect_lowered_offsets(manifest->topics[0]);
     const struct topic_digest saved = backups_digest(cluster, job, manifest->topics[0]);
     while (!operator_run(cluster, "restore %s --timeout 5 --replication-factor %d " COPY_SETTINGS, backups->folder, factor)) {
         backups->failed_restores++;
