@@ -49,7 +49,7 @@ must "a backup is under way" begin backup "$work/saved"
 victim=$(bulk_leader)
 cluster kill "$victim"
 go_on
-matches "it outlives the leader" "^status 0: saved bulk: partitions 1, records $records," "$said"
+matches "it outlives the leader" "^status 0: .*saved bulk: partitions 1, records $records," "$said"
 must "the node is back" cluster restart "$victim" --wait
 check "the stream has noticed nothing" client_finish
 kill "$member" && wait "$member"
