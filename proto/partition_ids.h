@@ -42,7 +42,7 @@ static inline enum flush_rule flush_rule_next(enum flush_rule rule, enum flush_r
     return must_flush_first ? FLUSH_PENDING : wanted;
 }
 
-/* The last elections of a partition in which the leader may have lost unflushed records, the oldest first. Their ends rise. */
+/* The last elections of a partition in which the leader may have lacked committed records, the oldest first. Their ends rise. */
 #define LOG_LOSSES_MAX 4
 struct log_losses {
     struct log_loss {

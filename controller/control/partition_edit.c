@@ -212,20 +212,26 @@ static int32_t longest_after_crashes(const struct partition_edit *edit)
     return has_waited && !lacks_last_leader && longest->last_epoch >= 0 ? longest->broker_id : NO_LEADER;
 }
 
-/* E4. */
+static bool records_losses(const struct partition_edit *edit)
+{
+    return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_FLUSH_POLICY;
+}
+
+/* E4, E12. */
 static int32_t unclean_candidate(const struct partition_edit *edit)
 {
+    bool needs_report = records_losses(edit) && !edit->elects_at_once && !MUTANT("unclean_election_records_no_loss");
     if (edit->is_unclean_allowed) {
         uint32_t count = 0;
         const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
         if (longest) return longest->broker_id;
-        bool needs_report = flush_rule_risks_records(edit->after.flush_rule) && !edit->elects_at_once; /* for record_loss() */
-        return needs_report && !MUTANT("unclean_election_records_no_loss") ? NO_LEADER : first_of(edit, state_replicas(&edit->after));
+        return needs_report ? NO_LEADER : first_of(edit, state_replicas(&edit->after));
     }
     if (edit->after.isr_count || edit->after.elr_count || edit->after.flush_rule != FLUSH_BY_NODE) return NO_LEADER;
     if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
     int32_t last = edit->before->last_known_leader;
     const struct image_broker *broker = image_broker_get(edit->image, last);
+    if (needs_report && !candidate_log(edit, last)) return NO_LEADER;
     return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
 }
 
@@ -389,6 +395,13 @@ static bool has_running_replica(const struct partition_edit *edit)
     return false;
 }
 
+static bool awaits_unclean_report(const struct partition_edit *edit)
+{
+    struct partition_edit hasty = *edit;
+    hasty.elects_at_once = true;
+    return unclean_candidate(&hasty) != NO_LEADER;
+}
+
 /* ---- reassignment ---------------------------------------------------------------------------------------------------- */
 
 static void remove_all(int32_t *ids, uint32_t *count, struct node_ids gone)
@@ -540,7 +553,7 @@ bool partition_edit_finish(struct partition_edit *edit)
     derive_elr(edit);
     elect(edit);
     bool is_stuck = after->leader == NO_LEADER && first_of(edit, state_elr(after)) == NO_LEADER; /* E10 only waits */
-    if (is_stuck && has_running_replica(edit)) partition_edit_explain(edit);
+    if (is_stuck && has_running_replica(edit) && !awaits_unclean_report(edit)) partition_edit_explain(edit);
     if (after->leader == NO_LEADER && after->isr_count > 0) { /* late fetches brought in only replicas whose directory is offline */
         after->isr_count = 0;
         derive_elr(edit);
@@ -571,12 +584,12 @@ static bool is_edit_handed_over(const struct partition_edit *edit)
     return from != to && from != NO_LEADER && to != NO_LEADER && image_is_active(edit->image, from);
 }
 
-/* E11. The time must rise, because coordinators tell by it which commits came before. A leader goes on behind what the object store has. */
+/* E12. The time must rise, because coordinators tell by it which commits came before. A leader goes on behind what the object store has. */
 static void record_loss(const struct partition_edit *edit, struct records *records)
 {
     const struct partition_state *after = &edit->after;
     const struct log_report *log = log_report_of(edit->logs, edit->image, after->leader);
-    if (!log || !flush_rule_risks_records(after->flush_rule) || MUTANT("loss_is_not_recorded")) return;
+    if (!log || !records_losses(edit) || MUTANT("loss_is_not_recorded")) return;
     const struct log_losses *earlier = image_losses_get(edit->topic, edit->partition);
     const struct image_tier *tier = image_tier_get(edit->image, edit->topic->id, edit->partition);
     struct log_loss loss = {.leader_epoch = after->leader_epoch,

@@ -45,8 +45,11 @@
  *
  *  E11 Under FLUSH_OS and FLUSH_PENDING (proto/partition_ids.h), a replica that has crashed still has every record that was promised a
  *      flush, but perhaps not the others. So it stays in the ELR, which is marked. The election of E10 then waits for all members of the
- *      ELR, and for the other replicas up to unclean.recovery.timeout.ms. It counts as unclean, and the end of the new leader's log is
- *      recorded (controller/metadata/image_losses.h). The leader epoch grows when a partition enters one of these two rules. */
+ *      ELR, and for the other replicas up to unclean.recovery.timeout.ms. It counts as unclean. The leader epoch grows when a partition
+ *      enters one of these two rules.
+ *
+ *  E12 Each unclean election records the end of the new leader's log (controller/metadata/image_losses.h), so that groups skip none of the
+ *      records that follow. It therefore waits for a report, unless an operator has asked for it. From SKIFF_LEVEL_FLUSH_POLICY on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
@@ -55,7 +58,7 @@
 
 struct partition_edit {
     const struct image *image;
-    const struct told_replicas *offline; /* replicas that may not lead */
+    const struct told_replicas *offline;  /* replicas that may not lead */
     const struct partition_reports *logs; /* may be NULL */
     int64_t unclean_recovery_us, wall_ms;
     const struct refusal_log *refusals;

@@ -1,7 +1,6 @@
 /* `skiff leader-election`: Kafka's kafka-leader-election. */
 #include "broker/cli/admin/partition_file.h"
 #include "broker/cli/admin/topic_change.h"
-#include "broker/cli/admin/undelete_groups.h"
 #include "broker/cli/command/cli.h"
 
 #include <strings.h>
@@ -44,6 +43,10 @@ static bool print_election_results(struct tool *tool, const struct elect_leaders
     if (elected.count)
         tool_print(tool, "Successfully completed leader election (%s) for partitions %s\n", type, names_join(&elected, ", "));
     if (unchanged.count) tool_print(tool, "Valid replica already elected for partitions %s\n", names_join(&unchanged, ", "));
+    if (elected.count && strcmp(type, "UNCLEAN") == 0)
+        cli_note(&tool->command, "a consumer that had read the lost records may skip new ones. From skiff.version 9 on, the committed "
+                                 "offsets are lowered, but a running consumer can keep its position. To be sure, stop such groups, and "
+                                 "use `skiff group reset` with a time before the outage");
     return is_whole;
 }
 
@@ -52,10 +55,8 @@ bool topic_elect_leaders(struct tool *tool, const struct partition_entries *entr
     int32_t count = ADMIN_ALL;
     struct elect_leaders_request_topic_partitions *topics = entries ? list_election_partitions(tool, *entries, &count) : NULL;
     struct elect_leaders_response *answer;
-    if (!TOOL_ASK(tool, admin_elect_leaders(tool->client, CLIENT_ANY_NODE, topics, count, is_unclean, &answer))) return false;
-    bool is_whole = print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
-    if (is_unclean) election_warn_of_skipping_groups(tool, answer);
-    return is_whole;
+    return TOOL_ASK(tool, admin_elect_leaders(tool->client, CLIENT_ANY_NODE, topics, count, is_unclean, &answer)) &&
+           print_election_results(tool, answer, is_unclean ? "UNCLEAN" : "PREFERRED");
 }
 
 static bool run_leader_election_tool(struct tool *tool)

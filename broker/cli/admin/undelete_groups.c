@@ -5,13 +5,9 @@
 #include "broker/cli/command/table.h"
 #include "broker/client/group_questions.h"
 #include "common/checked.h"
-#include "common/config/topic_config.h"
 #include "common/reader.h"
 #include "common/str.h"
-#include "proto/codec_build.h"
-#include "proto/table_status.h"
-
-#define ELECTION_CHECK_TIMEOUT_MS 5000 /* other brokers may be down, too */
+#include "proto/codec.h"
 
 static size_t list_groups(struct tool *tool, struct group_listing **groups)
 {
@@ -89,7 +85,7 @@ bool undelete_check_no_consumer_runs(struct tool *tool, const char *topic)
 /* ---- offsets ---- */
 
 /* Where the records end that came back. Producers may have appended since, but only in the leader's epoch. */
-static int64_t ask_for_elected_end(struct tool *tool, struct slice topic, const struct metadata_response_partitions *partition)
+static int64_t ask_for_undeleted_end(struct tool *tool, struct slice topic, const struct metadata_response_partitions *partition)
 {
     struct admin_partition asked = {.topic = topic, .index = partition->partition_index};
     int64_t end = 0;
@@ -104,34 +100,23 @@ static bool ask_for_undeleted_ends(struct tool *tool, const char *name, int32_t 
     const struct metadata_response_topics *topic = metadata ? topic_lookup(metadata, slice_str(name)) : NULL;
     ends->count = 0;
     for (int32_t i = 0; topic && i < topic->partitions_count; i++) {
-        int64_t end = ask_for_elected_end(tool, topic->name, &topic->partitions[i]);
+        int64_t end = ask_for_undeleted_end(tool, topic->name, &topic->partitions[i]);
         if (end != ROW_UNKNOWN) group_rows_add(ends, topic->name, topic->partitions[i].partition_index)->end = end;
     }
     return topic && (int64_t)ends->count + offline_count >= topic->partitions_count;
 }
 
-/* The target of each row in `beyond` is the end. */
-static int16_t find_offsets_beyond(struct tool *tool, const struct group_listing *listing, const struct group_rows *ends,
-                                   struct group_rows *beyond)
+static bool lower_offsets_of_group(struct tool *tool, const struct group_listing *listing, const struct group_rows *ends)
 {
-    struct group_rows committed = {.arena = tool->arena};
+    struct group_rows committed = {.arena = tool->arena}, lowered = {.arena = tool->arena};
     bool is_share = slice_equal_str(listing->protocol_type, "share");
+    struct slice shown = table_printable(tool->arena, listing->group);
     int16_t error = (is_share ? group_fetch_share_offsets : group_fetch_offsets)(tool->client, listing->group, &committed);
     for (size_t i = 0; !error && i < committed.count; i++) {
         const struct group_row *row = &committed.at[i], *log = group_rows_find(ends, row->topic, row->partition);
-        if (log && log->end != ROW_UNKNOWN && row->committed > log->end)
-            group_rows_add(beyond, row->topic, row->partition)->target = log->end;
+        if (log && row->committed > log->end) group_rows_add(&lowered, row->topic, row->partition)->target = log->end;
     }
-    group_rows_sort(beyond);
-    return error;
-}
-
-static bool lower_offsets_of_group(struct tool *tool, const struct group_listing *listing, const struct group_rows *ends)
-{
-    struct group_rows lowered = {.arena = tool->arena};
-    bool is_share = slice_equal_str(listing->protocol_type, "share");
-    struct slice shown = table_printable(tool->arena, listing->group);
-    int16_t error = find_offsets_beyond(tool, listing, ends, &lowered);
+    group_rows_sort(&lowered);
     if (lowered.count > 0) error = (is_share ? group_commit_shares : group_commit)(tool->client, listing->group, &lowered);
     if (error && lowered.count == 0)
         return TOOL_FAIL(tool, "cannot check the offsets of group %.*s: %s", SLICE_ARG(shown), kafka_error_name(error));
@@ -159,60 +144,4 @@ bool undelete_lower_offsets(struct tool *tool, const char *topic, int32_t offlin
                             topic);
     for (size_t i = 0, count = list_groups(tool, &groups); i < count; i++) is_done &= lower_offsets_of_group(tool, &groups[i], &ends);
     return is_done;
-}
-
-/* ---- after an unclean election ---- */
-
-/* Returns whether all rows have their end now. */
-static bool ask_for_elected_ends(struct tool *tool, struct group_rows *ends)
-{
-    const struct metadata_response *metadata = topic_lookup_all(tool);
-    bool has_all = true;
-    for (struct group_row *row = ends->at; row < ends->at + ends->count; row++) {
-        const struct metadata_response_topics *topic = metadata ? topic_lookup(metadata, row->topic) : NULL;
-        if (row->end == ROW_UNKNOWN && topic && row->partition >= 0 && row->partition < topic->partitions_count &&
-            topic->partitions[row->partition].leader_id >= 0)
-            row->end = ask_for_elected_end(tool, row->topic, &topic->partitions[row->partition]);
-        has_all &= row->end != ROW_UNKNOWN;
-    }
-    return has_all;
-}
-
-static void warn_of_skipping_group(struct tool *tool, const struct group_listing *listing, const struct group_rows *ends)
-{
-    struct group_rows beyond = {.arena = tool->arena};
-    struct slice shown = table_printable(tool->arena, listing->group);
-    if (str_begins_with(listing->group, TABLE_GROUP_PREFIX)) return; /* a table stops by itself */
-    /* Any client can choose a group's name, and the operator pastes the command into a shell. */
-    const char *word = TEXT_OF_SLICE(tool->arena, shown);
-    if (*word == '-' || word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")]) word = "GROUP";
-    int16_t error = find_offsets_beyond(tool, listing, ends, &beyond);
-    if (error)
-        cli_note(&tool->command, "group %.*s cannot be checked, and may skip records: %s", SLICE_ARG(shown), kafka_error_name(error));
-    for (size_t i = 0; i < beyond.count; i++)
-        cli_note(&tool->command,
-                 "group %.*s is beyond that offset. Stop its consumers, and run `skiff group reset %s --topic %.*s:%d --to %lld`",
-                 SLICE_ARG(shown), word, SLICE_ARG(beyond.at[i].topic), beyond.at[i].partition, (long long)beyond.at[i].target);
-}
-
-void election_warn_of_skipping_groups(struct tool *tool, const struct elect_leaders_response *answer)
-{
-    struct group_rows ends = {.arena = tool->arena};
-    struct group_listing *groups = NULL;
-    CODEC_EACH (topic, answer, replica_election_results)
-        CODEC_EACH (result, topic, partition_result)
-            if (!result->error_code && !topic_is_written_by_brokers(topic->topic))
-                (void)group_rows_add(&ends, topic->topic, result->partition_id);
-    if (ends.count == 0) return;
-    group_rows_sort(&ends);
-    client_set_timeout(tool->client, ELECTION_CHECK_TIMEOUT_MS);
-    int64_t began_us = client_now_us(tool->client);
-    while (!ask_for_elected_ends(tool, &ends))
-        if (!client_may_try_again(tool->client, began_us)) break;
-    for (const struct group_row *row = ends.at; row < ends.at + ends.count; row++)
-        cli_note(&tool->command, "%.*s-%d continues at %s. A consumer that had read further may skip new records", SLICE_ARG(row->topic),
-                 row->partition,
-                 row->end == ROW_UNKNOWN ? "an offset that is not known yet" : TEXT_OF(tool->arena, "offset %lld", (long long)row->end));
-    for (size_t i = 0, count = list_groups(tool, &groups); i < count; i++) warn_of_skipping_group(tool, &groups[i], &ends);
-    client_set_timeout(tool->client, tool->bootstrap.timeout_ms);
 }

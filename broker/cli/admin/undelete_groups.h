@@ -1,5 +1,4 @@
-/* Keeps consumer groups from skipping records of a topic that comes back shorter, or in the place of another one of its name. An undelete
- * can do both, and an unclean election the former. */
+/* Keeps consumer groups from skipping records of a topic that comes back shorter, or in the place of another one of its name. */
 #ifndef SKIFF_BROKER_CLI_ADMIN_UNDELETE_GROUPS_H
 #define SKIFF_BROKER_CLI_ADMIN_UNDELETE_GROUPS_H
 
@@ -9,7 +8,5 @@
 NODISCARD bool undelete_check_no_consumer_runs(struct tool *tool, const char *topic);
 /* After it. Lowers the offsets that are beyond the records that came back. So many partitions are known to stay without a leader. */
 NODISCARD bool undelete_lower_offsets(struct tool *tool, const char *topic, int32_t offline_count);
-/* Says where each elected log ends, and names the groups that had read further. It changes no offset: their consumers may be running. */
-void election_warn_of_skipping_groups(struct tool *tool, const struct elect_leaders_response *answer);
 
 #endif

@@ -312,11 +312,16 @@ START_TEST(g_loss_a_group_goes_back_to_where_the_log_went_on)
 }
 END_TEST
 
-static void lose_committed_tail(void)
+static void make_coordinator_elsewhere(void)
 {
     make_coordinator(0, SLICE_LITERAL(GROUP));
     ck_assert_int_eq(fixture_reassign(f, "__consumer_offsets", (int32_t[]){3}, 1), KAFKA_NONE);
     AWAIT(fixture_topic(f, 4, "__consumer_offsets") && fixture_topic(f, 4, "__consumer_offsets")->partitions->replica_count == 1);
+}
+
+static void lose_committed_tail(void)
+{
+    make_coordinator_elsewhere();
     fixture_fill(f, TOPIC, -1, 10, fixture_batch("flushed"));
     set_policy("os", FLUSH_OS);
     fixture_fill(f, TOPIC, -1, 20, fixture_batch("cached"));
@@ -354,6 +359,39 @@ START_TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_b
     sim_node_start(host_of(0));
     AWAIT(state()->leader == 0 && state()->unclean_epoch > 0);
     ck_assert_int_eq(committed(GROUP), 10);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync)
+{
+    begin_with(SETTINGS, 3);
+    set_topic("unclean.leader.election.enable", "true");
+    make_coordinator_elsewhere();
+    fixture_fill(f, TOPIC, -1, 10, fixture_batch("on all replicas"));
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    AWAIT(state()->isr_count == 2);
+    fixture_fill(f, TOPIC, -1, 20, fixture_batch("on two"));
+    commit(GROUP, 30);
+    for (int32_t node = 0; node < 2; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(2));
+    AWAIT(state()->leader == 2);
+    AWAIT(committed(GROUP) == 10);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(g_loss_a_group_goes_back_after_a_power_cut_of_nodes_that_do_not_flush)
+{
+    begin_with(SETTINGS "log.flush.policy=os", _i ? 3 : 1);
+    set_topic("min.insync.replicas", "1");
+    make_coordinator_elsewhere();
+    fixture_fill(f, TOPIC, -1, 30, fixture_batch("cached"));
+    commit(GROUP, 30);
+    crash_replicas(NO_BROKER);
+    for (int32_t node = 0; node < 3; node++) sim_node_start(host_of(node));
+    AWAIT(state()->unclean_epoch > 0);
+    AWAIT(committed(GROUP) == 0);
     fixture_end(f);
 }
 END_TEST
@@ -444,6 +482,8 @@ int main(void)
         TEST(g_loss_a_group_goes_back_to_where_the_log_went_on),
         TEST(g_loss_a_consumer_that_starts_before_the_election_gets_an_epoch_or_waits),
         TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_be_unclean),
+        TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync),
+        TEST_LOOP(g_loss_a_group_goes_back_after_a_power_cut_of_nodes_that_do_not_flush, 0, 2),
         TEST_LOOP(g_loss_a_share_group_forgets_the_records_that_are_gone, 0, 2),
         TEST_LOOP(internal_topics_and_older_clusters_refuse_the_setting, 0, 2),
     };

@@ -1,6 +1,6 @@
 /* An admin changes flush.policy of topics in use. Transactions must notice nothing. For other records checker.h has Q-POLICY.
  *
- * The admin also commits the end of such a partition for a group, until a crash has shortened the log.
+ * The admin also commits the end of such a partition for a group, until a crash or an unclean election has shortened the log.
  *
  *   G-LOSS  in the end the group's offset is not beyond where that log went on, and is not lower without need */
 #include "broker/coordinators/runtime/coordinator_shell.h"
@@ -41,6 +41,7 @@ static void draw_flush_policy(struct cluster *cluster, struct prng *prng)
     state->session.pause_ms = prng_chance(prng, 1, 3) ? 40 : 400;
     cluster->checker.may_drop_pages = cluster->is_enabled[FAULT_EIO] || cluster->is_enabled[FAULT_EIO_WRITE];
     for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
+        if (topic->is_unclean && can_judge_group(cluster) && state->partition < 0) state->partition = topic->first;
         if (!topic->is_expendable || topic->is_unclean) continue;
         topic->is_unclean = topic->loses_only_unflushed = true;
         topic->records_max = 2000;

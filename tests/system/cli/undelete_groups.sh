@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# An undelete makes no consumer skip records, and an unclean election names those that would. A deletion on a disk that is short of space
-# says what will follow.
+# Neither an undelete nor an unclean election makes a group skip records. A deletion on a disk that is short of space says what will
+# follow.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "Skiff's own commands"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
@@ -76,21 +76,17 @@ stop_consumer
 # ---- An unclean election makes it shorter ----
 raw() { python3 "$root/tests/system/backup/ask.py" "$bootstrap" "$@"; }
 must "a group has read all 50 records" raw commit ahead orders 50 "" 0
-must "so has the share group" group reset workers --topic orders --to 50 --yes
-must "and one with an odd name" raw commit "a;b" orders 50 ""
 must "another group has read 40" raw commit behind orders 40 "" 0
 cluster stop 1
 cp "$work"/copy/*.log "$data"/orders-0/
 must "the broker returns with 40 records" cluster restart 1 --wait
-said=$(topic elect orders --unclean --yes)
-for name in ahead workers; do
-  matches "the election says how to reset group $name" "skiff group reset $name --topic orders:0 --to 40.*status 0" "$said"
-done
-matches "a name that a shell would interpret stays out of the command" "group a;b is beyond.* reset GROUP --topic" "$said"
-prints_nothing "and does not name the other one" matching behind <<<"$said"
+is_lowered() { [[ $("$tools/admin" "$bootstrap" committed ahead orders) == 40 ]]; }
+says "the election warns of running consumers" 'may skip new ones.*status 0' elect orders --unclean --yes
+check "and the group goes back to the end" await 60 is_lowered
+must "a running consumer commits its old position" raw commit ahead orders 50 "" 0
 said=$("$tools/skiff" backup "$work/backup" -b "$bootstrap" 2>&1)
 matches "a backup finds it by its leader epoch" "group ahead has offset 50 .* ends at offset 40" "$said"
-prints_nothing "and does not name the other one either" matching behind <<<"$said"
+prints_nothing "and does not name the other one" matching behind <<<"$said"
 matches "it says what becomes of the share group" "Share groups lose their progress" "$said"
 says "the topic is deleted" 'status 0' delete orders --yes
 said=$("$tools/skiff" restore "$work/backup" -b "$bootstrap" 2>&1)

@@ -1,5 +1,5 @@
-/* Offsets beyond the end of a log that a crash has shortened (G-LOSS). New records get those offsets again, and the group would skip them.
- * So an offset that was committed before the loss is lowered to where the log went on. See group_internal.h.
+/* Offsets beyond the end of a log that an unclean election has shortened (G-LOSS). New records get those offsets again, and the group would
+ * skip them. So an offset that was committed before the loss is lowered to where the log went on. See group_internal.h.
  *
  * Many clients commit no leader epoch, or a wrong one, so the time of the commit says whether it came before. A later commit gets a time
  * after the loss, also if this node's clock is behind. OffsetFetch lowers what it returns. A pass stores that, too, for everything else
