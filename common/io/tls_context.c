@@ -108,6 +108,20 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
     return true;
 }
 
+/* A resumed session shows no certificate. So its ticket must not outlive the certificate. It is not renewed either, so that the whole chain
+ * is checked again when the ticket has expired. */
+static SSL_TICKET_RETURN judge_session_ticket(SSL *connection, SSL_SESSION *session, const unsigned char *key_name, size_t key_name_size,
+                                              SSL_TICKET_STATUS status, void *user)
+{
+    const struct openssl *ssl = openssl();
+    (void)connection, (void)key_name, (void)key_name_size, (void)user;
+    if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) return SSL_TICKET_RETURN_IGNORE_RENEW;
+    const X509 *peer = ssl->SSL_SESSION_get0_peer(session);
+    if (!peer) return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+    bool is_valid = ssl->ASN1_TIME_cmp_time_t(ssl->X509_get0_notAfter(peer), time(NULL)) > 0;
+    return is_valid ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_IGNORE_RENEW;
+}
+
 /* Any thread. NULL: see `reason`. */
 static SSL_CTX *build_tls_context(const struct tls_options *options, char *reason)
 {
@@ -125,6 +139,7 @@ static SSL_CTX *build_tls_context(const struct tls_options *options, char *reaso
         (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
         (void)ssl->SSL_CTX_set_session_id_context(context, (const uint8_t *)"skiff", strlen("skiff"));
         (void)ssl->SSL_CTX_set_num_tickets(context, 1);
+        (void)ssl->SSL_CTX_set_session_ticket_cb(context, NULL, judge_session_ticket, NULL);
         if (!set_versions_and_suites(context, options, reason) || !use_own_store(context, options, &own, reason) ||
             !use_trusted_store(context, options, &trusted, reason)) {
             ssl->SSL_CTX_free(context);

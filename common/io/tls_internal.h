@@ -42,7 +42,8 @@
     F(X509_STORE_CTX_get_current_cert) F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_get_error_depth) F(X509_STORE_CTX_get_num_untrusted) \
     F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc) F(d2i_AutoPrivateKey) \
     F(EVP_PKCS82PKEY) F(PKCS12_SAFEBAG_get0_p8inf) F(PKCS12_SAFEBAG_get0_safes) F(PKCS12_SAFEBAG_get_nid) F(PKCS12_decrypt_skey) \
-    F(PKCS12_mac_present) F(PKCS12_verify_mac) F(PKCS8_PRIV_KEY_INFO_free)
+    F(PKCS12_mac_present) F(PKCS12_verify_mac) F(PKCS8_PRIV_KEY_INFO_free) \
+    F(SSL_CTX_set_session_ticket_cb) F(SSL_SESSION_get0_peer) F(ASN1_TIME_cmp_time_t)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

@@ -8,6 +8,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 
 import kmsg
 import wire_cases
@@ -91,9 +92,9 @@ def stores():
     pkcs12_causes(node)
 
 
-def is_served(port, context):
+def is_served(port, context, session=None):
     try:
-        return Caller(port, context).is_served()
+        return Caller(port, context, session).is_served()
     except OSError:
         return False
 
@@ -118,6 +119,29 @@ def handshakes(node):
     check("the controller refuses a client without", not is_served(node.ports["CONTROLLER"], tls_context()))
     check("a mapping rule makes the name of a super user", is_super_user(Caller(mutual, tls_context("alice.pem"))))
     check("a listener that asks for no certificate knows nobody", not is_super_user(Caller(port, tls_context("alice.pem"))))
+
+
+def issue(name, issuer, seconds=3600, usage="serverAuth,clientAuth"):
+    """Another certificate for the node's key. It does not name the key of its issuer."""
+    write("index.txt", "")
+    write("issue.cnf", "[ca]\ndefault_ca=own\n[own]\ndatabase=index.txt\nserial=serial\nnew_certs_dir=.\ndefault_md=sha256\npolicy=any\nx509_extensions=more\n"
+          f"[any]\ncommonName=supplied\n[more]\nauthorityKeyIdentifier=none\nsubjectAltName=IP:127.0.0.1\nextendedKeyUsage={usage}\n")
+    openssl("req", "-new", "-key", "node.key", "-subj", "/CN=node", "-out", "issue.csr")
+    openssl("ca", "-batch", "-notext", "-rand_serial", "-config", "issue.cnf", "-cert", issuer + ".crt", "-keyfile", issuer + ".key", "-in", "issue.csr",
+            "-startdate", "200101000000Z", "-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + seconds)), "-out", name + ".crt")
+    return write(name + ".pem", read("node.key") + read(name + ".crt"))
+
+
+def expiry(node):
+    port = node.ports["MUTUAL"]
+
+    def connect_in_time():
+        brief = issue("brief", "ca", 3)
+        callers = [Caller(port, tls_context(brief, version)) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)]
+        return all(caller.is_served() for caller in callers) and [caller.socket for caller in callers]
+    sockets = eventually(connect_in_time)
+    check("a certificate is refused when it has expired", eventually(lambda: not is_served(port, tls_context("brief.pem"))))
+    same("and its sessions cannot be resumed", [False, False], [is_served(port, each.context, each.session) for each in sockets])
 
 
 def key_updates(node):
@@ -352,7 +376,7 @@ main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "ASKING": "SSL", "CONTROLLER
     "listener.name.asking.ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "required",
     "listener.name.asking.ssl.cipher.suites": "TLS_CHACHA20_POLY1305_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
     "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
-for part in (handshakes, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, cut_requests, tools, https, reloading):
+for part in (handshakes, expiry, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, cut_requests, tools, https, reloading):
     part(main)
 if sys.argv[4:] == ["kernel"]:
     in_kernel(main)
