@@ -141,6 +141,20 @@ static void review_other_line(struct config *config, const struct config_line *l
                            "write listener.name.LISTENER.ssl.client.auth");
 }
 
+/* Kafka has no setting for this, so its users turn on the check of Java itself. */
+static void review_revocation(struct config *config, const struct listeners *listeners)
+{
+    static const char OPTION[] = "-Dcom.sun.net.ssl.checkRevocation=true";
+    bool has_tls = false;
+    for (size_t i = 0; i < listeners->count; i++) has_tls |= protocol_has_tls(listeners->items[i].protocol);
+    if (!has_tls || config->java_options.n == 0 || !strstr(ARENA_TEXT(&config->arena, "%.*s", SLICE_ARG(config->java_options)), OPTION))
+        return;
+    config_add_finding(
+        config, CONFIG_IGNORED,
+        ARENA_TEXT(&config->arena, "%s in KAFKA_OPTS: there is no check by CRL or OCSP, so revoked certificates get in", OPTION),
+        "deny their principals with ACLs, and remove the option");
+}
+
 void config_review_settings(struct config *config, const struct listeners *listeners)
 {
     struct providers providers = config_providers(config);
@@ -155,4 +169,5 @@ void config_review_settings(struct config *config, const struct listeners *liste
     for (const struct listener_setting *each = config->listener_settings; each; each = each->next)
         review_listener_setting(config, listeners, each);
     for (const struct config_line *line = config->other_lines; line; line = line->next) review_other_line(config, line);
+    review_revocation(config, listeners);
 }

@@ -89,6 +89,10 @@ def stores():
     for name, (settings, words) in bad.items():
         status, text = tool("server", "--check-config", node.config(**settings))
         matches(f"refused with its cause: {name}", words, text if status == 1 and PASSWORD not in text else f"status {status}")
+    os.environ["KAFKA_OPTS"] = "-Dcom.sun.net.ssl.checkRevocation=true -Dcom.sun.security.enableCRLDP=true"
+    status, text = tool("server", "--check-config", node.config(**good["PEM"]))
+    check("Java's check for revoked certificates is not dropped in silence", status == 1 and "revoked certificates get in" in text, text)
+    del os.environ["KAFKA_OPTS"]
     pkcs12_causes(node)
 
 
