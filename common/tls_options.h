@@ -23,6 +23,7 @@ struct tls_options {
     const char *name;                  /* for log lines: "listener SSL" */
     const char *texts[TLS_TEXT_COUNT]; /* NULL: not set */
     bool is_server;
+    bool is_for_nodes;                          /* nodes connect to this server with stores like its own */
     const char *advertised_host;                /* a new server warns if its certificate lacks it; may be NULL */
     enum tls_client_auth client_auth;           /* of a server */
     bool checks_host;                           /* a client demands a certificate for the host that it has dialed */

@@ -89,7 +89,8 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
 {
     const struct openssl *ssl = openssl();
     int count = ssl->OPENSSL_sk_num(trusted->certificates);
-    if (options->is_server && options->client_auth == TLS_CLIENT_AUTH_NONE) return true;
+    bool checks_peers = !options->is_server || options->client_auth != TLS_CLIENT_AUTH_NONE;
+    if (!checks_peers && (!options->is_for_nodes || count == 0)) return true;
     /* With the system's authorities anybody could buy a certificate that lets them in. */
     if (options->is_server && count == 0)
         return tls_refuse(reason, "ssl.client.auth needs the certificates that clients are checked against: set ssl.truststore.location");
@@ -99,8 +100,9 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
         /* Parses its extensions now. OpenSSL would do that in the first handshakes, on several threads at once. */
         (void)ssl->X509_check_purpose(one, -1, 0);
         (void)ssl->X509_STORE_add_cert(ssl->SSL_CTX_get_cert_store(context), one);
-        if (options->is_server) (void)ssl->SSL_CTX_add_client_CA(context, one);
+        if (options->is_server && checks_peers) (void)ssl->SSL_CTX_add_client_CA(context, one);
     }
+    if (!checks_peers) return true;
     /* As in Java, every certificate of a truststore is trusted, also one that is no root. */
     (void)ssl->X509_VERIFY_PARAM_set_flags(ssl->SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     bool is_required = options->client_auth == TLS_CLIENT_AUTH_REQUIRED;
@@ -183,6 +185,38 @@ static bool may_replace_context(const struct env_tls *tls, const SSL_CTX *contex
                               "ssl.allow.san.changes=true");
 }
 
+/* Returns X509_V_OK if a node with the same truststore would take the context's own certificate for that purpose. */
+static int verify_own_certificate(SSL_CTX *context, int purpose)
+{
+    const struct openssl *ssl = openssl();
+    STACK_OF(X509) *issuers = NULL;
+    X509_STORE_CTX *chain = ssl->X509_STORE_CTX_new();
+    ASSERT(chain != NULL);
+    (void)ssl->SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, (void *)&issuers);
+    (void)ssl->X509_STORE_CTX_init(chain, ssl->SSL_CTX_get_cert_store(context), ssl->SSL_CTX_get0_certificate(context), issuers);
+    (void)ssl->X509_STORE_CTX_set_purpose(chain, purpose);
+    ssl->X509_STORE_CTX_set_flags(chain, X509_V_FLAG_PARTIAL_CHAIN);
+    ssl->X509_STORE_CTX_set_verify_cb(chain, verify_as_java);
+    int error = ssl->X509_verify_cert(chain) == 1 ? X509_V_OK : ssl->X509_STORE_CTX_get_error(chain);
+    ssl->X509_STORE_CTX_free(chain);
+    ssl->ERR_clear_error();
+    return error;
+}
+
+/* Open connections hide such a mistake until a node restarts. A node that did not trust its own certificate before cannot judge. */
+static bool keeps_nodes_connected(const struct env_tls *tls, SSL_CTX *context, char *reason)
+{
+    if (!tls->options.is_for_nodes || verify_own_certificate(tls->context, X509_PURPOSE_SSL_SERVER) != X509_V_OK) return true;
+    int error = verify_own_certificate(context, X509_PURPOSE_SSL_SERVER);
+    if (error == X509_V_OK && tls->options.client_auth != TLS_CLIENT_AUTH_NONE)
+        error = verify_own_certificate(context, X509_PURPOSE_SSL_CLIENT);
+    return error == X509_V_OK ||
+           tls_refuse(reason,
+                      "with the new stores, nodes cannot connect to each other (%s). The certificate must be valid now, its CA must "
+                      "be in the truststore, and with ssl.client.auth it must be for both serverAuth and clientAuth",
+                      openssl()->X509_verify_cert_error_string(error));
+}
+
 static int64_t io_tls_expiry_s(const struct env_tls *tls)
 {
     const struct openssl *ssl = openssl();
@@ -209,6 +243,9 @@ static void tell_certificate(const struct env_tls *tls, const char *remark)
 
 static void replace_tls_context(struct env_tls *tls, SSL_CTX *context)
 {
+    char reason[TLS_REASON_MAX];
+    /* It is taken all the same: a CA that the operator has removed from a file must not stay trusted. */
+    if (!keeps_nodes_connected(tls, context, reason)) log_line(tls->io->env.logger, LOG_ERROR, "tls", "%s: %s", tls->options.name, reason);
     openssl()->SSL_CTX_free(tls->context);
     tls->context = context;
     tell_certificate(tls, " now");
@@ -348,7 +385,8 @@ static enum err io_tls_update(struct env_tls *tls, const struct tls_options *opt
     if (!is_trial && tls_texts_equal(options, &tls->options)) return ERR_OK;
     uint64_t stamp = stamp_tls_files(options);
     SSL_CTX *context = build_tls_context(options, reason);
-    bool is_good = context && may_replace_context(tls, context, options, reason);
+    bool is_good =
+        context && may_replace_context(tls, context, options, reason) && (!is_trial || keeps_nodes_connected(tls, context, reason));
     if (!is_good || is_trial) {
         openssl()->SSL_CTX_free(context);
         return is_good ? ERR_OK : ERR_TLS;

@@ -43,7 +43,9 @@
     F(X509_STORE_CTX_set_error) F(X509_get0_pubkey) F(X509at_get_attr_by_OBJ) F(X509_check_host) F(X509_check_ip_asc) F(d2i_AutoPrivateKey) \
     F(EVP_PKCS82PKEY) F(PKCS12_SAFEBAG_get0_p8inf) F(PKCS12_SAFEBAG_get0_safes) F(PKCS12_SAFEBAG_get_nid) F(PKCS12_decrypt_skey) \
     F(PKCS12_mac_present) F(PKCS12_verify_mac) F(PKCS8_PRIV_KEY_INFO_free) \
-    F(SSL_CTX_set_session_ticket_cb) F(SSL_SESSION_get0_peer) F(ASN1_TIME_cmp_time_t)
+    F(SSL_CTX_set_session_ticket_cb) F(SSL_SESSION_get0_peer) F(ASN1_TIME_cmp_time_t) \
+    F(X509_STORE_CTX_new) F(X509_STORE_CTX_init) F(X509_STORE_CTX_set_purpose) F(X509_STORE_CTX_set_flags) F(X509_STORE_CTX_free) \
+    F(X509_STORE_CTX_set_verify_cb) F(X509_verify_cert)
 /* clang-format on */
 struct openssl {
     OPENSSL_FUNCTIONS(LIBRARY_POINTER)

@@ -95,6 +95,7 @@ static struct tls_options options_of_use(const struct tls_use *use, struct setti
                                                       : config_of_listener(file, use->listener, NULL, CONFIG_SSL_CLIENT_AUTH);
     struct tls_options options = {.name = use->label,
                                   .is_server = use->is_server,
+                                  .is_for_nodes = use->is_for_nodes,
                                   .allows_dn_changes = config_of_listener(file, use->listener, NULL, CONFIG_SSL_ALLOW_DN_CHANGES)->number,
                                   .allows_san_changes =
                                       config_of_listener(file, use->listener, NULL, CONFIG_SSL_ALLOW_SAN_CHANGES)->number};
@@ -121,6 +122,7 @@ static struct env_tls *open_tls_use(struct node_security *security, const char *
     struct tls_use use = {.listener = security_text(security, "", listener),
                           .label = security_text(security, is_server ? "listener " : "the client of listener ", listener),
                           .is_server = is_server,
+                          .is_for_nodes = is_server && strcmp(listener, security->listener_of_nodes) == 0,
                           .has_sasl = protocol_has_sasl(protocol),
                           .takes_any_host = takes_any_host};
     struct tls_options options = options_of_use(&use, (struct setting_places){.file = security->config});
@@ -401,6 +403,8 @@ static bool open_node_security(struct node_security *security, const struct list
         (void)snprintf(security->reason, CONFIG_LINE_MAX, "initial.scram.credentials, %s", why);
         return false;
     }
+    security->listener_of_nodes =
+        security_text(security, "", security->is_of_controller ? listeners->of_controllers.name : listeners->of_brokers.name);
     for (const struct listener_config *each = listeners->items; each < listeners->items + listeners->count; each++) {
         if (each->is_controller != security->is_of_controller) continue;
         if (each->protocol != PROTOCOL_PLAINTEXT && !open_guarded_listener(security, each, listeners_settings_name(listeners, each)))

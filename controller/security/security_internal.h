@@ -25,10 +25,11 @@ struct guarded_listener {
 struct tls_use {
     struct env_tls *tls;
     const char *listener, *label;
-    bool is_server, has_sasl, takes_any_host;
+    bool is_server, is_for_nodes, has_sasl, takes_any_host;
 };
 
 struct node_security {
+    const char *listener_of_nodes; /* where other nodes connect to this broker or controller */
     struct env *env;
     const struct config *config;
     const struct image *image;

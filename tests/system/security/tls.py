@@ -310,6 +310,24 @@ def reloading(node):
     check("the password is neither described nor logged", "ssl.keystore.password=null" in described and PASSWORD not in described + node.log(), described)
 
 
+def stores_between_nodes():
+    node = Node("between", {"SSL": "SSL", "PLAINTEXT": "PLAINTEXT"},
+                {**TRUST, **pem("between.pem", read("node.pem")), "ssl.client.auth": "required"}).start()
+
+    def change(store, path):
+        return tool("node", "config", 1, f"listener.name.ssl.ssl.{store}.location={path}", "-b", node.address("PLAINTEXT"))
+    for name, store, path in (("a certificate of another CA", "keystore", "forged.pem"), ("an expired one", "keystore", issue("expired", "ca", -60)),
+                              ("one only for servers", "keystore", issue("server", "ca", usage="serverAuth")),
+                              ("a truststore without the own CA", "truststore", "other-ca.crt")):
+        matches(f"the listener for brokers refuses {name}", "nodes cannot connect", change(store, path)[1])
+    write("between.pem", read("forged.pem"))
+    check("and reports such a file", eventually(lambda: "nodes cannot connect" in node.log(), 20))
+    steps = (("keystore", "node.pem"), ("truststore", write("both.crt", read("ca.crt") + read("other-ca.crt"))), ("keystore", "forged.pem"),
+             ("truststore", "other-ca.crt"))
+    check("its CA can change step by step", all(eventually(lambda s=step: change(*s)[0] == 0) for step in steps))
+    node.stop()
+
+
 def keystore_directory():
     os.mkdir("secret")
     node = Node("directory", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "secret"})
@@ -387,6 +405,7 @@ if sys.argv[4:] == ["kernel"]:
 stop_with_close_notify(main)
 if not sys.argv[4:]:
     stores()
+    stores_between_nodes()
     keystore_directory()
     flood()
     wrong_host()
