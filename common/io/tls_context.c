@@ -71,6 +71,37 @@ static bool use_own_store(SSL_CTX *context, const struct tls_options *options, c
     return is_used || tls_refuse(reason, "OpenSSL refuses the keystore's certificate: %s", openssl_take_error());
 }
 
+/* A renewed CA often has the name of the old one. If a certificate does not name its issuer's key, OpenSSL would try only the first. */
+static int find_trusted_issuer(X509 **issuer, X509_STORE_CTX *chain, X509 *certificate)
+{
+    const struct openssl *ssl = openssl();
+    int found = ssl->X509_STORE_CTX_get1_issuer(issuer, chain, certificate);
+    if (found != 1) return found;
+    OPENSSL_STACK *namesakes = (OPENSSL_STACK *)ssl->X509_STORE_CTX_get1_certs(chain, ssl->X509_get_issuer_name(certificate));
+    (void)ssl->ERR_set_mark();
+    bool is_settled = ssl->OPENSSL_sk_num(namesakes) < 2 || ssl->X509_verify(certificate, ssl->X509_get0_pubkey(*issuer)) == 1;
+    for (X509 *one; (one = ssl->OPENSSL_sk_delete(namesakes, 0));) {
+        bool has_signed = !is_settled && ssl->X509_verify(certificate, ssl->X509_get0_pubkey(one)) == 1;
+        ssl->X509_free(has_signed ? *issuer : one);
+        if (has_signed) *issuer = one;
+        is_settled |= has_signed;
+    }
+    (void)ssl->ERR_pop_to_mark();
+    ssl->OPENSSL_sk_free(namesakes);
+    return found;
+}
+
+/* Java takes a peer's certificate for any purpose if it is itself in the truststore, or has anyExtendedKeyUsage. */
+static bool serves_any_purpose(X509_STORE_CTX *chain)
+{
+    const struct openssl *ssl = openssl();
+    X509 *one = ssl->X509_STORE_CTX_get_current_cert(chain);
+    uint32_t usages = ssl->X509_get_extended_key_usage(one);
+    if (ssl->X509_STORE_CTX_get_error_depth(chain) > 0) return false;
+    return ssl->X509_STORE_CTX_get_num_untrusted(chain) == 0 ||
+           (usages != UINT32_MAX && (usages & XKU_ANYEKU) && (ssl->X509_get_key_usage(one) & KU_DIGITAL_SIGNATURE));
+}
+
 /* Java does not look at the dates of a certificate that is in the truststore, and takes smaller RSA keys. */
 static int verify_as_java(int is_good, X509_STORE_CTX *chain)
 {
@@ -81,6 +112,7 @@ static int verify_as_java(int is_good, X509_STORE_CTX *chain)
         is_good = ssl->X509_STORE_CTX_get_error_depth(chain) >= ssl->X509_STORE_CTX_get_num_untrusted(chain);
     if (error == X509_V_ERR_EE_KEY_TOO_SMALL || error == X509_V_ERR_CA_KEY_TOO_SMALL)
         is_good = ssl->EVP_PKEY_get_bits(ssl->X509_get0_pubkey(ssl->X509_STORE_CTX_get_current_cert(chain))) >= JAVA_KEY_BITS_MIN;
+    if (error == X509_V_ERR_INVALID_PURPOSE) is_good = serves_any_purpose(chain);
     if (is_good) ssl->X509_STORE_CTX_set_error(chain, X509_V_OK);
     return is_good;
 }
@@ -102,6 +134,7 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
         (void)ssl->X509_STORE_add_cert(ssl->SSL_CTX_get_cert_store(context), one);
         if (options->is_server && checks_peers) (void)ssl->SSL_CTX_add_client_CA(context, one);
     }
+    ssl->X509_STORE_set_get_issuer(ssl->SSL_CTX_get_cert_store(context), (X509_STORE_CTX_get_issuer_fn)find_trusted_issuer);
     if (!checks_peers) return true;
     /* As in Java, every certificate of a truststore is trusted, also one that is no root. */
     (void)ssl->X509_VERIFY_PARAM_set_flags(ssl->SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);

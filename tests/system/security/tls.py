@@ -328,6 +328,22 @@ def stores_between_nodes():
     node.stop()
 
 
+def trust_as_in_java():
+    for name in "twin", "untrusted-twin":
+        certificate(name, "/CN=authority")
+    pinned = issue("pinned", "other-ca", usage="serverAuth")
+    trusted = write("twins.crt", read("ca.crt") + read("twin.crt") + read("pinned.crt"))
+    node = Node("twins", {"SSL": "SSL"}, {"ssl.truststore.location": trusted, "ssl.keystore.location": "node.pem", "ssl.client.auth": "required"}).start()
+
+    def gets_in(path):
+        return is_served(node.ports["SSL"], tls_context(path))
+    same("each trusted CA of one name counts", [True, True, False], [gets_in(issue("child", ca)) for ca in ("ca", "twin", "untrusted-twin")])
+    same("a certificate for any usage is also for clients", [True, False, False],
+         [gets_in(issue("child", ca, usage=usage)) for ca, usage in (("ca", "anyExtendedKeyUsage"), ("ca", "serverAuth"), ("other-ca", "anyExtendedKeyUsage"))])
+    check("and so is one that is itself in the truststore", gets_in(pinned))
+    node.stop()
+
+
 def keystore_directory():
     os.mkdir("secret")
     node = Node("directory", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "secret"})
@@ -406,6 +422,7 @@ stop_with_close_notify(main)
 if not sys.argv[4:]:
     stores()
     stores_between_nodes()
+    trust_as_in_java()
     keystore_directory()
     flood()
     wrong_host()
