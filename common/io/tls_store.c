@@ -81,13 +81,18 @@ static int give_key_password(char *into, int size, int is_writing, void *user)
     return (int)strlen(reading->key_password);
 }
 
-static void read_pem_certificates(struct store_reading *reading, struct slice pem)
+static bool read_pem_certificates(struct store_reading *reading, struct slice pem)
 {
     const struct openssl *ssl = reading->ssl;
     BIO *input = ssl->BIO_new_mem_buf(pem.p, (int)pem.n);
+    ssl->ERR_clear_error();
     for (X509 *one; (one = ssl->PEM_read_bio_X509_AUX(input, NULL, give_key_password, reading));)
         (void)ssl->OPENSSL_sk_push(reading->store->certificates, one);
     ssl->BIO_free(input);
+    unsigned long error = ssl->ERR_peek_error();
+    return (ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE) ||
+           tls_refuse(reading->reason, "%s: its certificate number %d is damaged", reading->where,
+                      ssl->OPENSSL_sk_num(reading->store->certificates) + 1);
 }
 
 static bool read_pem_key(struct store_reading *reading, struct slice pem)
@@ -113,8 +118,8 @@ static bool read_pem_text(struct store_reading *reading, struct slice text, bool
     bool is_read =
         pem_normalize(text, &pem) > 0 ||
         tls_refuse(reading->reason, "%s is neither JKS, PKCS12 nor PEM, which has -----BEGIN and -----END lines", reading->where);
-    if (is_read && has_certificates) read_pem_certificates(reading, writer_slice(&pem));
     if (is_read && has_key) is_read = read_pem_key(reading, writer_slice(&pem));
+    if (is_read && has_certificates) is_read = read_pem_certificates(reading, writer_slice(&pem));
     writer_deinit(&pem);
     return is_read;
 }

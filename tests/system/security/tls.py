@@ -84,6 +84,8 @@ def stores():
         "a key of another certificate": (pem("g.pem", read("alice.key") + read("node.crt")), "no certificate that belongs"),
         "no key": (pem("h.pem", read("node.crt")), "no private key"), "no file": ({"ssl.keystore.location": "missing.pem"}, r"missing\.pem.* cannot be read"),
         "no keystore": ({}, r"set ssl\.keystore\.location"), "TLS 1.1": ({**good["PEM"], "ssl.enabled.protocols": "TLSv1.1"}, r"TLSv1\.2"),
+        "a damaged CA among good ones": ({**good["PEM"], "ssl.truststore.location": write(
+            "damaged.crt", read("ca.crt") + read("ca.crt").replace("\nMII", "\nAAA", 1) + read("other-ca.crt"))}, "number 2 is damaged"),
         "a broken mapping rule": ({**good["PEM"], "ssl.principal.mapping.rules": "RULE:^CN=(/$1/"}, r"ssl\.principal\.mapping\.rules"),
     }
     for name, (settings, words) in bad.items():
