@@ -56,7 +56,10 @@ static struct slice jwk_number(const json_t *jwk, const char *name, struct arena
 {
     struct slice text = slice_str(json_text_member(jwk, name));
     while (text.n > 0 && text.p[text.n - 1] == '=') text.n--; /* some issuers pad */
-    return base64_decode(arena, BASE64_URL, text);
+    uint8_t *digits = arena_alloc(arena, text.n);
+    /* Some also use the standard alphabet. */
+    for (size_t i = 0; i < text.n; i++) digits[i] = text.p[i] == '+' ? '-' : text.p[i] == '/' ? '_' : text.p[i];
+    return base64_decode(arena, BASE64_URL, slice_make(digits, text.n));
 }
 
 static void add_jwt_key(struct jwt_keys *keys, const json_t *jwk)
@@ -121,7 +124,7 @@ static struct jwt_verdict check_jwt_signature(const struct jwt_keys *keys, const
         if (public_key_verifies(key->key, algorithm->type, algorithm->digest, bytes, signature)) return (struct jwt_verdict){0};
     }
     return (struct jwt_verdict){.wrong = tried ? "the token's signature is wrong" : "the issuer has no key of the token's id",
-                                .lacks_key = tried == 0};
+                                .lacks_key = tried == 0 || !*id};
 }
 
 static bool is_expected_audience(const char *expected, const json_t *value)

@@ -153,7 +153,8 @@ static enum sasl_verdict step_scram_first(struct sasl_server *server, struct sli
     if (slice_is_null(wanted) || server->user.n == 0 || !is_scram_nonce(server->client_nonce))
         return refuse_sasl(server, "its first message is malformed");
     if (asks_to_be_another(wanted, server->user)) return refuse_sasl(server, "it asks to act as another user");
-    for (struct slice extension; str_split(&rest, ',', &extension);) server->is_token |= slice_equal_str(extension, "tokenauth=true");
+    for (struct slice extension; str_split(&rest, ',', &extension);)
+        server->is_token |= str_list_has(SLICE_LITERAL("tokenauth=true,tokenauth=True,tokenauth=TRUE"), extension);
     if (find_scram_account(server) == SASL_UNDECIDED) return SASL_UNDECIDED;
     server->header = slice_make(message.p, message.n - bare.n);
     server->nonce = arena_printf(arena, "%.*s%s", SLICE_ARG(server->client_nonce),

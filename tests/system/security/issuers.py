@@ -10,6 +10,7 @@ from rig import Node, certificate, check, eventually, finish, jaas, matches, sam
 
 REFUSED = 58
 key = SigningKey("curve", "ES256")
+later = SigningKey("later")
 KEYS = key_set(key).encode()
 
 
@@ -70,6 +71,10 @@ same("a token without aud is refused by default", REFUSED, log_in("usual", key.t
 check("and the log names the setting", eventually(lambda: "no audience: name the claim" in node.log(), 20))
 check("another claim can stand for the audience", is_taken("machines", aud=None, client_id="kafka"))
 same("and only that one counts then", [REFUSED] * 2, [log_in("machines", key.token(client_id=other)) for other in ("other", None)])
+KEYS = key_set(later).replace("-", "+").replace("_", "/").encode()
+check("a key may be in standard base64", eventually(lambda: log_in("usual", later.token()) == 0, 20))
+KEYS = key_set(later).encode()
+check("a new key is fetched for a token that names none", eventually(lambda: log_in("firewall", later.token({"kid": None})) == 0, 20))
 node.stop()
 without_audience = node.config(**{"sasl.oauthbearer.expected.audience": None})
 matches("a config without an audience is told of it", "audience.claim.name", tool("server", "--check-config", without_audience)[1])

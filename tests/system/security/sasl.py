@@ -217,6 +217,7 @@ def delegation():
     def log_in(caller, extension=",tokenauth=true"):
         return caller.scram(256, token["TokenId"], to_base64(token["Hmac"]), extension=extension)
     check("its holder logs in", eventually(lambda: is_accepted(log_in)))
+    check("also with a capital letter in the option", is_accepted(lambda c: log_in(c, ",tokenauth=True")))
     check("but not as a user of that name", is_refused(lambda c: log_in(c, "")))
     holder = Caller(PORT)
     log_in(holder)
