@@ -90,6 +90,9 @@ const char *acl_why_futile(const struct acl *acl)
     struct slice principal = acl->principal;
     bool is_user = principal.n >= strlen("User:") && strncasecmp((const char *)principal.p, "User:", strlen("User:")) == 0;
     if (is_user && !str_begins_with(principal, "User:")) return "a principal begins with User: in exactly this spelling";
+    if (!is_user) return "every client's principal begins with User:, so write that in front of a name that has a colon";
+    if (principal.n > strlen("User:*") && principal.p[principal.n - 1] == '*')
+        return "a star stands for all users only if it is the whole name";
     if (str_begins_with(principal, "User: ") || str_trim(principal).n < principal.n) return "the user's name begins or ends with a blank";
     if (!slice_equal_str(acl->host, "*") && !ip_text_canonical(acl->host, address))
         return "its host must be one IP address, not a name or a network";

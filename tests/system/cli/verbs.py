@@ -201,6 +201,8 @@ def test_users_and_acls():
     alice = as_alice("sesame", "SCRAM-SHA-256")
     for denial in "user:eve --topic t", "'User: eve' --topic t", "eve --topic t --host 10.0.0.0/8", "eve --topic a,b":
         says(f"acl add --deny --operation Read {denial}", 2, "would deny nothing")
+    for user in "system:serviceaccount:shop:billing", "'app-*'":
+        says(f"acl add --deny --operation Read {user} --topic t", 2, "would deny nothing")
     says("acl add --deny --operation Read eve --topic '*' --prefix", 2, "would deny nothing")
     says("acl add alice --topic orders", 2, "say what for")
     says("acl add alice --producer --topic orders --group g", 2, "needs no permission on a Group")
