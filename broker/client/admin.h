@@ -110,6 +110,9 @@ int16_t admin_describe_users(struct client *client, int32_t node, struct describ
                              bool compares_passwords, struct describe_user_scram_credentials_response **out);
 /* Without a salted password the user's credential for that mechanism is deleted. */
 int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_scram_credentials_request_upsertions *credential);
+/* The delegation tokens that this user owns, has requested or may renew, as far as the client may see them. */
+int16_t admin_describe_tokens(struct client *client, int32_t node, struct slice user, struct describe_delegation_token_response **out);
+int16_t admin_expire_token(struct client *client, int32_t node, struct slice hmac);
 
 /* ---- records (admin_records.c) ---- */
 

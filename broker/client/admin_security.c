@@ -122,3 +122,20 @@ int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_
     REQUIRE_FIT(client, REQUEST_ALTER_USERS, response, response->results_count == 1);
     RETURN_FIRST_ERROR(client, response, results);
 }
+
+int16_t admin_describe_tokens(struct client *client, int32_t node, struct slice user, struct describe_delegation_token_response **out)
+{
+    struct describe_delegation_token_request_owners owner = {.principal_type = SLICE_LITERAL("User"), .principal_name = user};
+    struct describe_delegation_token_request request = {.owners = &owner, .owners_count = 1};
+    *out = client_ask(client, node, REQUEST_DESCRIBE_TOKENS, &request);
+    REQUIRE_FIT(client, REQUEST_DESCRIBE_TOKENS, *out, true);
+    return client_judge(client, (*out)->error_code, SLICE_NULL);
+}
+
+int16_t admin_expire_token(struct client *client, int32_t node, struct slice hmac)
+{
+    struct expire_delegation_token_request request = {.hmac = hmac, .expiry_time_period_ms = -1};
+    const struct expire_delegation_token_response *response = client_change(client, node, REQUEST_EXPIRE_TOKEN, &request);
+    REQUIRE_FIT(client, REQUEST_EXPIRE_TOKEN, response, true);
+    return client_judge(client, response->error_code, SLICE_NULL);
+}

@@ -57,6 +57,25 @@ bool config_users_alter(struct tool *tool, const char *name, const struct config
     return is_good;
 }
 
+void config_users_settle_tokens(struct tool *tool, const char *name, bool expires)
+{
+    struct describe_delegation_token_response *answer = NULL;
+    int16_t error = admin_describe_tokens(tool->client, CLIENT_ANY_NODE, slice_str(name), &answer);
+    int32_t owned = 0, expired = 0;
+    for (int32_t i = 0; !error && i < answer->tokens_count; i++) {
+        if (!slice_equal_str(answer->tokens[i].principal_name, name)) continue;
+        owned++;
+        expired += expires && !admin_expire_token(tool->client, CLIENT_ANY_NODE, answer->tokens[i].hmac);
+    }
+    if (expired) cli_note(&tool->command, "expired %d delegation token(s) of %s", expired, name);
+    if (owned > expired)
+        cli_note(&tool->command, "%d delegation token(s) of %s stay valid: expire them with Kafka's kafka-delegation-tokens.sh",
+                 owned - expired, name);
+    else if (expires && !owned && error != KAFKA_DELEGATION_TOKEN_AUTH_DISABLED)
+        cli_note(&tool->command,
+                 "if %s has delegation tokens that you may not see, they stay valid; a super user who has logged in sees all", name);
+}
+
 static void print_user_passwords(struct tool *tool, const struct describe_user_scram_credentials_response_results *user)
 {
     struct names all = {.arena = tool->arena};

@@ -141,6 +141,7 @@ static bool alter_entity(struct tool *tool, const struct entity_type *type, cons
                    : config_users_can_alter(subject, &edit) ? config_users_alter(tool, name, &edit)
                                                             : config_quotas_alter(tool, subject, &edit);
     if (!is_done) return false;
+    if (type->quota_type && config_users_can_alter(subject, &edit)) config_users_settle_tokens(tool, name, false);
     if (*name)
         tool_print(tool, "Completed updating config for %.*s %s.\n", SINGULAR(type), name);
     else

@@ -136,6 +136,7 @@ static void alter_planned_users(struct plan_batch *batch)
             settle_plan_change(batch, change, KAFKA_NONE, SLICE_NULL);
         else
             settle_plan_change(batch, change, KAFKA_UNKNOWN_SERVER_ERROR, SLICE_LITERAL("its change has failed"));
+        if (change->before && !batch->has_failed) config_users_settle_tokens(batch->tool, change->entry->title, false);
     }
 }
 

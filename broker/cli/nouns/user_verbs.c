@@ -113,6 +113,7 @@ static bool store_user_password(struct tool *tool, const struct describe_user_sc
     tool_print(tool, user->credential_infos_count ? "Changed the password of %s, for %s.\n" : "Created user %s, for %s.\n",
                tool->command.words[0], names_join(&edit.keys, " and "));
     tool_put_result(tool, "user", tool->command.words[0], user->credential_infos_count ? "altered" : "created");
+    config_users_settle_tokens(tool, tool->command.words[0], false);
     return true;
 }
 
@@ -148,12 +149,14 @@ static bool run_user_delete(struct tool *tool)
         edits[i] = config_edit_begin(tool);
         for (size_t m = 0; m < mechanisms.count; m++) config_edit_put(&edits[i], mechanisms.at[m], NULL);
     }
-    if (!confirm(command, tool->client, "delete the credentials of %s; ACLs, quotas and open connections stay", names_join(&users, ", ")))
+    if (!confirm(command, tool->client, "delete the credentials and delegation tokens of %s; ACLs, quotas and open connections stay",
+                 names_join(&users, ", ")))
         return false;
     for (size_t i = 0; i < users.count; i++) {
         if (!config_users_alter(tool, users.at[i], &edits[i])) return false;
         tool_print(tool, "Deleted user %s.\n", users.at[i]);
         tool_put_result(tool, "user", users.at[i], "deleted");
+        config_users_settle_tokens(tool, users.at[i], true);
     }
     return true;
 }

@@ -54,7 +54,7 @@ function userActions({ user: name }) {
   /** @type {(values: Record<string, string>) => Promise<string>} */
   const change = ({ password }) => post('commands/user/set-password', { name, password }).then(() => 'The password is changed.');
   const remove = () => post('commands/user/delete', { name }).then(() => `The user ${name} is deleted.`);
-  const text = 'It can no longer log in. Its ACLs, quotas and open connections stay.';
+  const text = 'Its password stops working. Its ACLs, quotas, delegation tokens and open connections stay.';
   const openChange = () => openDialog({ title: `New password for ${name}`, submit: 'Save', fields: passwordField(), run: change });
   const openRemove = () =>
     openDialog({ title: `Delete ${name}`, submit: 'Delete it', destroys: true, text, fields: confirmField(name), run: remove });

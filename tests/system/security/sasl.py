@@ -237,6 +237,21 @@ def delegation():
     check("an expired token is refused", eventually(lambda: is_refused(log_in)))
 
 
+def tokens_of_deleted_user():
+    tool("user", "create", "leaver", *AS_ADMIN, text="old-secret")
+    owner, request = Caller(PORT), {"Renewers": [{"PrincipalType": "User", "PrincipalName": "leaver"}], "MaxLifetimeMs": -1}
+    owner.scram(512, "leaver", "old-secret")
+    own, other = (each.ask("CreateDelegationToken", 2, request) for each in (owner, logged_in(PORT, "peter", "peter-secret")))
+
+    def works(token):
+        return is_accepted(lambda c: c.scram(256, token["TokenId"], to_base64(token["Hmac"]), extension=",tokenauth=true"))
+    assert eventually(lambda: works(other))
+    matches("a new password leaves tokens valid, and says so", "1 delegation token.* stay valid",
+            tool("user", "set-password", "leaver", *AS_ADMIN, text="new-secret")[1])
+    matches("deleting a user expires its tokens", "expired 1 delegation", tool("user", "delete", "leaver", "--yes", *AS_ADMIN)[1])
+    check("but not those that it may only renew", eventually(lambda: not works(own), 20) and works(other))
+
+
 def secrets():
     described = tool("configs", *AS_ADMIN, "--broker", 1, "--describe", "--all")[1]
     stored = "".join(read(os.path.join(folder, name)) for folder, _, names in os.walk("sasl.data") for name in names)
@@ -268,7 +283,8 @@ ADMIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512
 AS_ADMIN = ("--bootstrap-server", node.address("SASL"), "--command-config", properties("admin.properties", ADMIN))
 same("storage format takes a first user", 0, tool("storage", "format", "-c", node.config(), "--add-scram", "SCRAM-SHA-512=[name=admin,password=admin-secret]")[0])
 node.start(**JAAS_FILE)
-for part in (strangers, plain, scram, unfinished_logins, bearer, keys_over_https, keys_without_close_notify, renewal, delegation, secrets):
+for part in (strangers, plain, scram, unfinished_logins, bearer, keys_over_https, keys_without_close_notify, renewal, delegation,
+             tokens_of_deleted_user, secrets):
     part()
 node.stop()
 finish()
