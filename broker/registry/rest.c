@@ -123,6 +123,7 @@ void rest_publish(struct rest *rest)
 }
 
 const _Atomic int32_t *rest_percent_used(const struct rest *rest) { return &rest->percent_used; }
+uint64_t rest_full_count(const struct rest *rest) { return rest->full_count; }
 
 void rest_measure(struct rest *rest, struct metrics *metrics)
 {

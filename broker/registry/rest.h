@@ -49,6 +49,8 @@ void rest_activate(struct rest *rest);
 void rest_measure(struct rest *rest, struct metrics *metrics);
 /* Those that made room for new ones. Any thread. */
 uint64_t rest_closed_connections(const struct rest *rest);
+/* The changes that were refused for lack of room. Any thread. */
+uint64_t rest_full_count(const struct rest *rest);
 /* NULL is a no-op. */
 void rest_close(struct rest *rest);
 

@@ -60,6 +60,7 @@ struct rest_numbers {
 struct rest {
     struct rest_options options;
     _Atomic int32_t percent_used;
+    _Atomic uint64_t full_count;
     struct listener_config listener;
     struct io *io;
     struct env *env;

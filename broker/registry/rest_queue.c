@@ -91,6 +91,13 @@ static void serve_rest_visit(struct rest_visit *visit)
 {
     struct rest *rest = visit->rest;
     decide_visit(visit);
+    if (visit->answer.lacks_room) {
+        rest->full_count++;
+        budget_reached(env_budgets(rest->env), BUDGET_SCHEMA_BYTES,
+                       "the registry refuses a change by %.200s: its schemas take %zu of %zu bytes, and one user may have three quarters. "
+                       "Raise schema.registry.max.bytes, or delete versions permanently",
+                       visit->principal, rest->topic.catalog.bytes, schemas_bytes_max(rest->options.config));
+    }
     const char *refusal = visit->answer.batch ? schemas_topic_check_append(&rest->topic) : NULL;
     if (refusal) registry_refuse(&visit->answer, REGISTRY_STORE_FAILED, "%s", refusal);
     if (!visit->answer.batch) {

@@ -71,6 +71,7 @@ struct registry_answer {
     struct buf *batch;
     struct writer warning; /* for the log, once the batch is stored; usually empty */
     bool has_more;   /* the batch is only a part of the change: when it is stored, serve the request again, but keep this answer */
+    bool lacks_room; /* it is a refusal because of catalog_bytes_max */
     bool is_lasting; /* it says which schema an id has. That never changes, so the answer is right even if the catalog is behind. */
 };
 

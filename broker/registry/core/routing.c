@@ -128,13 +128,39 @@ bool rest_has_time(struct rest_call *call)
                        call->subject);
 }
 
+/* Records do not say who has written them. So a user is charged for all that it could have written. */
+static size_t weigh_share_of_user(const struct catalog *catalog, const struct access *access)
+{
+    size_t bytes = 0;
+    MAP_FOR_EACH (&catalog->subjects, const struct subject, subject) {
+        if (!access_would_allow(access, ACL_WRITE, ACL_TOPIC, subject_topic(subject->name))) continue;
+        for (size_t i = 0; i < subject->count; i++) bytes += subject->versions[i]->bytes;
+    }
+    for (size_t kind = 0; kind < SETTING_KINDS; kind++)
+        MAP_FOR_EACH (&catalog->settings[kind], const struct subject_setting, setting)
+            if (access_would_allow(access, ACL_ALTER_CONFIGS, ACL_TOPIC, subject_topic(setting->name))) bytes += setting->bytes;
+    return bytes;
+}
+
 bool rest_has_room(struct rest_call *call)
 {
-    return call->catalog->bytes < call->request->catalog_bytes_max ||
-           rest_refuse(call, REGISTRY_NOT_PERMITTED,
-                       "The registry is full: its %zu versions take %zu bytes, and schema.registry.max.bytes is %zu. Raise that, or delete "
-                       "versions permanently.",
-                       call->catalog->version_count, call->catalog->bytes, call->request->catalog_bytes_max);
+    const struct catalog *catalog = call->catalog;
+    const struct access *access = call->request->access;
+    size_t most = call->request->catalog_bytes_max, share = most - most / 4;
+    if (catalog->bytes >= most)
+        (void)rest_refuse(call, REGISTRY_NOT_PERMITTED,
+                          "The registry is full: its %zu versions take %zu bytes, and schema.registry.max.bytes is %zu. Raise that, or "
+                          "delete versions permanently.",
+                          catalog->version_count, catalog->bytes, most);
+    else if (catalog->bytes >= share && !access_is_unlimited(access) && weigh_share_of_user(catalog, access) >= share)
+        (void)rest_refuse(call, REGISTRY_NOT_PERMITTED,
+                          "The registry is full for %s: the subjects that this user may write take three quarters of "
+                          "schema.registry.max.bytes, which is %zu. Raise that, or delete versions permanently.",
+                          access->principal, most);
+    else
+        return true;
+    call->answer->lacks_room = true;
+    return false;
 }
 
 static bool may_describe_scope(const struct access *access)

@@ -44,6 +44,17 @@ def bearer(token):
     return Visitor(node, {"Authorization": "Bearer " + token}, tls())
 
 
+def with_little_room():
+    tool("topics", *AS_NODE, "--delete", "--topic", "_schemas")
+    for name in "greedy", "modest":
+        tool("acl", "add", name, "--producer", "--topic", name, "--prefix", *AS_NODE)
+    greedy, modest = bearer(key.token(sub="greedy")), bearer(key.token(sub="modest"))
+    assert eventually(lambda: "id" in modest.register("modest-key", ORDER))
+    answers = [greedy.register(f"greedy{i}-value", record("Large", "x" * 100_000)) for i in range(12)]
+    same("one user gets three quarters of the registry's storage", 4, answers.count(error_of(42205)))
+    check("so another still registers", "id" in modest.register("modest-value", record("Small")))
+
+
 def is_shut_out(visitor):
     try:
         visitor.get("/subjects")
@@ -184,5 +195,9 @@ node.start()
 with_certificates()
 with_costly_checks()
 with_unread_responses()
+node.stop()
+node.settings.update({"schema.registry.security.protocol": None, "advertised.listeners": None, "schema.registry.max.bytes": 1_000_000})
+node.start()
+with_little_room()
 node.stop()
 finish()

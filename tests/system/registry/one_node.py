@@ -92,6 +92,8 @@ def limits():
     same("also in chunks", error_of(413), visitor.ask("POST", "/subjects/huge/versions", iter([b" " * 1_000_000] * 9)))
     answers = [visitor.register("middling", record("Middling", letter * 110_000)) for letter in "abcd"]
     same("the registry stops growing at schema.registry.max.bytes", [{"id": 4}, {"id": 5}, {"id": 6}, error_of(42205)], answers)
+    check("which is counted and logged",
+          eventually(lambda: node.metric('skiff_limit_reached_total{limit="schema_bytes"}') == 1 and "schema_bytes: the registry" in node.log(), 20))
     crowd = [socket.create_connection(("127.0.0.1", node.registry_port)) for _ in range(30)]
     crowd[0].settimeout(60)
     check("one address gets only half of the connections, and those that it has go on", crowd[0].recv(1) == b"" and visitor.get("/") == {})
