@@ -63,6 +63,14 @@ bool rest_check(const struct config *config, const struct listeners *listeners, 
 
 static void drop_rest_update(struct env_message *message) { metadata_update_destroy(metadata_update_of(message)); }
 
+/* Any client can change the policy, and the next registration may come only after the schemas are gone. */
+static void tell_deleting_policy(struct rest *rest)
+{
+    const char *wrong = rest->authorizer->is_loaded ? schemas_topic_check_policy(&rest->topic) : NULL;
+    if (wrong && !rest->has_told_policy) log_line(env_logger(rest->env), LOG_ERROR, "registry", "%s", wrong);
+    rest->has_told_policy = wrong != NULL;
+}
+
 /* What this image cannot apply, the broker's cannot either, and the broker ends the process. Until then no request is served. */
 static void on_rest_update(struct env_message *message, int64_t now_us)
 {
@@ -79,6 +87,7 @@ static void on_rest_update(struct env_message *message, int64_t now_us)
     if (rest->delta.broker_configs.count) node_security_on_configs(rest->security);
     image_delta_clear(&rest->delta, &rest->image);
     schemas_topic_on_image(&rest->topic);
+    tell_deleting_policy(rest);
 }
 
 void rest_take_update(struct rest *rest, const struct metadata_update *update)
@@ -93,8 +102,10 @@ void rest_take_update(struct rest *rest, const struct metadata_update *update)
 
 static void on_rest_activation(struct env_message *message, int64_t now_us)
 {
+    struct rest *rest = CONTAINER_OF(message, struct rest, activation);
     (void)now_us;
-    CONTAINER_OF(message, struct rest, activation)->authorizer->is_loaded = true;
+    rest->authorizer->is_loaded = true;
+    tell_deleting_policy(rest);
 }
 
 void rest_activate(struct rest *rest)

@@ -70,7 +70,7 @@ struct rest {
     /* The loop's. */
     struct image image;
     struct image_delta delta;
-    bool is_image_broken;
+    bool is_image_broken, has_told_policy;
     struct node_security *security;
     struct authorizer *authorizer;
     struct gate *gate; /* NULL: PLAINTEXT */

@@ -33,6 +33,7 @@ static const char *describe_topic_loss(struct arena *arena, const struct record_
                   {LOSS_OF_STORE, "only in the object store"},
                   {LOSS_OF_TABLE, "old rows of its table"},
                   {LOSS_OF_HOLD, "those that are kept only until its table has them"},
+                  {LOSS_OF_STATE, "schemas, offsets or transactions that are still in use, once retention reaches them"},
                   {LOSS_AT_ONCE, "retention.ms is below a second: 30 means 30ms, and 30d means days"},
                   {LOSS_UNCHECKED, "perhaps none: the present settings cannot be read"}};
     struct names causes = {.arena = arena};

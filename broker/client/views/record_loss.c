@@ -216,6 +216,8 @@ static void count_topic_loss(struct loss_survey *survey, const struct stricter_t
     unsigned causes = causes_of(topic);
     if (!causes) return;
     if (causes & LOSS_AT_ONCE) add_record_loss(survey, topic->name, 0, LOSS_AT_ONCE);
+    if ((causes & (LOSS_BY_AGE | LOSS_BY_SIZE)) && topic_is_written_by_brokers(topic->name))
+        add_record_loss(survey, topic->name, LOSS_UNKNOWN, LOSS_OF_STATE);
     group_rows_sort(rows);
     (void)group_ask_offsets(survey->client, rows, OFFSETS_EARLIEST);
     for (size_t i = 0; i < rows->count; i++) rows->at[i].start = rows->at[i].found;

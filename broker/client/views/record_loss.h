@@ -18,6 +18,7 @@ enum loss_cause {
     LOSS_UNCHECKED = 32, /* the present settings could not be read */
     LOSS_OF_TABLE = 64,  /* its Iceberg table drops rows sooner */
     LOSS_OF_HOLD = 128,  /* its table lacks records, and retention or compaction would no longer wait for it */
+    LOSS_OF_STATE = 256, /* brokers keep schemas, offsets or transactions in it, and need its old records however young they are now */
 };
 
 struct record_loss {

@@ -133,11 +133,16 @@ void schemas_topic_on_image(struct schemas_topic *topic)
 
 const char *schemas_topic_check_append(const struct schemas_topic *topic)
 {
-    const struct image_topic *known = find_schemas_topic(topic);
-    const char *policy = known ? image_topic_config(topic->image, known, "cleanup.policy", "log.cleanup.policy") : "compact";
     /* An older leader would ignore the condition of an append. */
     if (image_feature_level(topic->image, FEATURE_SKIFF) < SKIFF_LEVEL_QUEUES)
         return "Changes of schemas need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`.";
+    return schemas_topic_check_policy(topic);
+}
+
+const char *schemas_topic_check_policy(const struct schemas_topic *topic)
+{
+    const struct image_topic *known = find_schemas_topic(topic);
+    const char *policy = known ? image_topic_config(topic->image, known, "cleanup.policy", "log.cleanup.policy") : "compact";
     if (strcmp(policy ? policy : config_text(topic->config, CONFIG_LOG_CLEANUP_POLICY), "compact") != 0)
         return "The topic " SCHEMAS_TOPIC " would delete old schemas: run `skiff configs --alter --topic " SCHEMAS_TOPIC
                " --add-config cleanup.policy=compact`.";

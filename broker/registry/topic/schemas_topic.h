@@ -85,6 +85,8 @@ void schemas_topic_on_image(struct schemas_topic *topic);
 
 /* Why nothing may be appended now, or NULL. */
 const char *schemas_topic_check_append(const struct schemas_topic *topic);
+/* NULL, or a sentence that says that retention would delete schemas. */
+const char *schemas_topic_check_policy(const struct schemas_topic *topic);
 /* Appends a batch that was decided from the catalog as it is now. One at a time. Takes a reference of its own. */
 void schemas_topic_append(struct schemas_topic *topic, struct buf *batch);
 /* No on_appended() comes. The batch may be stored all the same. */

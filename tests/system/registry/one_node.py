@@ -66,6 +66,10 @@ def foreign_topic():
     command = re.search("`skiff (.*)`", visitor.message).group(1).split()
     tool(*command, *BOOTSTRAP)
     same("the error's command mends that, and ids go on", {"id": 42}, eventually(lambda: (answer := visitor.register("new-value", record("New"))) != error_of(50001) and answer))
+    check("the log has named that policy", "_schemas would delete old schemas" in node.log())
+    for change in ("cleanup.policy=delete",), ("cleanup.policy=compact,delete",), ("--unset", "cleanup.policy"):
+        matches(f"{' '.join(change)} counts as a loss, although all schemas are young", "schemas.* still in use.*nothing was changed",
+                tool("topic", "config", "_schemas", *change, "--keep-records", *BOOTSTRAP)[1])
     tool("topics", *BOOTSTRAP, "--delete", "--topic", "_schemas")
     check("a deleted topic is an empty registry", eventually(lambda: visitor.get("/subjects") == []))
     matches("which makes its own topic", "PartitionCount: 1.*cleanup.policy=compact", tool("topics", *BOOTSTRAP, "--describe", "--topic", "_schemas")[1])
