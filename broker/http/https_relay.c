@@ -173,7 +173,7 @@ static void close_relay_streams(struct https_relay *relay)
 {
     struct env *env = io_env(relay->io);
     io_drop_operations(relay->io);
-    LIST_FOR_EACH (&relay->pairs, node) close_relayed_pair(CONTAINER_OF(node, struct relayed_pair, node));
+    https_relay_close_connections(relay);
     if (relay->listener) env_listener_close(env, relay->listener);
 }
 
@@ -188,6 +188,11 @@ enum err https_relay_attach(const struct https_relay_options *options, struct io
     if (err) mem_free(relay);
     *out = err ? NULL : relay;
     return err;
+}
+
+void https_relay_close_connections(struct https_relay *relay)
+{
+    LIST_FOR_EACH (&relay->pairs, node) close_relayed_pair(CONTAINER_OF(node, struct relayed_pair, node));
 }
 
 void https_relay_detach(struct https_relay *relay)

@@ -75,6 +75,7 @@ void controller_check_caught_up(struct controller_node *node)
         node->image.index >= raft_leader_commit(raft_node_raft(node->raft)) || MUTANT("controller_trusts_old_acls");
     if (!node->authorizer->is_loaded) return;
     recall_end(node);
+    node_security_on_caught_up(node->security);
     node_security_on_cluster(node->security);
 }
 

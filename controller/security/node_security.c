@@ -313,6 +313,14 @@ bool node_security_has_new_truststore(const struct node_security *security, cons
     return false;
 }
 
+void node_security_on_caught_up(struct node_security *security)
+{
+    for (size_t i = 0; i < security->listener_count; i++) {
+        struct guarded_listener *listener = security->listeners[i];
+        listener->gate.ends_early_connections = listener->gate.tls && node_security_has_new_truststore(security, listener->name);
+    }
+}
+
 /* ---- dialers ---- */
 
 static bool open_dialer(struct node_security *security, const struct remote_listener *remote, enum config_key mechanism_key,

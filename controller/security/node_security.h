@@ -59,6 +59,9 @@ const char *node_security_failed_login(const struct node_security *security, str
 void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response);
 /* The settings of brokers in the image have changed. */
 void node_security_on_configs(struct node_security *security);
+/* For ports that are open before the node has its metadata. Until then they have the truststore of the config file. If a dynamic config
+ * replaces that, the clients of that time must connect again. */
+void node_security_on_caught_up(struct node_security *security);
 /* The check_stores() of struct asked_node; `user` is the node_security. */
 bool node_security_check_stores(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,
                                 char reason[static CONFIG_LINE_MAX]);

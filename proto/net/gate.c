@@ -43,6 +43,7 @@ struct passage {
     struct list_node stranger_node; /* linked while it is one */
     struct list_node lenient_node;  /* in the gate's lenient_nodes */
     bool is_lenient;                /* it got through without TLS or SASL */
+    bool is_early;                  /* see the gate's ends_early_connections */
     enum passage_phase phase;
     enum connection_proof proof;
     char *principal; /* NULL: anonymous */
@@ -189,6 +190,7 @@ void passage_open(struct connection *connection)
     struct passage *passage = connection->passage = mem_alloc(sizeof *passage);
     *passage = (struct passage){.connection = connection, .gate = gate, .phase = gate->tls ? PASSAGE_TLS : PASSAGE_MECHANISM};
     passage->session_end_us = INT64_MAX;
+    passage->is_early = !gate->ends_early_connections;
     env_timer_init(&passage->timer, on_passage_timer);
     env_timer_set(passage_env(passage), &passage->timer, env_now_us(passage_env(passage)) + STRANGER_US);
     list_push_back(&listener->strangers, &passage->stranger_node);
@@ -497,6 +499,10 @@ static const char *check_passage_request(struct passage *passage, const struct r
 bool passage_stops_request(struct request *request)
 {
     struct passage *passage = request->connection->passage;
+    if (passage->is_early && passage->gate->ends_early_connections) {
+        request_respond_last(request, NULL);
+        return true;
+    }
     const char *wrong = check_passage_request(passage, request);
     if (!wrong) return false;
     note_refused_login(passage, slice_str(passage->principal), wrong);

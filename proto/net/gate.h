@@ -16,6 +16,7 @@ struct gate {
     const struct sasl_rules *sasl;            /* NULL: no SASL */
     bool is_tls_optional, is_sasl_optional;   /* ssl.transition, sasl.transition */
     bool was_optional;                        /* one of them has been, so some connections may lack TLS or SASL */
+    bool ends_early_connections;              /* those that were opened before this was set end at their next request */
     int32_t stranger_frame_bytes_max;         /* sasl.server.max.receive.size */
     int64_t failure_delay_ms;                 /* connection.failed.authentication.delay.ms */
     int64_t session_ms[SASL_MECHANISM_COUNT]; /* connections.max.reauth.ms; 0: no end */

@@ -13,7 +13,7 @@ import time
 import kmsg
 import wire_cases
 from caller import Caller, tls_context
-from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, same, tool, write
+from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, reserve_port, same, tool, write
 from wire_peer import SCHEMA, header
 
 PASSWORD = "store-secret"
@@ -346,6 +346,37 @@ def trust_as_in_java():
     node.stop()
 
 
+def removed_ca_after_restart():
+    settings = {"ssl.keystore.location": "node.pem", "ssl.truststore.location": write("wide.crt", read("ca.crt") + read("other-ca.crt")),
+                "ssl.client.auth": "required", "schema.registry.security.protocol": "SSL"}
+    first, second = nodes = [Node(f"early{i}", {"PLAINTEXT": "PLAINTEXT", "CONTROLLER": "SSL"}, settings, node_id=i) for i in (1, 2)]
+    first.settings["schema.registry.listener"] = registry = f"127.0.0.1:{reserve_port()}"
+    for node in nodes:
+        node.settings["controller.quorum.voters"] = f"1@{first.address('CONTROLLER')},2@{second.address('CONTROLLER')}"
+        node.launch()
+    changes = [f"listener.name.{listener}.ssl.truststore.location=ca.crt" for listener in ("controller", "registry")]
+    matches("a dynamic truststore belongs into the config file, too", "config file too",
+            tool("node", "config", 1, *changes, "-b", first.await_start().address("PLAINTEXT"))[1])
+    for node in nodes:
+        node.abandon()
+    first.launch()
+    caller = eventually(lambda: Caller(first.ports["CONTROLLER"], tls_context("forged.pem")))
+    web = http.client.HTTPSConnection(registry, context=tls_context("forged.pem"), timeout=60)
+    assert eventually(lambda: web.connect() is None)
+    second.start()
+    first.await_start()
+
+    def fails(ask):
+        with contextlib.suppress(OSError):
+            ask()
+            return False
+        return True
+    check("a client of the removed CA cannot stay on a controller that restarts", eventually(lambda: fails(lambda: caller.ask("ApiVersions", 0, {})), 20))
+    check("nor on the registry", eventually(lambda: fails(lambda: web.request("GET", "/") or web.getresponse().read()), 20))
+    for node in nodes:
+        node.abandon()
+
+
 def keystore_directory():
     os.mkdir("secret")
     node = Node("directory", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "secret"})
@@ -425,6 +456,7 @@ if not sys.argv[4:]:
     stores()
     stores_between_nodes()
     trust_as_in_java()
+    removed_ca_after_restart()
     keystore_directory()
     flood()
     wrong_host()
