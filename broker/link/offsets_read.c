@@ -190,7 +190,8 @@ static Skiff__LinkMomentTopic **find_offset_place(struct link_job *job, struct s
 static void add_group_offset(struct link_job *job, struct link_group *group, struct slice topic,
                              const struct offset_fetch_response_topics_partitions *found)
 {
-    Skiff__LinkMomentTopic **place = find_offset_place(job, topic, found->partition_index, found->committed_offset);
+    /* A share group lists each partition that it has subscribed to. Kafka gives it the offset -1 until the first acknowledgement. */
+    Skiff__LinkMomentTopic **place = find_offset_place(job, topic, found->partition_index, group->is_share ? 0 : found->committed_offset);
     if (!place) return;
     Skiff__LinkMomentOffset *offset = PB_NEW(&job->arena, link_moment_offset);
     offset->topic = (uint32_t)(place - offsets_of(job)->moment->topics);

@@ -307,6 +307,55 @@ static void find_expired_records(struct link_run *run, const struct link_view *v
     }
 }
 
+/* ---- settings of share groups ---- */
+
+static bool lacks_share_start(const struct verdict_group *group)
+{
+    for (size_t r = 0; r < group->n_readers; r++)
+        for (int32_t i = 0; i < group->readers[r]->key.topic->count; i++)
+            if (group->readers[r]->offsets[i].source == VERDICT_NONE && group->readers[r]->offsets[i].before == VERDICT_NONE) return true;
+    return false;
+}
+
+/* NULL: the settings are unknown, and the verdict says so. */
+static const struct describe_configs_response_results *describe_share_settings(struct link_cluster *cluster, struct verdict *verdict,
+                                                                               const struct verdict_group *group)
+{
+    struct admin_configs_query query = {CONFIG_RESOURCE_GROUP, &group->name, .count = 1};
+    struct describe_configs_response *response;
+    if (!admin_describe_configs(cluster->client, link_cluster_node(cluster, ANY_BROKER), query, &response)) return response->results;
+    link_facts_add_unknown(
+        verdict, lacks_share_start(group) ? DIFFERENCE_UNKNOWN_OFFSETS : DIFFERENCE_UNKNOWN,
+        ARENA_TEXT(verdict->arena, "settings of group %.*s %s", SLICE_ARG(group->name), cluster->via ? "at the source" : "here"),
+        client_reason(cluster->client));
+    return NULL;
+}
+
+/* Kafka stores a share group's start only with its first acknowledgement in the partition. Until then the group's settings decide it. */
+static void compare_share_settings(struct link_run *run, struct verdict *verdict, const struct verdict_group *group)
+{
+    const struct describe_configs_response_results *theirs = describe_share_settings(&run->source, verdict, group);
+    const struct describe_configs_response_results *ours = theirs ? describe_share_settings(&run->own, verdict, group) : NULL;
+    if (!ours) return;
+    CODEC_EACH (config, theirs, configs) {
+        const char *name = arena_text(run->arena, config->name);
+        struct slice here = admin_setting_value(ours, name);
+        bool is_reset = strcmp(name, "share.auto.offset.reset") == 0;
+        if ((!is_reset && strcmp(name, "share.isolation.level") != 0) || slice_equal(here, config->value)) continue;
+        bool may_skip =
+            is_reset && !slice_equal_str(config->value, "latest") && !slice_equal_str(here, "earliest") && lacks_share_start(group);
+        verdict_add_difference(verdict,
+                               (struct difference){DIFFERENCE_SETTING, may_skip, .partition = VERDICT_NONE, .group = group, .name = name,
+                                                   .here = arena_text(run->arena, here), .source = arena_text(run->arena, config->value)});
+    }
+}
+
+void link_facts_add_share_settings(struct link_run *run, struct verdict *verdict)
+{
+    MAP_FOR_EACH (&verdict->groups, const struct verdict_group, group)
+        if (group->is_share && group->is_at_source && group->n_readers > 0) compare_share_settings(run, verdict, group);
+}
+
 /* ---- ACLs ---- */
 
 static bool list_link_acls(struct link_run *run, struct link_cluster *cluster, struct verdict *verdict, const struct acl **acls,

@@ -75,9 +75,9 @@ static int16_t read_share_group(const struct offsets_reading *r, struct verdict_
     if (!fetched) return judge_group_error(r, group, error);
     CODEC_EACH (topic, fetched, topics)
         CODEC_EACH (found, topic, partitions) {
-            if (found->error_code || found->start_offset < 0) continue;
+            if (found->error_code || (found->start_offset < 0 && !r->is_source)) continue;
             struct verdict_offset *offset = open_group_offset(r, group, topic->topic_name, found->partition_index);
-            if (offset && r->is_source) offset->source = found->start_offset;
+            if (offset && r->is_source) offset->source = max_i64(found->start_offset, VERDICT_NONE);
             if (!offset || r->is_source) continue;
             const struct verdict_topic *own = verdict_find_topic(r->verdict, topic->topic_name);
             offset->before = found->start_offset;

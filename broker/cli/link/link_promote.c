@@ -173,7 +173,9 @@ static bool renew_verdict(struct promotion *p, enum verdict_step step)
     if (!link_run_load_source(run) || !link_facts_load(run, &p->facts, step) || !link_facts_ask_source(run, &p->facts)) return false;
     if (!link_facts_compare_keys(run, &p->facts)) return false;
     link_facts_add_settings(run, &p->facts);
-    return link_offsets_read(run, &run->own, verdict);
+    if (!link_offsets_read(run, &run->own, verdict)) return false;
+    link_facts_add_share_settings(run, verdict);
+    return true;
 }
 
 static int64_t quiet_ms_of(const struct link_run *run) { return run->quiet_s ? run->quiet_s * 1000 : LINK_QUIET_MS; }

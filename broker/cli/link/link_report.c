@@ -66,6 +66,16 @@ static const char *describe_lost_offset(struct arena *arena, const struct differ
                       d->group->has_members ? ", where it has members: stop them" : "");
 }
 
+static const char *describe_group_setting(struct arena *arena, const struct difference *d)
+{
+    return ARENA_TEXT(arena,
+                      "group %.*s has %s=%s at the source, and %s here%s. To copy that, run "
+                      "`skiff configs --alter --entity-type groups --entity-name %s --add-config %s=%s`",
+                      SLICE_ARG(d->group->name), d->name, d->source, d->here,
+                      d->is_loss ? ", so it may skip records of partitions in which it has no start offset yet" : "",
+                      link_shell_word(arena, d->group->name), d->name, link_shell_word(arena, slice_str(d->source)));
+}
+
 static const char *cost_of_gap(const struct difference *d)
 {
     if (verdict_has_keys_before_gap(d->topic, d->partition, d->first))
@@ -81,6 +91,7 @@ static const char *describe_difference(const struct link_run *run, const struct 
         return ARENA_TEXT(arena, "only %s has the ACL %s", d->is_only_here ? "this cluster" : "the source", link_acl_text(arena, d->acl));
     if (d->kind == DIFFERENCE_GROUP_COMMITS)
         return ARENA_TEXT(arena, "group %.*s still commits offsets at the source: stop its consumers", SLICE_ARG(d->group->name));
+    if (d->kind == DIFFERENCE_SETTING && d->group) return describe_group_setting(arena, d);
     const char *topic = d->topic->name, *place = ARENA_TEXT(arena, "%s-%d", topic, d->partition);
     long long first = d->first, last = d->end - 1;
     switch (d->kind) {

@@ -27,6 +27,8 @@ bool link_facts_add_source_logs(struct link_run *run, struct verdict *verdict);
 bool link_facts_compare_keys(struct link_run *run, struct link_facts *facts);
 /* Adds settings and ACLs, or that they are unknown, and which records have expired by the source's settings. */
 void link_facts_add_settings(struct link_run *run, struct link_facts *facts);
+/* Compares the settings that decide which records a share group gets. The groups of both clusters must have been read. */
+void link_facts_add_share_settings(struct link_run *run, struct verdict *verdict);
 /* Notes that `what` could not be compared. */
 void link_facts_add_unknown(struct verdict *verdict, enum difference_kind kind, const char *what, const char *why);
 /* Adds a reason for each cut that the controller would refuse, because the object store has later records. */

@@ -254,6 +254,18 @@ def revoked_after_a_switch():
     return east, west
 
 
+@case
+def share_group_without_a_start():
+    east, west = linked_pair("unstarted")
+    east.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(6, "orders")})
+    alter = ("configs", "--alter", "--entity-type", "groups", "--entity-name", "workers", "--add-config")
+    east.run(*alter, "share.auto.offset.reset=earliest,share.isolation.level=read_committed")
+    matches("a share group would begin later here", f"^1: .*lost: .*{' '.join(alter)} share.auto", west.link("promote dr --dry-run"))
+    west.run(*alter, "share.auto.offset.reset=earliest")
+    matches("until it has the source's setting", "^0: .*differs: group workers has share.isolation", west.link("promote dr"))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
