@@ -26,6 +26,7 @@ struct comparison {
     bool needs_all;
     struct map lone; /* key -> struct lone_record */
     struct list in_txns;
+    struct map unended; /* producer id -> struct lone_record, for a transaction that the source has compacted away, until its marker */
     int64_t differs_at; /* -1: nowhere */
     const char *difference;
 };
@@ -63,8 +64,21 @@ static void take_lone_record(struct comparison *c, const struct record_batch *ba
     if (record_batch_is_transactional(batch)) list_push_back(&c->in_txns, &lone->in_txn);
 }
 
+/* The source compacts only transactions that have ended. If it has removed the marker too, the copy would wait for that forever. */
+static void take_lone_batch(struct comparison *c, const struct record_batch *batch)
+{
+    if (!record_batch_is_transactional(batch) || record_batch_is_control(batch) || batch->count == 0) return;
+    if (batch->base_offset >= c->end || map_get(&c->unended, MAP_KEY(&batch->producer_id))) return;
+    struct lone_record *lone = mem_alloc(sizeof *lone);
+    *lone = (struct lone_record){.offset = batch->base_offset, .producer_id = batch->producer_id};
+    map_put(&c->unended, MAP_KEY(&lone->producer_id), lone);
+}
+
+static bool needs_later_batches(const struct comparison *c) { return map_count(&c->lone) > 0 || map_count(&c->unended) > 0; }
+
 static void take_compared_marker(struct comparison *c, int64_t producer_id, bool is_abort)
 {
+    mem_free(map_remove(&c->unended, MAP_KEY(&producer_id)));
     LIST_FOR_EACH (&c->in_txns, node) {
         struct lone_record *lone = CONTAINER_OF(node, struct lone_record, in_txn);
         if (lone->producer_id != producer_id) continue;
@@ -120,7 +134,8 @@ static void compare_batch_pair(struct comparison *c, const struct record_batch *
     bool is_pair = ours && theirs && ours->base_offset < c->end, is_identical = is_pair && are_batches_identical(ours, theirs);
     if (is_pair && !is_identical && copy_match_batches(ours, theirs) != BATCHES_COMPACTED)
         note_difference(c, ours->base_offset, "the batches differ");
-    if (is_identical && map_count(&c->lone) == 0) return;
+    if (is_identical && !needs_later_batches(c)) return;
+    if (ours && (!theirs || theirs->count == 0)) take_lone_batch(c, ours);
     compare_records(c, (const struct record_batch *[]){ours, is_pair ? theirs : NULL});
     if (!is_pair) compare_records(c, (const struct record_batch *[]){NULL, theirs});
 }
@@ -130,12 +145,16 @@ static void compare_logs(struct comparison *c, struct batch_reader *ours, struct
     bool has_ours = batch_reader_next(ours), has_theirs = batch_reader_next(theirs);
     while ((has_ours || has_theirs) && c->differs_at < 0 && !ours->has_failed && !theirs->has_failed) {
         int64_t our_base = has_ours ? ours->batch.base_offset : INT64_MAX, their_base = has_theirs ? theirs->batch.base_offset : INT64_MAX;
-        if (min_i64(our_base, their_base) >= c->end && map_count(&c->lone) == 0) break;
+        if (min_i64(our_base, their_base) >= c->end && !needs_later_batches(c)) break;
         compare_batch_pair(c, our_base <= their_base ? &ours->batch : NULL, their_base <= our_base ? &theirs->batch : NULL);
         if (our_base <= their_base) has_ours = batch_reader_next(ours);
         if (their_base <= our_base) has_theirs = batch_reader_next(theirs);
     }
     bool is_complete = c->differs_at < 0;
+    MAP_FOR_EACH (&c->unended, const struct lone_record, lone) {
+        if (is_complete) note_difference(c, lone->offset, "the copy has missed the end of the transaction");
+        mem_free(map_remove(&c->unended, MAP_KEY(&lone->producer_id)));
+    }
     MAP_FOR_EACH (&c->lone, const struct lone_record, lone) {
         if (is_complete) note_difference(c, lone->offset, lone->side);
         forget_lone_record(c, slice_make(lone->key, lone->key_size));
@@ -147,9 +166,11 @@ bool link_compare(struct link_run *run, struct log_place place, int64_t end, boo
     struct comparison c = {.start = place.offset, .end = end, .needs_all = needs_all, .differs_at = -1};
     struct batch_reader ours = {&run->own, place, .end = INT64_MAX}, theirs = {&run->source, place, .end = INT64_MAX};
     map_init(&c.lone, env_random64(client_env(run->client)));
+    map_init(&c.unended, c.lone.seed);
     list_init(&c.in_txns);
     if (c.start < c.end) compare_logs(&c, &ours, &theirs);
     map_deinit(&c.lone);
+    map_deinit(&c.unended);
     batch_reader_deinit(&ours);
     batch_reader_deinit(&theirs);
     *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import wire_cases
-from clusters import Cluster, Transaction, batch
+from clusters import TRANSACTIONAL, Cluster, Transaction, batch
 from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 
@@ -263,6 +263,25 @@ def share_group_without_a_start():
     matches("a share group would begin later here", f"^1: .*lost: .*{' '.join(alter)} share.auto", west.link("promote dr --dry-run"))
     west.run(*alter, "share.auto.offset.reset=earliest")
     matches("until it has the source's setting", "^0: .*differs: group workers has share.isolation", west.link("promote dr"))
+    return east, west
+
+
+@case
+def missed_marker():
+    settings = {"producer.id.expiration.ms": 100, "producer.id.expiration.check.interval.ms": 100}
+    east, west = Cluster("marker-east", settings=settings).start(), Cluster("marker-west").start()
+    east.create("keyed", "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=100")
+    transaction = Transaction(east, "replaced", "keyed")
+    west.create_link("dr", east)
+    assert west.has_copy_of(east, "keyed")
+    west.link("pause dr")
+    west.reaches("the link is paused in a transaction", "dr", "paused")
+    transaction.end(True)
+    assert eventually(lambda: east.write("keyed", batch("later")) and not any(data[22] & TRANSACTIONAL for data in east.batches("keyed")))
+    west.link("resume dr")
+    assert eventually(lambda: west.end("keyed") == east.end("keyed"))
+    matches("verify finds a transaction whose marker is gone", "^1: .*missed the end of the transaction", west.link("verify dr"))
+    matches("and resync repairs that", "^0: .*resyncing", west.link("resync dr"))
     return east, west
 
 
