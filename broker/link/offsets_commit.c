@@ -11,6 +11,7 @@ struct group_commit {
     struct link_group *group;
     bool is_start;   /* it only fills in missing offsets */
     bool is_renewal; /* it also writes the copied offsets that have not changed */
+    bool is_ahead;   /* a share group is further here than at the source, and stays so */
     int32_t coordinator;
     struct offset_commit_request request;
     uint64_t hash, placed_hash;
@@ -48,9 +49,14 @@ static void end_group_commit(struct link_job *job, const struct group_commit *co
     else if (error)
         link_job_add_problem(job, arena_explain(&job->arena, "group %s is not copied: %s%s", group->name, kafka_error_name(error),
                                                 advice_on_commit_error(error)));
+    else if (commit->is_ahead)
+        link_job_note(job, arena_explain(&job->arena,
+                                         "share group %s is further here than at the source. Unless it has read those records here, "
+                                         "delete it here, so that the link copies it anew",
+                                         group->name));
     group->copied_hash = commit->hash;
     if (commit->is_renewal) group->renewed_us = link_now_us(job->link);
-    group->compared_us = error ? 0 : link_now_us(job->link);
+    group->compared_us = error || commit->is_ahead ? 0 : link_now_us(job->link);
 }
 
 static int16_t worse_commit_error(int16_t known, int16_t next)
@@ -162,6 +168,7 @@ static void on_own_share_offsets(struct link_job *job, void *context, const void
             uint64_t place = hash_commit_place(topic->name, wanted->partition_index);
             const int64_t *here = map_get(&starts, MAP_KEY(&place));
             keep_differing_offset(job, commit, topic->name, wanted, here ? *here : -1, hash == commit->group->copied_hash);
+            commit->is_ahead |= here && *here > wanted->committed_offset && hash != commit->group->copied_hash;
         }
     map_deinit(&starts);
     if (error && error != KAFKA_GROUP_ID_NOT_FOUND)
@@ -290,6 +297,22 @@ static void commit_groups_of(struct link_job *job, const struct snapshot *snapsh
         if (commit->request.topics_count > 0 && is_commit_due(job, commit))
             link_job_call_own(job, job->link->links->node_id, API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION,
                               &(struct find_coordinator_request){.key = commit->request.group_id}, on_own_coordinator, commit);
+    }
+}
+
+/* A new job does not know what its predecessor has copied. The stored moment stands in for that, before this job replaces it. */
+void offsets_recall_share_groups(struct link_job *job)
+{
+    if (offsets_of(job)->has_copied) return;
+    const Skiff__LinkMoment *moment = link_newest_moment(job->link->links->options.image, job->link->options->name, &job->arena);
+    for (size_t g = 0; moment && g < moment->n_groups; g++) {
+        struct link_group *group = map_get(&offsets_of(job)->groups, slice_str(moment->groups[g]->name));
+        if (!group || !group->is_share || group->copied_hash) continue;
+        for (size_t i = 0; i < moment->groups[g]->n_offsets; i++) {
+            const Skiff__LinkMomentOffset *stored = moment->groups[g]->offsets[i];
+            struct offset_commit_request_partitions start = {stored->partition, .committed_offset = stored->offset};
+            if (stored->offset >= 0) group->copied_hash += hash_commit_offset(slice_str(moment->topics[stored->topic]->name), &start);
+        }
     }
 }
 

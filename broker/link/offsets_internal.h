@@ -95,6 +95,7 @@ void offsets_forget_group(struct offsets_job *offsets, struct link_group *group)
 
 /* ---- steps of offsets_commit.c ---- */
 
+void offsets_recall_share_groups(struct link_job *job);
 void offsets_commit_chosen(struct link_job *job);
 /* Gives each group of the newest snapshot the log start where it has no offset yet. */
 void offsets_commit_starts(struct link_job *job);

@@ -96,6 +96,7 @@ void offsets_note_choice(struct link_job *job)
     struct offsets_job *offsets = offsets_of(job);
     offsets->stored = offsets->choice.fitting;
     if (!link_stores_moments(job->link)) return;
+    offsets_recall_share_groups(job);
     const Skiff__LinkAhead *stored = read_stored_ahead(job);
     Skiff__LinkAhead *both = join_ahead(offsets, stored, offsets->ahead);
     Skiff__LinkMoment *moment = offsets->is_too_large ? NULL : make_due_moment(offsets);

@@ -285,6 +285,31 @@ def missed_marker():
     return east, west
 
 
+@case
+def share_group_set_back_in_an_outage():
+    def set_start(cluster, offset):
+        cluster.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(offset, "orders")})
+
+    def is_at(offset):
+        found = west.verdict("failover dr --dry-run")[1]["offsets"]
+        return found and found[0]["before"] == offset
+
+    east, west = Cluster("replay-east").start(), Cluster("replay-west").start()
+    east.create("orders")
+    east.write("orders", batch(*"abcdef"))
+    set_start(east, 6)
+    west.create_link("dr", east)
+    assert eventually(lambda: is_at(6))
+    west.stop()
+    set_start(east, 1)
+    west.start().await_copy("dr", east, "orders")
+    check("a share group is set back after the standby's restart", eventually(lambda: is_at(1)))
+    set_start(west, 4)
+    set_start(east, 2)
+    west.reaches("one that has moved here is only reported", "dr", "share group workers is further here")
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
