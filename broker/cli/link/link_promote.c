@@ -397,6 +397,7 @@ static bool print_link_ends(struct link_run *run, struct link_facts *facts)
             if (topic->logs[i].end != VERDICT_NONE)
                 link_print(run, "%s-%d: the link ended at offset %lld", topic->name, i, (long long)topic->logs[i].end);
     }
+    facts->verdict.outcome = OUTCOME_UNKNOWN; /* the source was not asked */
     link_report(run, &facts->verdict, NULL, false);
     return true;
 }
@@ -433,6 +434,21 @@ static bool check_promotion(struct promotion *p)
     return judge_at_standstill(p, STEP_PROMOTION) && has_all_of_source(p) && pronounce_verdict(p);
 }
 
+/* A link may have ended in a drill that nobody has undone. The source may be gone for good, so it is asked only if it has grown. */
+static bool check_ended_link(struct promotion *p)
+{
+    struct link_run *run = p->run;
+    if (!run->view.sync || run->view.sync->source_growth == 0 || cli_has(run->command, "--accept-loss")) return true;
+    if (!judge_beforehand(p)) return false;
+    if (p->facts.verdict.outcome != OUTCOME_LOSS) return true;
+    link_report(run, &p->facts.verdict, NULL, true);
+    cli_note(run->command,
+             NOT_PROMOTED ": the link had ended already, and only the source has the records above. If it ended in a drill, "
+                          "run `skiff link follow %s%s` first",
+             run->selection.name, link_run_topic_options(run));
+    return false;
+}
+
 static bool promote_link(struct promotion *p)
 {
     struct link_run *run = p->run;
@@ -444,7 +460,7 @@ static bool promote_link(struct promotion *p)
         if (!is_reversal) link_print(run, "dry run: nothing was changed");
         return is_possible && (!is_reversal || (link_run_load(run) && run->view.link));
     }
-    bool is_checked = has_ended || check_promotion(p);
+    bool is_checked = has_ended ? is_reversal || check_ended_link(p) : check_promotion(p);
     run->selection.is_urgent = false;
     if (!is_checked && p->is_read_only) release_source(run);
     if (!is_checked || !link_run_change(run, &run->own, link_run_new_change(run, LINK_END)) || !link_await_writable(run)) return false;

@@ -310,6 +310,17 @@ def share_group_set_back_in_an_outage():
     return east, west
 
 
+@case
+def forgotten_drill():
+    east, west = linked_pair("forgotten")
+    west.link("failover dr")
+    east.write("orders", batch("uncopied"))
+    west.reaches("the source goes on after a drill", "dr", "the source has grown")
+    same("a dry run does not call the copy whole", "unknown", west.verdict("promote dr --dry-run")[1]["outcome"])
+    matches("and a promotion is refused", "^1: .*lost: orders-0, offsets 6 to 6.*`skiff link follow dr`", west.link("promote dr"))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
