@@ -87,6 +87,20 @@ static bool plan_following(struct link_run *run, struct link_facts *facts, Skiff
     return true;
 }
 
+/* A promoted topic that was deleted here has no new copy yet, but it is read-only at the source, too. */
+static enum kafka_error release_followed_topics(struct link_run *run, const Skiff__Link *link)
+{
+    Skiff__LinkChange *change = link_run_new_change(run, LINK_MAKE_WRITABLE);
+    MAP_FOR_EACH (&run->source.view.by_name, const struct metadata_response_topics, source) {
+        const char *name = arena_text(run->arena, source->name);
+        const struct linked_view *topic = link_view_find(&run->view, name);
+        bool is_awaited = link_selects(&run->selection, source->name) && link_wants_topic(link, source->name) &&
+                          !source_topic(&run->own.view, source->name);
+        if (topic ? !topic->linked->has_ended : is_awaited) (void)link_change_add_topic(run->arena, change, name, NULL);
+    }
+    return link_cluster_change(&run->source, change);
+}
+
 static bool carry_out_following(struct link_run *run, const struct verdict *verdict, const Skiff__LinkChange *change)
 {
     if (!confirm_on_terminal(run->command, run->client, "set aside what was written here: link %s from %s, %zu topic(s)", change->name,
@@ -96,7 +110,7 @@ static bool carry_out_following(struct link_run *run, const struct verdict *verd
     admin_await_metadata(run->client);
     if (change->link->is_skiff) {
         if (!link_run_load(run) || !run->view.link) return false;
-        enum kafka_error error = link_run_set_access(run, &run->source, LINK_MAKE_WRITABLE);
+        enum kafka_error error = release_followed_topics(run, change->link);
         if (error && error != KAFKA_CLUSTER_AUTHORIZATION_FAILED)
             return link_run_fail(run, "the link follows, but the source may still be read-only, so run this again");
     }

@@ -321,6 +321,16 @@ def forgotten_drill():
     return east, west
 
 
+@case
+def undone_promotion_of_a_deleted_topic():
+    east, west = linked_pair("undone")
+    west.link("promote dr")
+    west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, "orders"))
+    matches("a promotion is undone without the copy", "^0: ", west.link("follow dr"))
+    check("and the source takes records again", eventually(lambda: east.refusal("orders").startswith("0:")))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
