@@ -285,6 +285,11 @@ bool link_reverse(struct link_run *run)
         return false;
     }
     if (!link_view_load(&theirs, &run->source, &run->selection)) return link_run_fail(run, "the other cluster does not show its links");
+    if (theirs.link && *theirs.link->cluster_id && !slice_equal_str(run->own.view.metadata->cluster_id, theirs.link->cluster_id)) {
+        cli_note(run->command, NOT_REVERSED ": the other cluster has a link %s from a third cluster, at %s. Delete that link first",
+                 change->name, theirs.link->source);
+        return false;
+    }
     change->link = reversed_link(run, theirs.link);
     if (change->link->n_excluded_groups > 0 && level < SKIFF_LEVEL_STANDBY) {
         cli_note(run->command,

@@ -331,6 +331,17 @@ def undone_promotion_of_a_deleted_topic():
     return east, west
 
 
+@case
+def name_of_an_earlier_link():
+    old, east = linked_pair("earlier")
+    east.link("failover dr")
+    west = Cluster("earlier-third").start()
+    west.create_link("dr", east)
+    matches("reverse refuses a name that is taken", "^1: .*from a third cluster", west.link("reverse dr"))
+    matches("before it stops the source", "^0: ", east.refusal("orders"))
+    return old, east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
