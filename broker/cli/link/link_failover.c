@@ -141,6 +141,19 @@ static bool keep_earlier_facts(struct link_facts *facts, const struct link_facts
     return true;
 }
 
+/* The link cannot copy a topic whose name is taken here, and only the source could tell whether it has one. */
+static void print_taken_names(const struct link_run *run, const struct link_view *before)
+{
+    MAP_FOR_EACH (&run->own.view.by_name, const struct metadata_response_topics, own) {
+        const char *name = arena_text(run->arena, own->name);
+        if (!link_view_find(before, name) && !link_view_find(&run->view, name) && link_selects(&run->selection, own->name) &&
+            link_wants_topic(before->link, own->name))
+            link_print(run,
+                       "%s: this topic is no copy of this link. If the source has a topic of that name, all its records are missing here",
+                       name);
+    }
+}
+
 static void print_failover_cost(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
 {
     int64_t now_ms = env_wall_ms(client_env(run->client));
@@ -153,6 +166,7 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
                             ? "warning: the groups may skip input whose output is missing"
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
     if (verdict->is_source_known) return;
+    print_taken_names(run, before);
     for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
         const char *name = before->ahead->topics[i];
         if (!link_view_find(before, name) && link_selects(&run->selection, slice_str(name)) &&
