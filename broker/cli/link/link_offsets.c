@@ -383,7 +383,7 @@ static void delete_planned_offsets(const struct link_run *run, const struct verd
             if (group->readers[r]->offsets[i].needs_deletion) (void)group_rows_add(&rows, slice_str(group->readers[r]->key.topic->name), i);
     if (rows.count == 0) return;
     group_rows_sort(&rows);
-    int16_t error = group_delete_offsets(run->client, group->name, &rows);
+    int16_t error = (group->is_share ? group_delete_share_offsets : group_delete_offsets)(run->client, group->name, &rows);
     for (size_t i = 0; !error && i < rows.count; i++) error = rows.at[i].error;
     if (error)
         link_print(run, "warning: group %.*s keeps offsets that it lacks at the source, because their deletion has failed: %s",

@@ -131,8 +131,9 @@ struct offset_place {
     const struct verdict *verdict;
     const struct verdict_reader *reader;
     const struct verdict_log *log;
-    bool is_linked;  /* the link copies the group */
-    bool is_running; /* it has members here, and none of its offsets in the topic is a copy */
+    bool is_linked;    /* the link copies the group */
+    bool is_at_source; /* it has an offset in the topic there */
+    bool is_running;   /* it has members here, and none of its offsets in the topic is a copy */
 };
 
 static bool is_consumers_own(const struct offset_place *at, const struct verdict_offset *offset)
@@ -226,8 +227,9 @@ static bool is_left_by_drill(const struct offset_place *at, const struct verdict
 {
     const struct verdict_group *group = at->reader->key.group;
     if (at->verdict->step != STEP_FOLLOW || !at->is_linked || at->reader->key.topic->fate != TOPIC_COPIED) return false;
-    return group->is_at_source && group->is_source_known && !group->is_share && offset->source == VERDICT_NONE &&
-           offset->before != VERDICT_NONE;
+    /* A share group's offsets can be deleted only for a whole topic. */
+    if (group->is_share && at->is_at_source) return false;
+    return group->is_at_source && group->is_source_known && offset->source == VERDICT_NONE && offset->before != VERDICT_NONE;
 }
 
 static void plan_offset(const struct offset_place *at, struct verdict_offset *offset)
@@ -251,17 +253,17 @@ static struct offset_place place_of_reader(const struct verdict *verdict, const 
 {
     const struct verdict_group *group = reader->key.group;
     struct offset_place at = {verdict, reader, .is_linked = link_wants_group(verdict->link, group->name), .is_running = group->has_members};
-    bool has_offsets = false, is_at_source = false;
+    bool has_offsets = false;
     for (const struct verdict_offset *offset = reader->offsets; offset < reader->offsets + reader->key.topic->count; offset++) {
         at.is_running &= !offset->is_copied;
         has_offsets |= offset->before != VERDICT_NONE;
-        is_at_source |= offset->source != VERDICT_NONE;
+        at.is_at_source |= offset->source != VERDICT_NONE;
     }
     at.is_running &= has_offsets || reader->is_assigned;
     /* Only a dry run asks the source, so the failover will not know of this group. */
     if (verdict->step == STEP_FAILOVER && !has_offsets && !reader->is_in_moment) at.is_linked = false;
     /* A group that runs only here is no part of a drill. */
-    if (verdict->step == STEP_FOLLOW && at.is_running && !is_at_source) at.is_linked = false;
+    if (verdict->step == STEP_FOLLOW && at.is_running && !at.is_at_source) at.is_linked = false;
     return at;
 }
 

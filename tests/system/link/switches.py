@@ -263,6 +263,10 @@ def share_group_without_a_start():
     matches("a share group would begin later here", f"^1: .*lost: .*{' '.join(alter)} share.auto", west.link("promote dr --dry-run"))
     west.run(*alter, "share.auto.offset.reset=earliest")
     matches("until it has the source's setting", "^0: .*differs: group workers has share.isolation", west.link("promote dr"))
+    east.ask("DeleteShareGroupOffsets", 0, {"GroupId": "workers", "Topics": [{"TopicName": "orders"}]})
+    west.link("follow dr")
+    left = west.ask("DescribeShareGroupOffsets", 0, {"Groups": [{"GroupId": "workers", "Topics": None}]})["Groups"][0]["Topics"]
+    same("follow deletes the start offsets that the source lacks", [], left)
     return east, west
 
 
