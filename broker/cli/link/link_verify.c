@@ -17,6 +17,7 @@ struct lone_record {
     struct list_node in_txn;
     int64_t offset, producer_id;
     const char *side;
+    bool is_tombstone; /* of a transaction, in the copy */
     size_t key_size;
     uint8_t key[];
 };
@@ -56,9 +57,11 @@ static void take_lone_record(struct comparison *c, const struct record_batch *ba
         return;
     }
     forget_lone_record(c, key);
-    if (!is_compared || (slice_is_null(record->value) && !is_needed)) return;
+    bool is_tombstone = slice_is_null(record->value) && !is_needed;
+    if (!is_compared || (is_tombstone && (side != ONLY_IN_COPY || !record_batch_is_transactional(batch)))) return;
     struct lone_record *lone = mem_alloc(sizeof *lone + key.n);
-    *lone = (struct lone_record){.offset = record->offset, .producer_id = batch->producer_id, .side = side, .key_size = key.n};
+    *lone = (struct lone_record){
+        .offset = record->offset, .producer_id = batch->producer_id, .side = side, .is_tombstone = is_tombstone, .key_size = key.n};
     memcpy(lone->key, key.p, key.n);
     map_put(&c->lone, slice_make(lone->key, lone->key_size), lone);
     if (record_batch_is_transactional(batch)) list_push_back(&c->in_txns, &lone->in_txn);
@@ -150,13 +153,38 @@ static void compare_logs(struct comparison *c, struct batch_reader *ours, struct
         if (our_base <= their_base) has_ours = batch_reader_next(ours);
         if (their_base <= our_base) has_theirs = batch_reader_next(theirs);
     }
+}
+
+/* If the copy has missed an abort marker, the producer's next commit applies to the aborted tombstones too. The source removes a committed
+ * tombstone only after the key's older values, so such a value shows an aborted one. */
+static void find_aborted_tombstones(struct comparison *c, struct batch_reader *theirs)
+{
+    MAP_FOR_EACH (&c->lone, const struct lone_record, lone)
+        if (lone->is_tombstone) theirs->end = max_i64(theirs->end, lone->offset);
+    while (c->differs_at < 0 && batch_reader_next(theirs)) {
+        struct record_iterator iterator = {0};
+        struct record record;
+        if (theirs->batch.count == 0 || record_batch_is_control(&theirs->batch)) continue;
+        bool is_open = record_iterator_init(&iterator, &theirs->batch, OPENED_BYTES_MAX) == ERR_OK;
+        while (is_open && record_iterator_next(&iterator, &record)) {
+            const struct lone_record *lone =
+                slice_is_null(record.key) || slice_is_null(record.value) ? NULL : map_get(&c->lone, record.key);
+            if (lone && lone->is_tombstone && record.offset >= c->start && record.offset < lone->offset)
+                note_difference(c, lone->offset, "only the copy deletes a key");
+        }
+        record_iterator_deinit(&iterator);
+    }
+}
+
+static void judge_lone_records(struct comparison *c)
+{
     bool is_complete = c->differs_at < 0;
     MAP_FOR_EACH (&c->unended, const struct lone_record, lone) {
         if (is_complete) note_difference(c, lone->offset, "the copy has missed the end of the transaction");
         mem_free(map_remove(&c->unended, MAP_KEY(&lone->producer_id)));
     }
     MAP_FOR_EACH (&c->lone, const struct lone_record, lone) {
-        if (is_complete) note_difference(c, lone->offset, lone->side);
+        if (is_complete && !lone->is_tombstone) note_difference(c, lone->offset, lone->side);
         forget_lone_record(c, slice_make(lone->key, lone->key_size));
     }
 }
@@ -169,12 +197,16 @@ bool link_compare(struct link_run *run, struct log_place place, int64_t end, boo
     map_init(&c.unended, c.lone.seed);
     list_init(&c.in_txns);
     if (c.start < c.end) compare_logs(&c, &ours, &theirs);
+    struct batch_reader again = {&run->source, place, .end = place.offset};
+    if (!ours.has_failed && !theirs.has_failed) find_aborted_tombstones(&c, &again);
+    judge_lone_records(&c);
+    batch_reader_deinit(&again);
     map_deinit(&c.lone);
     map_deinit(&c.unended);
     batch_reader_deinit(&ours);
     batch_reader_deinit(&theirs);
     *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;
-    return !ours.has_failed && !theirs.has_failed;
+    return !ours.has_failed && !theirs.has_failed && !again.has_failed;
 }
 
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition)

@@ -206,14 +206,15 @@ class Cluster:
 class Transaction:
     """Begins with one record in each topic."""
 
-    def __init__(self, cluster, value, *topics):
+    def __init__(self, cluster, value, *topics, key=b"k", is_tombstone=False):
         cluster.ask("FindCoordinator", 2, {"Key": value, "KeyType": 1})
         producer = cluster.ask("InitProducerId", 1, {"TransactionalId": value, "TransactionTimeoutMs": 600000})
         self.cluster = cluster
         self.ids = {"TransactionalId": value, "ProducerId": producer["ProducerId"], "ProducerEpoch": producer["ProducerEpoch"]}
         added = {**self.ids, "Topics": [{"Name": topic, "Partitions": [0]} for topic in topics]}
         cluster.ask("AddPartitionsToTxn", 1, {"V3AndBelow" + name: field for name, field in added.items()})
-        records = batch(value, attributes=TRANSACTIONAL, pid=producer["ProducerId"], epoch=producer["ProducerEpoch"], sequence=0)
+        records = batch(None if is_tombstone else value, key=key, attributes=TRANSACTIONAL,
+                        pid=producer["ProducerId"], epoch=producer["ProducerEpoch"], sequence=0)
         self.offsets = {topic: cluster.write(topic, records, transactional=value) for topic in topics}
 
     def send_offset(self, group, topic, offset):

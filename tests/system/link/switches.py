@@ -290,6 +290,33 @@ def missed_marker():
 
 
 @case
+def missed_abort():
+    def has_only_the_next_transaction(topic):
+        east.write(topic, batch("later", key=b"filler"))
+        return sum(bool(data[22] & TRANSACTIONAL) for data in east.batches(topic)) == 2
+
+    east, west = Cluster("abort-east").start(), Cluster("abort-west").start()
+    transactions = {}
+    for topic in ("aborted", "committed"):
+        east.create(topic, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=100")
+        east.write(topic, batch("value"))
+        transactions[topic] = Transaction(east, topic, topic, is_tombstone=True)
+    west.create_link("dr", east, "--topic * --config min.compaction.lag.ms=3600000")
+    assert all(west.has_copy_of(east, topic) for topic in transactions)
+    west.link("pause dr")
+    west.reaches("the link is paused after a tombstone", "dr", "paused")
+    for topic, transaction in transactions.items():
+        transaction.end(topic == "committed")
+        Transaction(east, topic, topic, key=b"next").end(True)
+    assert eventually(lambda: all(map(has_only_the_next_transaction, transactions)))
+    west.link("resume dr")
+    assert eventually(lambda: all(west.end(topic) == east.end(topic) for topic in transactions))
+    matches("verify finds an aborted tombstone that counts here", "^1: .*only the copy deletes", west.link("verify dr --topic aborted"))
+    matches("a committed one is no difference", "^0: ", west.link("verify dr --topic committed"))
+    return east, west
+
+
+@case
 def share_group_set_back_in_an_outage():
     def set_start(cluster, offset):
         cluster.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(offset, "orders")})
