@@ -299,6 +299,11 @@ static enum attempt step_try_topic(struct job *job, void *context)
     const struct create_topics_response_topics *planned = ask_creation(job, &wanted, true, &attempt);
     if (!planned) return attempt;
     if (!topic->is_tried) note_changed_settings(topic->saved, planned);
+    if (!topic->is_tried && slice_equal_str(planned_setting(planned, "disk.priority"), "expendable"))
+        terminal_printf(stderr,
+                        "note: %s is expendable, so a disk that fills up deletes its oldest records, also during the restore. To keep "
+                        "them, restore it with --config disk.priority=normal\n",
+                        topic->saved->name);
     topic->is_tried = true;
     plan_local_retention(job, topic, planned);
     return check_age(job, topic->saved, planned) && check_new_defaults(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;

@@ -89,7 +89,9 @@ matches "a backup finds it by its leader epoch" "group ahead has offset 50 .* en
 prints_nothing "and does not name the other one" matching behind <<<"$said"
 matches "it says what becomes of the share group" "Share groups lose their progress" "$said"
 says "the topic is deleted" 'status 0' delete orders --yes
-said=$("$tools/skiff" restore "$work/backup" -b "$bootstrap" 2>&1)
+said=$("$tools/skiff" restore "$work/backup" --config disk.priority=expendable -b "$bootstrap" 2>&1)
+matches "a restore says that a topic may be trimmed meanwhile" "orders is expendable" "$said"
+says "it gets its priority back" 'status 0' config orders disk.priority=normal
 matches "a restore lowers the offset" "group ahead had read more than the backup has" "$said"
 same "to the end" 40 "$("$tools/admin" "$bootstrap" committed ahead orders)"
 says "the topic is on its broker again" 'status 0' move orders --partition 0 --replicas 1
