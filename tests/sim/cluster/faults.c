@@ -54,6 +54,7 @@ void faults_draw(struct cluster *cluster)
     *prng = sim_prng(cluster->sim, "fault schedule");
     cluster->faults = sim_prng(cluster->sim, "faults");
     cluster->is_flushed_later = cluster_has(cluster, WITH(OS_FLUSH)) && !(enabled & faults_of_media);
+    cluster->workload.may_lower_counters = cluster->is_flushed_later;
     for (const uint64_t one_in = UINT64_C(2) << prng_below(prng, 3); enabled == 0;) {
         for (int fault = 0; fault < FAULT_COUNT; fault++)
             enabled |= prng_chance(prng, 1, fault == FAULT_AMBUSH ? 2 : one_in) ? FAULT_BIT(fault) : 0;

@@ -16,6 +16,7 @@ struct flush_policy {
     struct admin_session session;
     uint64_t changes, lowered;
     int64_t partition;              /* of the group; -1: there is none */
+    int64_t watermark;              /* of its leader; the checker has none for a topic that allows unclean elections */
     int64_t least, most;            /* the group's offset may be */
     int64_t unanswered;             /* the highest commit that may still come */
     int64_t committing;             /* the one under way, or -1 */
@@ -98,10 +99,10 @@ static void commit_log_end(struct admin_session *session)
 {
     struct flush_policy *state = flush_policy_of(session->cluster);
     const struct workload *workload = &session->cluster->workload;
-    const int64_t end = session->cluster->checker.partitions[state->partition].watermark;
+    const struct workload_topic *own = workload_topic_of(workload, (uint32_t)state->partition);
+    const int64_t end = own->loses_only_unflushed ? session->cluster->checker.partitions[state->partition].watermark : state->watermark;
     if (!target_coordinator(session)) return;
     struct offset_commit_request_partitions partition = {.committed_offset = end, .committed_leader_epoch = -1};
-    const struct workload_topic *own = workload_topic_of(workload, (uint32_t)state->partition);
     struct offset_commit_request_topics topic = {
         .name = slice_str(own->name), .topic_id = own->id, .partitions = &partition, .partitions_count = 1};
     struct offset_commit_request request;
@@ -172,6 +173,10 @@ static void look_for_loss(struct cluster *cluster, const struct checker_view *vi
     if (state->partition < 0 || !newest) return;
     const struct uuid id = workload_topic_of(&cluster->workload, (uint32_t)state->partition)->id;
     const struct image_partition *now = image_partition_get(newest, id, 0);
+    for (uint32_t i = 0; now && i < view->shard_count; i++)
+        if (replica_manager_info(view->replicas[i], id, 0, &info) && info.role == PARTITION_LEADER &&
+            info.leader_epoch == now->leader_epoch)
+            state->watermark = info.high_watermark;
     for (uint32_t i = 0; now && now->unclean_epoch > state->loss_epoch && i < view->shard_count; i++) {
         if (!replica_manager_info(view->replicas[i], id, 0, &info) || info.role != PARTITION_LEADER ||
             info.leader_epoch < now->unclean_epoch)
@@ -184,6 +189,7 @@ static void look_for_loss(struct cluster *cluster, const struct checker_view *vi
     const struct log_losses *losses = image_losses_get(image_topic_by_id(newest, id), 0);
     if (!losses || losses->items[losses->count - 1].leader_epoch <= state->seen_epoch) return;
     state->seen_epoch = losses->items[losses->count - 1].leader_epoch;
+    state->watermark = min_i64(state->watermark, losses->items[losses->count - 1].end_offset);
     state->least = min_i64(state->least, losses->items[losses->count - 1].end_offset);
     state->unanswered = max_i64(state->unanswered, state->committing);
     state->committing = -1;

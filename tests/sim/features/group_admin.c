@@ -3,15 +3,13 @@
 
 #include "tests/sim/cluster/faults_internal.h"
 #include "tests/sim/features/streams.h"
-
-#include <stdio.h>
+#include "tests/sim/workloads/counted_offsets.h"
 
 #define PAUSE_US        (40L * SIM_MS)
 #define RETENTION_MS    600
 #define SURELY_KEPT_US  (300L * SIM_MS)   /* of the retention: the wall clocks of two nodes differ */
 #define SURE_SESSION_US (2L * SIM_SECOND) /* less than any session timeout here */
 #define TOPIC_IDS_FROM  10                /* OffsetCommit, OffsetFetch */
-#define METADATA_MAX    24
 
 static const char *const topic_names[ADMIN_TOPICS] = {"lasting", "recreated"};
 
@@ -23,10 +21,11 @@ static bool may_clocks_differ(const struct cluster *cluster)
     return cluster->is_enabled[FAULT_CLOCK] || cluster->is_enabled[FAULT_CALENDAR] || cluster->is_enabled[FAULT_DRIFT];
 }
 
-static struct slice metadata_of(int64_t offset, char text[static METADATA_MAX])
+static struct slice metadata_of(const struct group_admin *admin, int64_t offset, char text[static COUNTER_TEXT_SIZE])
 {
-    (void)snprintf(text, METADATA_MAX, "%lld", (long long)offset);
-    return slice_str(offset > 0 && offset % 2 ? text : "");
+    struct slice metadata = counter_metadata(&admin->cluster->workload, offset, text, SLICE_LITERAL(""));
+    if (offset <= 0) return SLICE_LITERAL("");
+    return offset % 2 ? slice_str(text) : metadata;
 }
 
 /* ---- requests ---- */
@@ -50,12 +49,12 @@ static void send_share_alter(struct group_admin *admin)
 /* Only versions up to 4 have a retention. A commit that names its topic may come late, and hit the next one of that name. */
 static void send_commit(struct group_admin *admin)
 {
-    char text[METADATA_MAX];
+    char text[COUNTER_TEXT_SIZE];
     const uint32_t version = admin->topic == TOPIC_RECREATED ? TOPIC_IDS_FROM : 2 + poller_draw(&admin->poller, 9);
     struct offset_commit_request_partitions partition = {.partition_index = 0,
                                                          .committed_offset = admin->write.value,
                                                          .committed_leader_epoch = -1,
-                                                         .committed_metadata = metadata_of(admin->write.value, text)};
+                                                         .committed_metadata = metadata_of(admin, admin->write.value, text)};
     struct offset_commit_request_topics topic = {slice_str(topic_names[admin->topic]), admin->topic_ids[admin->topic], &partition, 1};
     struct offset_commit_request request = {
         slice_str(admin->group->key.name), -1, SLICE_LITERAL(""), SLICE_NULL, -1, &topic, .topics_count = 1};
@@ -269,11 +268,12 @@ static void on_fetched(struct group_admin *admin, const struct offset_fetch_resp
     for (enum admin_topic t = 0; t < ADMIN_TOPICS; t++) {
         struct offset_fetch_response_groups_topics_partitions found = {.committed_offset = OFFSET_MODEL_NONE,
                                                                        .metadata = SLICE_LITERAL("")};
-        char text[METADATA_MAX];
+        char text[COUNTER_TEXT_SIZE];
         for (int32_t i = 0; i < group->topics_count; i++)
             if (uuid_equal(group->topics[i].topic_id, admin->topic_ids[t])) found = *group->topics[i].partitions;
+        found.committed_offset = counter_of_offset(&admin->cluster->workload, found.committed_offset, found.metadata);
         check_offset(admin, t, found.committed_offset);
-        if (!slice_equal(found.metadata, metadata_of(found.committed_offset, text)))
+        if (!slice_equal(found.metadata, metadata_of(admin, found.committed_offset, text)))
             verdict_fail(&admin->cluster->verdict, "G-OFFMON", "offset %lld has the metadata '%.*s'", (long long)found.committed_offset,
                          SLICE_ARG(found.metadata));
     }
@@ -285,7 +285,9 @@ static void on_share_offsets(struct group_admin *admin, const struct describe_sh
     const struct describe_share_group_offsets_response_groups *group = response->groups;
     if (poller_must_retry(&admin->poller, group->error_code) || (group->topics_count > 0 && group->topics->partitions->error_code)) return;
     if (group->error_code) fail_for_error(admin, group->error_code);
-    check_offset(admin, TOPIC_LASTING, group->topics_count > 0 ? group->topics->partitions->start_offset : OFFSET_MODEL_NONE);
+    const int64_t start = group->topics_count > 0 ? group->topics->partitions->start_offset : OFFSET_MODEL_NONE;
+    /* The topic is empty, so an unclean election lowers any start to 0. */
+    if (start != 0 || !admin->cluster->workload.has_lowered_counters) check_offset(admin, TOPIC_LASTING, start);
     admin->group->is_read = admin->cluster->phase == PHASE_END;
 }
 

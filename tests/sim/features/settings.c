@@ -7,8 +7,15 @@ static void draw_disks(struct cluster *cluster, struct prng *prng)
 }
 const struct sim_feature with_disks = {"disks", 33, .draw = draw_disks};
 
+static void look_for_recorded_losses(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+{
+    const struct image_topic *topic = NULL;
+    (void)view;
+    for (uint32_t at = 0; newest && cluster->workload.may_lower_counters && (topic = image_next_topic(newest, &at));)
+        cluster->workload.has_lowered_counters |= topic->losses != NULL;
+}
 /* faults_draw() leaves out the faults that this policy does not survive. */
-const struct sim_feature with_os_flush = {"os-flush", .percent = 12};
+const struct sim_feature with_os_flush = {"os-flush", .percent = 12, .look = look_for_recorded_losses};
 
 /* Flushes are small here. With a limit of a few batches, logs go back and forth between direct writes and the journal. */
 static void override_direct(const struct cluster_node *node, struct config *config)

@@ -3,6 +3,7 @@
 
 #include "common/checked.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/workloads/counted_offsets.h"
 
 #include <stdio.h>
 
@@ -174,10 +175,12 @@ static void send_commit(struct stream_thread *thread)
     do thread->partition = poller_draw(&thread->poller, GROUP_PARTITIONS);
     while (!(thread->owned.active[s] >> thread->partition & 1));
     thread->offset = group_history_begin(&thread->app->active[s], thread->partition, poller_now_us(&thread->poller));
+    char text[COUNTER_TEXT_SIZE];
+    struct slice metadata = counter_metadata(&thread->app->cluster->workload, thread->offset, text, SLICE_NULL);
     struct offset_commit_request_partitions partition = {.partition_index = (int32_t)thread->partition,
                                                          .committed_offset = thread->offset,
                                                          .committed_leader_epoch = -1,
-                                                         .committed_metadata = SLICE_NULL};
+                                                         .committed_metadata = metadata};
     struct offset_commit_request_topics topic = {slice_str(committed_topics[s]), .partitions = &partition, .partitions_count = 1};
     const struct offset_commit_request request = {
         SLICE_LITERAL(STREAMS_GROUP), thread->epoch, slice_str(thread->id), SLICE_NULL, -1, &topic, .topics_count = 1};
@@ -302,9 +305,11 @@ static void on_committed(struct stream_thread *thread, const struct offset_commi
 static void on_fetched(struct stream_thread *thread, const struct offset_fetch_response *response)
 {
     if (!take_error(thread, response->groups->error_code)) return;
-    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++)
-        group_history_read(&thread->app->active[thread->subtopology], p, response->groups->topics->partitions[p].committed_offset,
-                           thread->poller.sent_us);
+    for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
+        const struct offset_fetch_response_groups_topics_partitions *found = &response->groups->topics->partitions[p];
+        int64_t offset = counter_of_offset(&thread->app->cluster->workload, found->committed_offset, found->metadata);
+        group_history_read(&thread->app->active[thread->subtopology], p, offset, thread->poller.sent_us);
+    }
 }
 
 static void on_thread_response(struct poller *poller, int16_t api_key, const void *response)

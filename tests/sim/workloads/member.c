@@ -4,6 +4,7 @@
 #include "broker/coordinators/groups/group_coordinator.h"
 #include "proto/api.h"
 #include "tests/sim/features/undeletes.h"
+#include "tests/sim/workloads/counted_offsets.h"
 
 #include <stdio.h>
 
@@ -255,8 +256,10 @@ static void leave(struct member *member)
 
 static void send_commit(struct member *member, const char *id, uint32_t p, int64_t offset)
 {
+    char text[COUNTER_TEXT_SIZE];
+    struct slice metadata = counter_metadata(member->client->workload, offset, text, SLICE_LITERAL(""));
     struct offset_commit_request_partitions partition = {
-        .partition_index = (int32_t)p, .committed_offset = offset, .committed_leader_epoch = -1, .committed_metadata = SLICE_LITERAL("")};
+        .partition_index = (int32_t)p, .committed_offset = offset, .committed_leader_epoch = -1, .committed_metadata = metadata};
     struct offset_commit_request_topics topic = {
         .name = slice_str(history_of(member)->topic->name), .partitions = &partition, .partitions_count = 1};
     struct offset_commit_request request = {.group_id = SLICE_LITERAL(MEMBER_GROUP),
@@ -403,7 +406,8 @@ static void on_read(struct member *member, const struct offset_fetch_response *a
     if (!member_is_fine(member, answer->error_code)) return;
     ASSERT(answer->topics_count == 1 && answer->topics[0].partitions_count == GROUP_PARTITIONS);
     for (uint32_t p = 0; p < GROUP_PARTITIONS; p++) {
-        int64_t offset = answer->topics[0].partitions[p].committed_offset;
+        const struct offset_fetch_response_topics_partitions *found = &answer->topics[0].partitions[p];
+        int64_t offset = counter_of_offset(member->client->workload, found->committed_offset, found->metadata);
         if (!undeletes_hide_offset(member->client->workload, offset, member->asked_us))
             group_history_read(history_of(member), p, offset, member->asked_us);
     }

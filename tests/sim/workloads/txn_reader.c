@@ -4,6 +4,7 @@
 
 #include "common/checked.h"
 #include "tests/sim/features/undeletes.h"
+#include "tests/sim/workloads/counted_offsets.h"
 
 #define READ_COMMITTED   1
 #define LATEST_TIMESTAMP (-1)
@@ -228,7 +229,8 @@ static void offset_reader_answered(struct txn_call *call, int16_t error, const v
         ASSERT(is_unstable || found->error_code == KAFKA_NONE);
         txn_history_of(call)->counts.offsets_unstable += is_unstable;
         reader->is_done &= !is_unstable;
-        if (!is_unstable) read_offset(reader, id, found->committed_offset);
+        if (!is_unstable)
+            read_offset(reader, id, counter_of_offset(txn_client_of(call)->workload, found->committed_offset, found->metadata));
     }
     if (!reader->is_done) txn_call_later(call, 150 * SIM_MS);
 }

@@ -2,6 +2,8 @@
  * partition or group at the coordinator. */
 #include "tests/sim/workloads/txn_client.h"
 
+#include "tests/sim/workloads/counted_offsets.h"
+
 #define PADDING_MAX 120
 
 static uint32_t index_of(const struct txn_writer *writer) { return (uint32_t)(writer - writer->call.producer->writers); }
@@ -23,10 +25,12 @@ static void send_offset(struct txn_writer *writer)
 {
     const struct txn_producer *producer = writer->call.producer;
     uint32_t key = TXN_IDS + write_of(writer)->target;
+    char text[COUNTER_TEXT_SIZE];
+    struct slice metadata = counter_metadata(txn_client_of(&writer->call)->workload, producer->txn->number, text, SLICE_LITERAL(""));
     struct txn_offset_commit_request_partitions partition = {.partition_index = (int32_t)producer->id,
                                                              .committed_offset = producer->txn->number,
                                                              .committed_leader_epoch = -1,
-                                                             .committed_metadata = SLICE_LITERAL("")};
+                                                             .committed_metadata = metadata};
     struct txn_offset_commit_request_topics topic = {
         .name = slice_str(txn_client_of(&writer->call)->workload->topics[0].name), .partitions = &partition, .partitions_count = 1};
     struct txn_offset_commit_request request = {.transactional_id = txn_key_name(producer->id),

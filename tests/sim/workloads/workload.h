@@ -108,8 +108,8 @@ struct workload_topic {
     bool is_gone;    /* its deletion was answered */
     int32_t partition_count;
     int16_t replication_factor, min_insync;
-    bool is_unclean; /* any replica may lead */
-    bool has_acks_one; /* its producers use acks=1. It is then unclean, too */
+    bool is_unclean;           /* any replica may lead */
+    bool has_acks_one;         /* its producers use acks=1. It is then unclean, too */
     bool loses_only_unflushed; /* it is unclean only because its flush.policy changes, and allows no unclean elections */
     bool is_compacted;
     bool is_transactional; /* only transactions write and read it (txn_history.h) */
@@ -118,9 +118,9 @@ struct workload_topic {
     bool is_tailed;        /* consumers read it before the end, too */
     uint32_t records_max;  /* of each producer */
     int64_t think_us;      /* mean pause between batches */
-    int32_t retention_ms; /* 0: nothing expires */
+    int32_t retention_ms;  /* 0: nothing expires */
     int32_t delete_delay_ms;
-    bool is_kept;         /* retention was switched off, for the final read */
+    bool is_kept;                        /* retention was switched off, for the final read */
     bool is_trimmable, has_low_priority; /* disk.priority is expendable, or low */
     bool checks_schemas;                 /* schema.check=content */
     bool is_tiered;
@@ -150,8 +150,8 @@ struct workload {
     uint32_t topic_count, partition_count, client_count;
     uint32_t first_life_count; /* the topics that are created at the start; the others were created again */
     struct workload_topic topics[WORKLOAD_TOPICS_MAX];
-    uint32_t window;      /* batches under way of a producer */
-    int64_t think_us;     /* mean pause between the steps of a transaction */
+    uint32_t window;  /* batches under way of a producer */
+    int64_t think_us; /* mean pause between the steps of a transaction */
     bool compresses, has_large_batches;
     int32_t schema_id; /* the newest, for topics that check schemas; 0: none yet */
     int16_t produce_version, fetch_version, metadata_version;
@@ -168,6 +168,8 @@ struct workload {
     int64_t move_us;              /* mean pause between reassignments of replicas; 0: none */
     bool fetches_beside_writes;   /* on one connection, where a Fetch that waits holds up the requests behind it */
     bool may_lose_records;        /* any new leader may lack some, though no topic allows unclean elections (mistakes.h) */
+    bool may_lower_counters;      /* any topic may have an unclean election that loses nothing (counted_offsets.h) */
+    bool has_lowered_counters;    /* one has had it */
     int64_t elects_until_us;      /* an admin's election in all partitions may be under way */
     bool keeps_leaders;           /* Kafka would replace no leader now, so acks=1 may lose nothing */
     bool wants_election;          /* an unclean one, of all partitions without a leader */

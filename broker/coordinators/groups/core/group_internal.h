@@ -30,7 +30,7 @@ void snapshot_on_refused(struct group_shard *shard, const struct group_batch *ba
 /* Writes the next lot if the last one is committed. */
 void snapshot_go_on(struct group_shard *shard);
 
-/* ---- logs that a crash has shortened (group_losses.c) ---- */
+/* ---- logs that an unclean election has shortened (group_losses.c) ---- */
 
 bool find_topic_with_losses(const struct group_shard *shard, struct slice name, struct known_topic *topic);
 /* These two take such a topic. The first returns whether it has changed the offset. */

@@ -3,6 +3,7 @@
 
 #include "common/crc32c.h"
 #include "tests/sim/kernel/sim_internal.h"
+#include "tests/sim/workloads/counted_offsets.h"
 
 #include <stdio.h>
 
@@ -131,7 +132,8 @@ static int64_t find_saved_offset(struct cluster *cluster, const Skiff__BackupTop
         for (size_t i = 0; i < topic->groups[g]->n_offsets && slice_equal_str(pb_slice(topic->groups[g]->name), group); i++) {
             if (topic->groups[g]->offsets[i]->partition != (int32_t)index) continue;
             backups_of(cluster)->saved_offsets++;
-            return topic->groups[g]->offsets[i]->offset;
+            const Skiff__BackupOffset *saved = topic->groups[g]->offsets[i];
+            return counter_of_offset(&cluster->workload, saved->offset, pb_slice(saved->metadata));
         }
     return -1;
 }

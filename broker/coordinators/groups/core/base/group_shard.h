@@ -140,7 +140,7 @@ enum group_event_type {
     GROUP_EVENT_SNAPSHOT, /* asserts group_shard_can_snapshot() */
     GROUP_EVENT_UNLOADED, /* all waiting requests get NOT_COORDINATOR; batches on their way are forgotten */
 
-    GROUP_EVENT_LOG_LOSS,        /* a crash may have shortened the log of some partition */
+    GROUP_EVENT_LOG_LOSS,        /* an unclean election may have shortened the log of some partition */
     GROUP_EVENT_DELETED_CHANGED, /* a deleted topic that was kept may have been brought back, or purged */
 };
 
