@@ -43,6 +43,7 @@ bool table_change_drop(struct table_round *round, struct table_change *change, s
 struct snapshot_age {
     int64_t sequence;
     const json_t *json;
+    bool is_needed; /* by a branch */
 };
 ORDER_BY(compare_snapshot_ages, snapshot_age, sequence)
 
@@ -57,27 +58,59 @@ static bool was_replaced_since(const json_t *snapshots, int64_t id, int64_t sinc
     return false;
 }
 
-/* A snapshot of another engine keeps its parent, which leads to the offsets that it has. */
+/* A branch keeps what its own retention asks for. Any branch may become the main one, so it also keeps the ancestors that lead to its
+ * offsets. */
+static void mark_branch_history(const struct table_round *round, const json_t *branch, int64_t id, struct snapshot_age *ages, size_t count)
+{
+    int64_t wanted = 1, kept = 0, age_max_ms = table_json_number(branch, "max-snapshot-age-ms", 0);
+    bool has_offsets = false;
+    if (!str_parse_i64(slice_str(metadata_property(round->table.loaded.metadata, "history.expire.min-snapshots-to-keep")), &wanted))
+        wanted = 1;
+    wanted = table_json_number(branch, "min-snapshots-to-keep", wanted);
+    for (size_t i = count; i-- > 0;) {
+        if (table_json_number(ages[i].json, "snapshot-id", NO_SNAPSHOT) != id) continue;
+        bool is_young = age_max_ms > 0 && table_json_number(ages[i].json, "timestamp-ms", 0) >= round->began_ms - age_max_ms;
+        if (has_offsets && kept >= wanted && !is_young) return;
+        ages[i].is_needed = true;
+        kept++;
+        has_offsets |= doc_text(doc_get(ages[i].json, "summary"), STATE_PROPERTY) != NULL;
+        id = table_json_number(ages[i].json, "parent-snapshot-id", NO_SNAPSHOT);
+    }
+}
+
+static void mark_needed_snapshots(const struct table_round *round, struct snapshot_age *ages, size_t count)
+{
+    const json_t *metadata = round->table.loaded.metadata;
+    json_t *references = doc_get(metadata, "refs");
+    size_t name_count = 0;
+    const char **names = doc_sorted_names(references, round->arena, &name_count);
+    if (!doc_get(references, "main"))
+        mark_branch_history(round, NULL, table_json_number(metadata, "current-snapshot-id", NO_SNAPSHOT), ages, count);
+    for (size_t i = 0; i < name_count; i++) {
+        const json_t *reference = doc_get(references, names[i]);
+        if (slice_equal_str(slice_str(doc_text(reference, "type")), "branch"))
+            mark_branch_history(round, reference, table_json_number(reference, "snapshot-id", NO_SNAPSHOT), ages, count);
+    }
+}
+
 static void add_expiries(const struct table_round *round, json_t *updates)
 {
     const json_t *metadata = round->table.loaded.metadata, *snapshots = doc_get(metadata, "snapshots");
     size_t count = doc_size(snapshots);
-    int64_t age_max_ms = HOUR_MS, needed_id = NO_SNAPSHOT;
+    int64_t age_max_ms = HOUR_MS;
     bool has_own_age = str_parse_i64(slice_str(metadata_property(metadata, "history.expire.max-snapshot-age-ms")), &age_max_ms);
     if (!has_own_age) age_max_ms = HOUR_MS;
     if (!table_may_delete(round)) return;
     struct snapshot_age *ages = arena_calloc(round->arena, count, sizeof *ages);
     for (size_t i = 0; i < count; i++)
-        ages[i] = (struct snapshot_age){table_json_number(doc_at(snapshots, i), "sequence-number", 0), doc_at(snapshots, i)};
+        ages[i] = (struct snapshot_age){table_json_number(doc_at(snapshots, i), "sequence-number", 0), doc_at(snapshots, i), false};
     qsort(ages, count, sizeof *ages, compare_snapshot_ages);
+    mark_needed_snapshots(round, ages, count);
     for (size_t i = count; i-- > 0;) {
         int64_t id = table_json_number(ages[i].json, "snapshot-id", NO_SNAPSHOT);
         bool is_old = table_json_number(ages[i].json, "timestamp-ms", 0) < round->began_ms - max_i64(age_max_ms, 0);
         if (!has_own_age) is_old = i + SNAPSHOTS_MAX < count || (is_old && !was_replaced_since(snapshots, id, round->began_ms - HOUR_MS));
-        bool is_on_main = id == needed_id || id == table_json_number(metadata, "current-snapshot-id", NO_SNAPSHOT);
-        if (is_on_main && !doc_text(doc_get(ages[i].json, "summary"), STATE_PROPERTY))
-            needed_id = table_json_number(ages[i].json, "parent-snapshot-id", NO_SNAPSHOT);
-        if (is_old && !is_on_main && (!metadata_has_reference(metadata, id) || MUTANT("table_expires_tags")))
+        if (is_old && !ages[i].is_needed && (!metadata_has_reference(metadata, id) || MUTANT("table_expires_tags")))
             doc_append(updates, table_json_make("{s:s,s:[I]}", "action", "remove-snapshots", "snapshot-ids", (json_int_t)id));
     }
 }

@@ -109,6 +109,37 @@ def test_expiry():
     check_table("the table keeps its records", node, "expiring", fixture.table("expiring"))
 
 
+def add_commit(topic, label):
+    """Returns the table as pyiceberg loads it afterwards."""
+    send_some(producer, topic, label)
+    status, output = node.run_once(topic, settings)
+    assert status == 0, output
+    return readers.open_with_pyiceberg(fixture.table(topic))
+
+
+def add_empty_snapshot(table, branch="main"):
+    table.append(table.schema().as_arrow().empty_table(), branch=branch)
+
+
+def test_branches():
+    node.create("forked")
+    ids = [add_commit("forked", label).current_snapshot().snapshot_id for label in range(7)]
+    table = add_commit("forked", "last")
+    table.manage_snapshots().create_branch(ids[1], "by_age", max_snapshot_age_ms=3600000).commit()
+    table.manage_snapshots().create_branch(ids[4], "by_count", min_snapshots_to_keep=2).commit()
+    table.manage_snapshots().create_branch(ids[5], "repair", min_snapshots_to_keep=1).commit()
+    for _ in range(2):
+        add_empty_snapshot(table, "repair")
+    history = {"history.expire.max-snapshot-age-ms": "1", "history.expire.min-snapshots-to-keep": "2"}
+    table.transaction().set_properties(history).commit_transaction()
+    node.run_once("forked", settings)
+    table.refresh()
+    rig.same("each branch keeps its history", [2], [at for at, each in enumerate(ids) if not table.snapshot_by_id(each)])
+    table.manage_snapshots().set_current_snapshot(ref_name="repair").commit()
+    add_commit("forked", "later")
+    check_table("a branch that becomes the main one gets the records that it lacks", node, "forked", fixture.table("forked"))
+
+
 def test_names_that_collide():
     for topic in "a.b", "a-b", "A.b":
         node.create(topic)
@@ -132,6 +163,7 @@ test_once_after_a_lost_race()
 del front.FAULTS
 test_new_columns()
 test_expiry()
+test_branches()
 test_names_that_collide()
 test_folder_outside_the_warehouse()
 test_two_writers()
