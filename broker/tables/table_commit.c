@@ -243,7 +243,7 @@ static bool add_snapshot(struct commit_attempt *attempt, json_t *updates)
     json_t *properties = doc_object(), *branch = doc_copy(doc_get(doc_get(metadata, "refs"), "main"));
     state->sequence = attempt->context.sequence = table_json_number(metadata, "last-sequence-number", 0) + 1;
     state->committed_ms = round->world->now_ms(round->world);
-    attempt->context.snapshot_id = (int64_t)(round->world->random(round->world) >> 1) | 1;
+    state->snapshot_id = attempt->context.snapshot_id = (int64_t)(round->world->random(round->world) >> 1) | 1;
     attempt->context.spec = round->table.spec;
     add_schema_change(attempt, updates, properties);
     const char *text = table_state_print(state, round->arena);

@@ -56,6 +56,7 @@ bool table_state_parse(const char *text, struct arena *arena, struct table_state
 #define PARSE_TEXT(name) out->name = arena_text(arena, slice_str(doc_text(json, #name)));
     STATE_NUMBERS(PARSE_NUMBER)
     STATE_TEXTS(PARSE_TEXT)
+    out->snapshot_id = table_json_number(json, "snapshot_id", 0);
     doc_unref(json);
     return is_valid;
 }
@@ -67,6 +68,7 @@ const char *table_state_print(const struct table_state *state, struct arena *are
 #define PRINT_TEXT(name)   doc_put_text(json, #name, state->name);
     STATE_TEXTS(PRINT_TEXT)
     STATE_NUMBERS(PRINT_NUMBER)
+    PRINT_NUMBER(snapshot_id)
     json_t *partitions = table_json_ensure(json, "partitions", JSON_ARRAY), *gaps = table_json_ensure(json, "gaps", JSON_ARRAY);
     for (const struct table_partition *each = state->partitions; each < state->partitions + state->partition_count; each++)
         print_row(partitions, (const int64_t[]){each->next, each->epoch, each->first_end, each->bad_rows});

@@ -31,6 +31,7 @@ struct table_state {
     enum table_mode mode;
     const char *value_field; /* in mode latest, from which all rows were made */
     int64_t sequence;        /* of the snapshot; 0 before the first one */
+    int64_t snapshot_id;     /* 0 before the first one, or if an older version of Skiff has written it */
     int64_t token;           /* random, so that a writer knows its own commit */
     int64_t committed_ms;
     int64_t appends; /* that have added files */

@@ -20,15 +20,30 @@ void table_view_deinit(struct table_view *view)
     *view = (struct table_view){0};
 }
 
+/* No ancestor of the current snapshot has a state. The property is right only if the oldest one descends from Skiff's last commit. */
+static void judge_expired_history(struct table_view *view, const json_t *oldest)
+{
+    const json_t *metadata = view->loaded.metadata;
+    int64_t own_id = view->state.snapshot_id, parent_id = table_json_number(oldest, "parent-snapshot-id", NO_SNAPSHOT);
+    int64_t sequence = table_json_number(oldest, "sequence-number", 0);
+    if (own_id > 0 && parent_id == own_id) return;
+    /* Snapshots expire by age, so Skiff's last one would have gone before one that descends from it. */
+    bool outlives_parent = metadata_snapshot(metadata, own_id) && !metadata_has_reference(metadata, own_id);
+    bool has_other_base = own_id > 0 && parent_id != NO_SNAPSHOT && (sequence == view->state.sequence + 1 || outlives_parent);
+    view->has_foreign_changes |= oldest != NULL;
+    view->is_state_doubtful = sequence < view->state.sequence || has_other_base;
+}
+
 /* The state in a summary follows a rollback. The property is for a table whose snapshots with a state have all expired. */
 static bool find_table_state(struct table_round *round, struct table_view *view)
 {
-    const json_t *metadata = view->loaded.metadata, *current = metadata_current_snapshot(metadata), *snapshot = current;
+    const json_t *metadata = view->loaded.metadata, *snapshot = metadata_current_snapshot(metadata), *oldest = NULL;
     const char *text = NULL;
     for (; snapshot && !(text = doc_text(doc_get(snapshot, "summary"), STATE_PROPERTY));
-         snapshot = metadata_parent_snapshot(metadata, snapshot))
+         snapshot = metadata_parent_snapshot(metadata, snapshot)) {
         view->has_foreign_changes |= !slice_equal_str(slice_str(doc_text(doc_get(snapshot, "summary"), "operation")), "replace");
-    view->has_foreign_changes |= current && !snapshot;
+        oldest = snapshot;
+    }
     if (!text || MUTANT("table_ignores_rollback")) text = metadata_property(metadata, STATE_PROPERTY);
     if (!text) {
         return ROUND_STOP(round, "the table at %s was not made by Skiff: rename or drop it, or choose another iceberg.namespace",
@@ -36,7 +51,7 @@ static bool find_table_state(struct table_round *round, struct table_view *view)
     }
     if (!table_state_parse(text, round->arena, &view->state))
         return ROUND_STOP(round, "the table's %s is damaged, or of a newer version of Skiff", STATE_PROPERTY);
-    view->is_state_doubtful = !snapshot && view->state.sequence > table_json_number(current, "sequence-number", 0);
+    if (!snapshot) judge_expired_history(view, oldest);
     return true;
 }
 

@@ -58,9 +58,10 @@ static const char *find_reason_to_stop(const struct table_round *round)
                           "--same-offsets before producers write to it";
     } else if (table->is_state_doubtful) {
         reason = "the table was rolled back to a snapshot whose offsets are not known";
-        effect = effect ? effect : "goes on at the offsets from before the rollback";
+        effect = effect ? effect : "goes on at the offsets from before the rollback, and does not add the removed rows again";
     } else if (is_latest && table->has_foreign_changes && !MUTANT("table_overwrites_stranger")) {
-        reason = "another engine has changed the table's rows, which the next commit would undo";
+        reason = "another engine has changed the table's rows, or has expired the snapshots that would show this. The next commit would "
+                 "undo such a change";
     }
     return reason ? ARENA_TEXT(round->arena, "%s. " RESUME_ADVICE " %s", reason, round->options->topic, effect) : NULL;
 }

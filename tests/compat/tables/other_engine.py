@@ -126,8 +126,9 @@ def test_merge_on_read_and_maintenance():
 def test_latest():
     with Subject("prices", "--mode", "latest") as table:
         table.rewrite(races=False)
+        table.expire(races=False)
         table.advance(1)
-        table.check("mode latest goes on after Spark's rewrite")
+        table.check("mode latest goes on after Spark's rewrite and expiry")
         table.delete("copy-on-write", races=False)
         kept = [record for record in node.records("prices") if record[2] not in table.deleted]
         send_some(producer, "prices", "newer")

@@ -140,6 +140,20 @@ def test_branches():
     check_table("a branch that becomes the main one gets the records that it lacks", node, "forked", fixture.table("forked"))
 
 
+def test_rollback_without_history():
+    """Another engine commits on top of its rollback, and expires snapshots. They are numbered in the order of their commits."""
+    for topic, commits, expired in ("all_gone", 1, (0, 1)), ("base_gone", 2, (0, 2)):
+        node.create(topic)
+        first = add_commit(topic, "kept").current_snapshot().snapshot_id
+        table = add_commit(topic, "removed")
+        table.manage_snapshots().rollback_to_snapshot(first).commit()
+        for _ in range(commits):
+            add_empty_snapshot(table)
+        snapshots = sorted(table.snapshots(), key=lambda snapshot: snapshot.sequence_number)
+        table.maintenance.expire_snapshots().by_ids([snapshots[at].snapshot_id for at in expired]).commit()
+        rig.matches(f"{topic}: a rollback to unknown offsets stops the table", "stopped: .* rolled back", node.run_once(topic, settings)[1])
+
+
 def test_names_that_collide():
     for topic in "a.b", "a-b", "A.b":
         node.create(topic)
@@ -164,6 +178,7 @@ del front.FAULTS
 test_new_columns()
 test_expiry()
 test_branches()
+test_rollback_without_history()
 test_names_that_collide()
 test_folder_outside_the_warehouse()
 test_two_writers()
