@@ -97,7 +97,9 @@ static void route_catalog_request(struct page_job *job, struct warehouse *wareho
     } else if (is_of_spaces && count == 2) {
         send_catalog_json(table_json_make(parent.n ? "{s:[]}" : "{s:[[s]]}", "namespaces", space));
     } else if (is_of_spaces && strcmp(parts[2], space) != 0) {
-        (void)fail_catalog(job, HTTP_NOT_FOUND, "NoSuchNamespaceException", ARENA_TEXT(&job->texts, "the only namespace is %s", space));
+        /* Iceberg's library first asks for kafka.orders.snapshots as a table, and tries kafka.orders only after NoSuchTableException. */
+        const char *type = count == 5 ? "NoSuchTableException" : "NoSuchNamespaceException";
+        (void)fail_catalog(job, HTTP_NOT_FOUND, type, ARENA_TEXT(&job->texts, "the only namespace is %s", space));
     } else if (is_of_spaces && count == 3) {
         send_catalog_json(table_json_make("{s:[s],s:{}}", "namespace", space, "properties"));
     } else if (is_of_spaces && count == 4 && strcmp(parts[3], "tables") == 0) {

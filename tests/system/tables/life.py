@@ -275,6 +275,8 @@ def mistakes_are_explained():
     matches("internal topics have no tables", "internal topics", cluster.try_to("topic", "config", "__consumer_offsets", APPEND[0])[1])
     status, text = cluster.ask("/iceberg/v1/namespaces/kafka/tables/orders", "DELETE")
     same("the catalog is read-only", (403, "ForbiddenException"), (status, json.loads(text)["error"]["type"]))
+    text = cluster.ask("/iceberg/v1/namespaces/kafka%1Forders/tables/snapshots")[1]
+    same("Spark gets the error after which it tries a metadata table", "NoSuchTableException", json.loads(text)["error"]["type"])
     for name in "none", "..", "%2E%2E%2Fkafka%2Forders", "a%00b":
         same(f"there is no table {name}", 404, cluster.ask("/iceberg/v1/namespaces/kafka/tables/" + name)[0])
     for setting, words in {
