@@ -4,6 +4,7 @@
 #include "broker/cli/tables/table_runner.h"
 #include "broker/cli/tables/table_tool.h"
 #include "common/array.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
@@ -33,10 +34,18 @@ static bool read_warehouse_settings(struct tool *tool, struct warehouse_settings
     return !wrong || TOOL_MISUSED(tool, "%s", wrong);
 }
 
+static void print_new_gap(struct tool *tool, const char *topic, const struct table_status *status, bool has_changed)
+{
+    struct table_tool *own = table_tool_of(tool);
+    if (!table_status_has_recent_gap(status, status->reported_ms) || (!has_changed && status->missed_ms <= own->printed_gap_ms)) return;
+    own->printed_gap_ms = max_i64(own->printed_gap_ms, status->missed_ms);
+    cli_note(&tool->command, "the table of %s %s missed records. Its property skiff.state lists the last gaps", topic,
+             status->missed_offsets > 0 ? "has" : "may have");
+}
+
 static void print_round(void *user, const char *topic, const struct table_status *status, bool has_changed)
 {
     struct tool *tool = user;
-    (void)has_changed;
     if (tool->is_json) {
         json_begin_object(&tool->json, NULL);
         json_put_text(&tool->json, "topic", slice_str(topic));
@@ -47,6 +56,7 @@ static void print_round(void *user, const char *topic, const struct table_status
                         (long long)status->bad_rows, SLICE_ARG(status->location));
         (void)fflush(stdout);
     }
+    print_new_gap(tool, topic, status, has_changed);
     if (status->condition != TABLE_RUNNING)
         cli_note(&tool->command, "the table of %s is %s: %.*s", topic, table_condition_names[status->condition], SLICE_ARG(status->reason));
 }

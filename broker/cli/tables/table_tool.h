@@ -12,6 +12,7 @@ struct table_tool {
     int64_t commit_ms, retention_ms, samples;
     bool runs_once, registers, resumes, keeps_offsets;
     struct table_source source;
+    int64_t printed_gap_ms; /* when the newest gap that `run` has printed was noticed */
 };
 static inline struct table_tool *table_tool_of(struct tool *tool) { return CONTAINER_OF(tool, struct table_tool, tool); }
 

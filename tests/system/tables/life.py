@@ -133,6 +133,7 @@ def the_log_waits_for_the_warehouse():
     check("a gap is recorded", cluster.reaches("brief", rows=11, missed_offsets=5), cluster.status("brief"))
     same("and the table goes on behind it", [*range(10), 15], cluster.numbers("brief"))
     same("the status of the command tells of it", 1, cluster.try_to("table", "status", "brief")[0])
+    matches("so does a run", "brief has missed records", cluster.run("table", "run", "brief", "--once", "--warehouse", "file://" + LAKE))
     matches("so does the doctor", "table of brief: the records of 5 offsets", cluster.try_to("doctor")[1])
     check("and the metric", eventually(lambda: 'skiff_table_recent_gap{topic="brief"} 1' in cluster.ask("/metrics")[1]))
 
