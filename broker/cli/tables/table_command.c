@@ -73,11 +73,14 @@ static bool table_verb_run(struct tool *tool)
     if (tool_has(tool, "--retention") && own->retention_ms < TABLE_RETENTION_MS_LEAST)
         return TOOL_MISUSED(tool, "--retention is at least 1d");
     if (!read_warehouse_settings(tool, &settings)) return false;
+    if (own->keeps_offsets && !own->resumes) cli_note(&tool->command, "--same-offsets has no effect without --resume");
     struct table_settings *tables = arena_calloc(tool->arena, own->topics.count, sizeof *tables);
     bool is_ready = warehouse_open(&own->source.warehouse, &settings, true) || TOOL_FAIL(tool, "%s", own->source.warehouse.world.reason);
     is_ready = is_ready && table_tool_connect(tool);
     for (size_t i = 0; is_ready && i < own->topics.count; i++) {
         is_ready = table_tool_read_settings(tool, own->topics.at[i], &tables[i]);
+        if (tables[i].options.mode == TABLE_LATEST && tool_has(tool, "--retention"))
+            cli_note(&tool->command, "--retention deletes no rows of %s, whose table has the mode latest", own->topics.at[i]);
         tables[i].options.resumes = own->resumes;
         tables[i].options.keeps_offsets = own->keeps_offsets;
         tables[i].options.maintains = strcmp(warehouse_setting(&settings, CONFIG_ICEBERG_MAINTENANCE), "true") == 0;

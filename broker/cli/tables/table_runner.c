@@ -16,6 +16,7 @@ struct running_table {
     int64_t round_ms, report_ms; /* when the next ones are due, by the monotonic clock */
     int64_t work_ms;             /* the CPU time of the last round. Waiting for a busy machine or a slow store is no reason to rest */
     int64_t waiting_ms;          /* since when; 0: it does not wait */
+    bool has_seen_table;         /* a round has got far enough to obey --resume */
 };
 
 static int64_t steady_now_ms(void) { return units_clock_us(CLOCK_MONOTONIC) / 1000; }
@@ -97,11 +98,14 @@ static void run_table_round(const struct table_runner *runner, struct running_ta
     struct table_status before = table->status ? last_status(table) : report->status;
     if (report->status.table_id.p) before.table_id = report->status.table_id; /* another writer may have begun a new table */
     options.known_table = before.table_id.p ? arena_text(arena, before.table_id) : NULL;
-    options.resumes = report->asks_to_resume || (options.resumes && !table->status);
-    options.keeps_offsets = report->asks_to_resume ? report->keeps_offsets : options.keeps_offsets;
+    /* A request may have waited in the group since before this process began, and must not cancel --same-offsets. */
+    options.resumes &= !table->has_seen_table;
+    options.keeps_offsets = report->keeps_offsets || (options.resumes && options.keeps_offsets);
+    options.resumes |= report->asks_to_resume;
     int64_t cpu_us = units_clock_us(CLOCK_PROCESS_CPUTIME_ID);
     table_run_round(world, &options, &table->memory, arena, outcome);
     table->work_ms = (units_clock_us(CLOCK_PROCESS_CPUTIME_ID) - cpu_us) / 1000;
+    table->has_seen_table |= outcome->state || outcome->status.condition == TABLE_STOPPED;
     table_source_end_round(source);
     outcome->is_behind |= runner->runs_once && lacks_described_records(source, outcome);
     if (outcome->status.rows >= 0)

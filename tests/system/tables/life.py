@@ -248,8 +248,13 @@ def a_topic_is_created_again():
     same("a deleted topic keeps its table", [1, 2], cluster.numbers("again"))
     check("which the catalog lists", ("kafka", "again") in cluster.catalog().list_tables("kafka"))
     cluster.run("restore", os.path.abspath("saved"))
-    cluster.run("table", "run", "again", "--once", "--warehouse", "file://" + LAKE, "--resume", "--same-offsets")
-    same("a restored topic adds no row twice", [1, 2], cluster.numbers("again"))
+    run = ("table", "run", "again", "--warehouse", "file://" + LAKE, "--same-offsets")
+    matches("--same-offsets alone resumes nothing", "no effect without --resume", cluster.try_to(*run, "--once")[1])
+    with subprocess.Popen([TOOL, "table", "resume", "again", "-b", cluster.bootstrap], stderr=subprocess.DEVNULL) as request:
+        assert eventually(lambda: cluster.status("again").get("state") != "stopped")
+        request.kill()
+    cluster.run(*run, "--once", "--resume")
+    same("a restored topic adds no row twice, despite an older request to resume", [1, 2], cluster.numbers("again"))
     cluster.run("topic", "delete", "again", "--yes")
     cluster.run("topic", "create", "again", *APPEND, *SHORT_RETENTION)
     cluster.produce("again", [3])
@@ -257,6 +262,18 @@ def a_topic_is_created_again():
     await_retention("witness2")
     cluster.run("table", "resume", "again")
     same("which then takes all of the new topic", [1, 2, 3], cluster.numbers("again"))
+
+
+def a_resumption_outlasts_an_outage():
+    cluster.run("topic", "create", "moved")
+    cluster.run("table", "run", "moved", "--once", "--warehouse", "file://" + LAKE)
+    command = [TOOL, "table", "run", "moved", "-b", cluster.bootstrap, "--warehouse", f"file://{LAKE}.new", "--commit", "1s", "--resume"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as runner:
+        output = runner.stdout.readline()
+        os.mkdir(LAKE + ".new")
+        output += runner.stdout.readline()
+        runner.kill()
+    matches("--resume still counts when the warehouse has come", "is waiting.*\nmoved: 0 rows", output)
 
 
 def mistakes_are_explained():
@@ -334,6 +351,7 @@ CASES = (
     another_cluster_goes_on,
     latest_has_a_row_for_each_key,
     a_topic_is_created_again,
+    a_resumption_outlasts_an_outage,
     mistakes_are_explained,
     an_inferred_schema_is_explained,
     the_worker_ends_with_its_node,
