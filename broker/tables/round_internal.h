@@ -34,7 +34,7 @@ struct table_round {
     struct table_view table;
     bool is_checked; /* the topic is described, and the table is its table */
     bool is_resumed; /* the next commit records that */
-    bool is_stopped, is_behind;
+    bool is_stopped, is_behind, lacks_maintenance;
 };
 
 /* For what only a person can resolve. Returns false. */
@@ -160,6 +160,7 @@ enum commit_result table_rewrite_latest(struct table_round *round);
 enum commit_result table_merge_files(struct table_round *round);
 enum commit_result table_join_manifests(struct table_round *round);
 enum commit_result table_expire_rows(struct table_round *round);
+NODISCARD bool table_check_retention(struct table_round *round);
 enum commit_result table_sweep(struct table_round *round);
 
 #endif

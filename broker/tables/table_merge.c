@@ -209,3 +209,16 @@ enum commit_result table_expire_rows(struct table_round *round)
     }
     return change.is_dropped ? table_commit(round, &change) : COMMIT_DONE;
 }
+
+/* Skiff writes manifests only for its own partition spec, so it cannot remove files of another one. */
+bool table_check_retention(struct table_round *round)
+{
+    const struct table_view *table = &round->table;
+    for (size_t i = 0; round->options->retention_ms >= 0 && i < table->manifests.count; i++) {
+        const struct manifest *manifest = &table->manifests.at[i];
+        if (manifest->has_deletes || manifest_live_files(manifest) == 0 || is_of_own_spec(table, manifest)) continue;
+        return world_fail(round->world, "iceberg.retention.ms cannot delete rows that another engine has partitioned differently. Rewrite "
+                                        "them with only day(_kafka_timestamp), or unset it and let that engine delete old rows");
+    }
+    return true;
+}

@@ -139,6 +139,8 @@ static enum commit_result maintain_table(struct table_round *round)
     if (result == COMMIT_DONE && options->maintains && is_appended && !round->is_behind) result = table_merge_files(round);
     if (result == COMMIT_DONE && options->maintains && is_appended) result = table_join_manifests(round);
     if (result == COMMIT_DONE && options->maintains) result = table_sweep(round);
+    if (result == COMMIT_DONE && is_appended && !round->is_behind && !table_check_retention(round)) result = COMMIT_FAILED;
+    round->lacks_maintenance = result == COMMIT_FAILED && !round->is_behind;
     if (result == COMMIT_FAILED) world_fail(round->world, "the table is up to date, but its maintenance fails: %s", round->world->reason);
     return result;
 }
@@ -189,6 +191,7 @@ void table_run_round(struct table_world *world, const struct table_options *opti
     ASSERT(options->mode == TABLE_APPEND || options->mode == TABLE_LATEST);
     bool is_written = write_table(&round);
     *out = (struct table_outcome){.status = TABLE_STATUS_UNKNOWN, .is_behind = is_written && round.is_behind};
+    out->lacks_maintenance = round.lacks_maintenance;
     out->status.condition = is_written ? TABLE_RUNNING : round.is_stopped ? TABLE_STOPPED : TABLE_WAITING;
     if (!is_written) out->status.reason = arena_copy(arena, slice_str(world->reason));
     if (round.table.loaded.metadata && strcmp(round.table.state.topic, options->topic) == 0)

@@ -33,6 +33,7 @@ struct table_outcome {
     struct table_status status;
     const struct table_state *state; /* as the catalog has it. NULL unless it was loaded, and its offsets are those of this topic */
     bool is_behind;                  /* the next round has work at once */
+    bool lacks_maintenance;          /* it waits, but has all records */
 };
 
 void table_run_round(struct table_world *world, const struct table_options *options, struct table_memory *memory, struct arena *arena,

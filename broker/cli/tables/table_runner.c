@@ -6,8 +6,9 @@
 
 #include <time.h>
 
-#define RETRY_MS    5000 /* after a round in trouble, and between two looks for a request to resume */
-#define REST_FACTOR 10   /* mode latest reads whole partitions, so it rests this many times the CPU time of a round */
+#define RETRY_MS             5000  /* after a round in trouble, and between two looks for a request to resume */
+#define MAINTENANCE_RETRY_MS 60000 /* each retry also commits the new records, so a quick one would make many small files */
+#define REST_FACTOR          10    /* mode latest reads whole partitions, so it rests this many times the CPU time of a round */
 
 struct running_table {
     const struct table_settings *settings;
@@ -72,7 +73,8 @@ static void schedule_round(struct running_table *table, const struct table_outco
     int64_t now_ms = steady_now_ms(), commit_ms = table->settings->commit_ms;
     enum table_condition condition = outcome->status.condition;
     table->round_ms = outcome->is_behind ? now_ms : saturating_add_i64(began_ms, commit_ms);
-    if (condition == TABLE_WAITING) table->round_ms = now_ms + min_i64(commit_ms, RETRY_MS);
+    if (condition == TABLE_WAITING)
+        table->round_ms = now_ms + min_i64(commit_ms, outcome->lacks_maintenance ? MAINTENANCE_RETRY_MS : RETRY_MS);
     if (table->settings->options.mode == TABLE_LATEST && condition != TABLE_WAITING)
         table->round_ms = max_i64(table->round_ms, now_ms + (REST_FACTOR * table->work_ms));
     table->report_ms = now_ms + (condition == TABLE_STOPPED ? RETRY_MS : TABLE_HEARTBEAT_MS);

@@ -154,6 +154,17 @@ def test_rollback_without_history():
         rig.matches(f"{topic}: a rollback to unknown offsets stops the table", "stopped: .* rolled back", node.run_once(topic, settings)[1])
 
 
+def test_retention_of_other_partitions():
+    node.create("regrouped")
+    table = add_commit("regrouped", "early")
+    table.update_spec().remove_field("_kafka_timestamp_day").commit()
+    table.overwrite(table.scan().to_arrow())
+    send_some(producer, "regrouped", "late")
+    output = node.run_once("regrouped", settings, "--retention", "1d")[1]
+    rig.matches("a retention that cannot reach all rows says so", "iceberg.retention.ms cannot delete", output)
+    same_rows("the table still gets new rows", node.records("regrouped"), as_records(readers.read_pyiceberg(fixture.table("regrouped"))))
+
+
 def test_names_that_collide():
     for topic in "a.b", "a-b", "A.b":
         node.create(topic)
@@ -179,6 +190,7 @@ test_new_columns()
 test_expiry()
 test_branches()
 test_rollback_without_history()
+test_retention_of_other_partitions()
 test_names_that_collide()
 test_folder_outside_the_warehouse()
 test_two_writers()
