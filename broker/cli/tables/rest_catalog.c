@@ -301,6 +301,9 @@ static enum err create_in_rest(struct table_catalog *catalog, const char *topic,
     const char *name = rest_catalog_name_of(topic, &rest->arena);
     doc_put_text(request, "name", name);
     doc_put(request, "stage-create", doc_flag(false));
+    /* Each commit makes the catalog store a metadata file, and by default it keeps them all. */
+    if (strcmp(rest_setting(rest, CONFIG_ICEBERG_MAINTENANCE), "true") == 0)
+        doc_put_text(doc_get(request, "properties"), "write.metadata.delete-after-commit.enabled", "true");
     if (*warehouse) doc_put_text(request, "location", ARENA_TEXT(&rest->arena, "%s/%s/%s", warehouse, space, name));
     enum err err = finish_rest_call(ask_catalog(rest, tables_url(rest, NULL), request));
     if (err != ERR_NOT_FOUND) return err;

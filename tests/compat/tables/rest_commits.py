@@ -165,6 +165,13 @@ def test_retention_of_other_partitions():
     same_rows("the table still gets new rows", node.records("regrouped"), as_records(readers.read_pyiceberg(fixture.table("regrouped"))))
 
 
+def test_metadata_files():
+    node.create("tidy")
+    add_commit("tidy", "first").transaction().set_properties({"write.metadata.previous-versions-max": "1"}).commit_transaction()
+    add_commit("tidy", "second")
+    rig.same("the catalog deletes old metadata files", 2, sum(name.endswith(".json") for name in os.listdir("lake/kafka/tidy/metadata")))
+
+
 def test_names_that_collide():
     for topic in "a.b", "a-b", "A.b":
         node.create(topic)
@@ -191,6 +198,7 @@ test_expiry()
 test_branches()
 test_rollback_without_history()
 test_retention_of_other_partitions()
+test_metadata_files()
 test_names_that_collide()
 test_folder_outside_the_warehouse()
 test_two_writers()
