@@ -293,18 +293,39 @@ const struct vended_access *rest_catalog_access(struct rest_catalog *rest, const
     return &rest->access;
 }
 
+static bool note_used_folder(void *has_key, struct slice key)
+{
+    (void)key;
+    *(bool *)has_key = true;
+    return false;
+}
+
+/* A table that was renamed keeps its folder. If a new table shared it, an engine would take each one's files for orphans of the other. */
+static void put_unused_location(struct rest_catalog *rest, const char *topic, json_t *request)
+{
+    struct arena arena; /* a call to the store may renew credentials, which resets the catalog's arena */
+    bool is_used = false;
+    arena_init(&arena, SIZE_MAX);
+    const char *location = ARENA_TEXT(&arena, "%s/%s/%s", rest_setting(rest, CONFIG_ICEBERG_WAREHOUSE),
+                                      rest_setting(rest, CONFIG_ICEBERG_NAMESPACE), rest_catalog_name_of(topic, &arena));
+    /* The list fails if only the catalog has credentials for the store. */
+    if (world_list(rest->world, location, "metadata/", "", note_used_folder, &is_used) == ERR_OK && is_used)
+        location = ARENA_TEXT(&arena, "%s-%08x", location, (unsigned)rest->world->random(rest->world));
+    doc_put_text(request, "location", location);
+    arena_deinit(&arena);
+}
+
 static enum err create_in_rest(struct table_catalog *catalog, const char *topic, json_t *request)
 {
     struct rest_catalog *rest = rest_of(catalog);
     if (!begin_rest_call(rest)) return ERR_IO;
-    const char *warehouse = rest_setting(rest, CONFIG_ICEBERG_WAREHOUSE), *space = rest_setting(rest, CONFIG_ICEBERG_NAMESPACE);
-    const char *name = rest_catalog_name_of(topic, &rest->arena);
-    doc_put_text(request, "name", name);
+    const char *space = rest_setting(rest, CONFIG_ICEBERG_NAMESPACE);
+    doc_put_text(request, "name", rest_catalog_name_of(topic, &rest->arena));
     doc_put(request, "stage-create", doc_flag(false));
     /* Each commit makes the catalog store a metadata file, and by default it keeps them all. */
     if (strcmp(rest_setting(rest, CONFIG_ICEBERG_MAINTENANCE), "true") == 0)
         doc_put_text(doc_get(request, "properties"), "write.metadata.delete-after-commit.enabled", "true");
-    if (*warehouse) doc_put_text(request, "location", ARENA_TEXT(&rest->arena, "%s/%s/%s", warehouse, space, name));
+    if (*rest_setting(rest, CONFIG_ICEBERG_WAREHOUSE)) put_unused_location(rest, topic, request);
     enum err err = finish_rest_call(ask_catalog(rest, tables_url(rest, NULL), request));
     if (err != ERR_NOT_FOUND) return err;
     json_t *body = table_json_make("{s:[s],s:{}}", "namespace", space, "properties");

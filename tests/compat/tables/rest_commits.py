@@ -172,6 +172,15 @@ def test_metadata_files():
     rig.same("the catalog deletes old metadata files", 2, sum(name.endswith(".json") for name in os.listdir("lake/kafka/tidy/metadata")))
 
 
+def test_renamed_table():
+    node.create("renamed")
+    add_commit("renamed", "some").catalog.rename_table("kafka.renamed", "kafka.archive")
+    node.run_once("renamed", settings, "--resume")
+    locations = {fixture.metadata(name)["location"] for name in ("renamed", "archive")}
+    rig.check("a new table does not share the folder of a renamed one", len(locations) == 2, locations)
+    check_table("the new table has all records", node, "renamed", fixture.table("renamed"))
+
+
 def test_names_that_collide():
     for topic in "a.b", "a-b", "A.b":
         node.create(topic)
@@ -199,6 +208,7 @@ test_branches()
 test_rollback_without_history()
 test_retention_of_other_partitions()
 test_metadata_files()
+test_renamed_table()
 test_names_that_collide()
 test_folder_outside_the_warehouse()
 test_two_writers()
