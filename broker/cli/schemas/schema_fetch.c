@@ -36,6 +36,16 @@ static bool fail_schema_fetch(struct schema_fetch *fetch, enum fetch_failure fai
     return false;
 }
 
+/* A proxy without a backend, or another server at that address, also gives 404. Only a registry adds a code of its own. */
+static bool has_registry_error_code(const struct registry_response *response)
+{
+    json_t *error = doc_parse_object(response->body);
+    int32_t code = 0;
+    bool has_code = doc_number(error, "error_code", &code);
+    doc_unref(error);
+    return has_code;
+}
+
 json_t *schema_fetch_document(struct schema_fetch *fetch, const char *format, ...)
 {
     char path[PATH_BYTES_MAX];
@@ -47,6 +57,8 @@ json_t *schema_fetch_document(struct schema_fetch *fetch, const char *format, ..
         return response->json;
     }
     bool may_pass = response->status == 0 || response->status == HTTP_TOO_MANY_REQUESTS || response->status >= HTTP_SERVER_ERROR;
+    /* A registry that has answered before may only lack this path. */
+    may_pass |= response->status == HTTP_NOT_FOUND && !fetch->documents && !has_registry_error_code(response);
     enum fetch_failure failure = response->status == HTTP_NOT_FOUND ? FETCH_MISSING : FETCH_REFUSED;
     (void)fail_schema_fetch(fetch, may_pass ? FETCH_OUTAGE : failure, registry_reason(fetch->registry));
     return NULL;

@@ -207,7 +207,7 @@ class OtherRegistry(http.server.BaseHTTPRequestHandler):
         body = json.dumps(answers.get(url.path, {"error_code": 404, "message": "HTTP 404 Not Found"})).encode()
         self.send_response(200 if url.path in answers else 404)
         self.end_headers()
-        self.wfile.write(body)
+        self.wfile.write(b"no backend" if url.path.startswith("/proxy/") else body)
 
     def log_message(self, *_):
         pass
@@ -220,6 +220,9 @@ def test_other_registry():
         same("another registry is asked with the subject", '0 {"count":3}\n', read("orders", "--registry", url).said)
         matches("and its fallback on the default context is not trusted", '^0 {"age":3}.*may not be', read("bytes", "--registry", url).said)
         matches("one that names no subjects is unsure", '^0 {"count":3}.*does not say', read("orders", "--registry", url + "/old").said)
+        asked_paths.clear()
+        read("orders", "--registry", url + "/proxy")
+        same("a proxy's 404 is an outage, so the search for the schema ends there", ["/proxy/schemas/ids/1"], asked_paths)
         send("many", *[framed(schema_id) for schema_id in range(1, 1021)] * 2)
         asked_paths.clear()
         same("a topic may have more schemas than are kept", "0 " + "3\n" * 2040, read("many", "--registry", url + "/many").said)
