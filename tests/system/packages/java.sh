@@ -25,4 +25,4 @@ check "Maven sorts $version before its release" shows "^ *$version (<|== ${versi
   manual_block "class OrdersTest"
 } >"$bare/app/OrdersTest.java"
 must "the tests compile" in_root "$jdk/bin/javac" -J-XX:TieredStopAtLevel=1 -cp 'lib/*' {Shop,SuiteTest,OrdersTest}.java
-check_suite " 9 tests successful"
+check_suite " 11 tests successful"

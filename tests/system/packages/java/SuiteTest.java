@@ -4,12 +4,14 @@ import static org.junit.jupiter.api.Assertions.*;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.*;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -95,6 +97,23 @@ class SuiteTest {
             assertArrayEquals(new byte[] {-1}, records.get(0).key());
             assertEquals(List.of(new StoredRecord.Header(AWKWARD, null)), records.get(0).headers());
             assertEquals(AWKWARD, records.get(1).valueText());
+        }
+
+        @Test
+        void recordsAreComparedByTheirBytes() {
+            for (int i = 0; i < 2; i++) kafka.send(new SentRecord("orders").value("oar").header("card", "4711"));
+            List<StoredRecord> records = kafka.records("orders");
+            assertTrue(records.get(0).headers().contains(new StoredRecord.Header("card", "4711".getBytes(UTF_8))));
+            assertEquals(new HashSet<>(records), new HashSet<>(kafka.records("orders")));
+            assertNotEquals(records.get(0), records.get(1));
+            assertTrue(records.toString().contains("value=oar, headers=[Header[key=card, value=4711]]"));
+        }
+
+        @Test
+        void settingsThatAreNoStrings() {
+            List<String> policy = List.of("compact", "delete");
+            kafka.createTopic("orders", 1, Map.of("cleanup.policy", policy, "message.timestamp.type", TimestampType.LOG_APPEND_TIME));
+            new SkiffKafka().withConfig("log.cleanup.policy", policy).start().close();
         }
 
         @Test

@@ -2,8 +2,10 @@ package skiff.kafka;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -28,7 +30,7 @@ public final class SkiffKafka implements AutoCloseable, BeforeAllCallback, Befor
     public SkiffKafka withNodes(int count) { return withOption("--nodes", count); }
 
     /** Changes a broker setting. */
-    public SkiffKafka withConfig(String name, Object value) { return withOption("--override", name + "=" + value); }
+    public SkiffKafka withConfig(String name, Object value) { return withOption("--override", name + "=" + settingText(value)); }
 
     /** Sets the first node's port, which the others follow. By default the system chooses them. */
     public SkiffKafka withPort(int first) { return withOption("--port", first); }
@@ -65,7 +67,8 @@ public final class SkiffKafka implements AutoCloseable, BeforeAllCallback, Befor
     public void createTopic(String topic, int partitions) { createTopic(topic, partitions, Map.of()); }
 
     public void createTopic(String topic, int partitions, Map<String, ?> config) {
-        started().ask("create-topic", Map.of("topic", topic, "partitions", partitions, "config", config));
+        var texts = config.keySet().stream().collect(Collectors.toMap(name -> name, name -> settingText(config.get(name))));
+        started().ask("create-topic", Map.of("topic", topic, "partitions", partitions, "config", texts));
     }
 
     /** The key and the value may be null. */
@@ -141,6 +144,12 @@ public final class SkiffKafka implements AutoCloseable, BeforeAllCallback, Befor
         } finally {
             if (users.isEmpty() && !isStartedByHand) close();
         }
+    }
+
+    /** Kafka's own configs also take lists, so tests pass them. */
+    private static String settingText(Object value) {
+        if (value instanceof Collection<?> items) return items.stream().map(String::valueOf).collect(Collectors.joining(","));
+        return String.valueOf(value);
     }
 
     private void launch() {
