@@ -25,6 +25,13 @@ same "it has an empty folder and no claim" "10Gi null" \
   "$(objects "$nodes"' | (.template.spec.volumes[] | select(.name == "data").emptyDir.sizeLimit), .volumeClaimTemplates')"
 check "and its writes need one replica" shows '^min.insync.replicas=1$' settings
 
+# Helm removes a value that is null, as is a key whose lines are all commented out.
+jq '.required as $required | .properties | with_entries(select(.key | IN($required[], "global", "enabled") | not) | .value = null)' \
+  "$chart/values.schema.json" >empty.json
+check "all optional values may be empty" render -f empty.json
+check "also beside a login, the console and clients outside" render -f empty.json \
+  -f <(echo '{sasl: {existingSecret: a}, dashboard: {enabled: true, hosts: null}, external: {type: NodePort, annotations: null}}')
+
 page_block docs/operate/kubernetes.md 'acls:' >secure.yaml
 must "the manual's values for TLS, users and ACLs render" with_values -f secure.yaml
 same "the pods get the secrets" "kafka-admin kafka-tls" "$(objects "$nodes.template.spec.volumes[].secret.secretName // empty")"

@@ -28,13 +28,13 @@
         "log.dirs" "controller.quorum.voters" "sasl.jaas.config" }}
 
   {{- include "skiff.addSecuritySettings" (list . $fixed $defaults) }}
-  {{- if .Values.registry.enabled }}
+  {{- if (.Values.registry).enabled }}
     {{- $_ := set $fixed "schema.registry.listener" ":8081" }}
   {{- end }}
-  {{- with .Values.tiered.url }}
+  {{- with (.Values.tiered).url }}
     {{- $_ := merge $fixed (dict "remote.log.storage.system.enable" true "remote.log.storage.url" .) }}
   {{- end }}
-  {{- range $key, $value := pick .Values.tiered "endpoint" "region" }}
+  {{- range $key, $value := pick (default dict .Values.tiered) "endpoint" "region" }}
     {{- if $value }}{{ $_ := set $fixed (print "remote.log.storage.s3." $key) $value }}{{ end }}
   {{- end }}
   {{- range $value, $key := dict "warehouse" "warehouse" "endpoint" "s3.endpoint" "region" "s3.region" "catalog" "catalog.uri" }}
@@ -43,9 +43,9 @@
       {{- $_ := set $defaults "iceberg.command.config" "/run/skiff/client.properties" }}
     {{- end }}
   {{- end }}
-  {{- if .Values.dashboard.enabled }}
+  {{- if (.Values.dashboard).enabled }}
     {{- $hosts := include "skiff.hosts" (list . (print $name "-dashboard")) | splitList "," }}
-    {{- $_ := set $fixed "admin.http.hosts" (concat $hosts .Values.dashboard.hosts) }}
+    {{- $_ := set $fixed "admin.http.hosts" (concat $hosts (default list .Values.dashboard.hosts)) }}
     {{- $_ := set $defaults "admin.http.command.config" "/run/skiff/client.properties" }}
   {{- end }}
 
@@ -93,10 +93,10 @@ values.sh: |
     {{- if hasKey $secrets "external-tls" }} external-tls/tls.{key,crt}{{ end }} )
   TOOL_SERVERS={{ include "skiff.toolServers" . }}
   SUPER_USERS=({{ include "skiff.words" $security.superUsers }} )
-  RACKS=({{ include "skiff.words" .Values.racks.names }} )
-  RACK_LABEL={{ .Values.racks.podLabel }}
-  EXTERNAL_TYPE={{ .Values.external.type }}
-  EXTERNAL_HOST={{ .Values.external.host }}
-  FIRST_NODE_PORT={{ .Values.external.firstNodePort }}
+  RACKS=({{ include "skiff.words" (.Values.racks).names }} )
+  RACK_LABEL={{ (.Values.racks).podLabel }}
+  EXTERNAL_TYPE={{ (.Values.external).type }}
+  EXTERNAL_HOST={{ (.Values.external).host }}
+  FIRST_NODE_PORT={{ (.Values.external).firstNodePort }}
 {{ (.Files.Glob "scripts/{adopt,config,node,volume}.sh").AsConfig }}
 {{- end }}

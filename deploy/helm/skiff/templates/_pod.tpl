@@ -68,10 +68,10 @@ env:
   - {name: SKIFF_COMMAND_CONFIG, value: /run/skiff/client.properties}
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
-  {{- with .Values.racks.podLabel }}
+  {{- with (.Values.racks).podLabel }}
   - {name: RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
   {{- end }}
-  {{- with $secret := .Values.tiered.existingSecret }}
+  {{- with $secret := (.Values.tiered).existingSecret }}
   {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
   - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}}}
   {{- end }}
@@ -121,8 +121,8 @@ volumeMounts:
 {{- $spec := index . 3 | fromYaml }}
 {{- with $spec.Error }}{{ fail . }}{{ end }}
 {{- $metadata := dict
-      "labels" (merge dict $values.podLabels (default dict $values.commonLabels))
-      "annotations" (merge dict $values.podAnnotations (default dict $values.commonAnnotations)) }}
+      "labels" (merge dict (default dict $values.podLabels) (default dict $values.commonLabels))
+      "annotations" (merge dict (default dict $values.podAnnotations) (default dict $values.commonAnnotations)) }}
 {{- $template := dict "metadata" $metadata "spec" $spec }}
 {{- $labels := set (include "skiff.labels" $root | fromYaml) "app.kubernetes.io/component" (index . 1) }}
 {{- range list (last . | default dict) (dict "metadata" (dict "labels" $labels "annotations" (index . 2))) }}

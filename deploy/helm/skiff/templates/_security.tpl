@@ -1,6 +1,6 @@
 {{/* How far TLS or SASL is turned on. Takes (list $ "ssl"|"sasl" IS-ON). */}}
 {{- define "skiff.stage" -}}
-  {{- $transition := get (first .).Values.config (print (index . 1) ".transition") }}
+  {{- $transition := get (default dict (first .).Values.config) (print (index . 1) ".transition") }}
   {{- if not (last .) }}none
   {{- else if has $transition (list "accept" "use") }}{{ $transition }}
   {{- else }}required
@@ -70,7 +70,7 @@ What the values of TLS, SASL and the listeners come to, as JSON:
           "listeners.nodes.protocol=SSL. If no client has a certificate yet, set clientAuth after the transition") }}
   {{- end }}
 
-  {{- $super_users := $secrets.sasl | empty | ternary list .Values.sasl.superUsers }}
+  {{- $super_users := $secrets.sasl | empty | ternary list (.Values.sasl).superUsers }}
   {{- range .Values.users }}
     {{- if and .absent (eq .name (first $super_users | toString)) }}
       {{- fail (printf "the user %s is absent, but the nodes log in with it: see \"Changing security later\" in README.md" .name) }}
@@ -126,10 +126,10 @@ What the values of TLS, SASL and the listeners come to, as JSON:
   {{- end }}
 
   {{- /* By itself, the registry would have the security of the nodes' listener. */}}
-  {{- if and $values.registry.enabled (ne $security.client.protocol $security.nodes.protocol) }}
+  {{- if and ($values.registry).enabled (ne $security.client.protocol $security.nodes.protocol) }}
     {{- $_ := set $defaults "schema.registry.security.protocol" $security.client.protocol }}
   {{- end }}
-  {{- if and $values.registry.enabled $security.client.clientAuth }}
+  {{- if and ($values.registry).enabled $security.client.clientAuth }}
     {{- $_ := set $defaults "listener.name.registry.ssl.client.auth" $security.client.clientAuth }}
   {{- end }}
 {{- end }}

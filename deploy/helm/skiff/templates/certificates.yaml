@@ -5,12 +5,12 @@
 {{- $outside := list }}
 {{- range $id := until (int .Values.replicas) }}
   {{- $inside = append $inside (printf "%s-%d.%s" $name $id (include "skiff.domain" $)) }}
-  {{- with $.Values.external.host }}{{ $outside = append $outside (replace "{id}" (toString $id) .) }}{{ end }}
+  {{- with ($.Values.external).host }}{{ $outside = append $outside (replace "{id}" (toString $id) .) }}{{ end }}
 {{- end }}
-{{- if and .Values.external.type (not (hasKey $secrets "external-tls")) }}
+{{- if and (.Values.external).type (not (hasKey $secrets "external-tls")) }}
   {{- $inside = concat $inside $outside }}
   {{- $has_tls := hasSuffix "SSL" (include "skiff.security" . | fromJson).external.protocol }}
-  {{- if and $has_tls .Values.tls.issuerRef (not (or $outside .Values.tls.hosts)) }}
+  {{- if and $has_tls (.Values.tls).issuerRef (not (or $outside (.Values.tls).hosts)) }}
     {{- fail "the certificate would lack the addresses that outside clients get: set external.host or tls.hosts" }}
   {{- end }}
 {{- end }}

@@ -12,7 +12,7 @@
   {{- if and (gt $replicas 1) (not .persistence.enabled) }}
     {{- fail "persistence.enabled=false needs replicas=1: pods that restart together would lose the cluster" }}
   {{- end }}
-  {{- if and .users (not .sasl.existingSecret) }}
+  {{- if and .users (not (.sasl).existingSecret) }}
     {{- fail "users need sasl.existingSecret" }}
   {{- end }}
   {{- if and (or .acls .extraSuperUsers) (not $security.hasLogin) }}
@@ -29,7 +29,7 @@
     {{- end }}
   {{- end }}
   {{- $common_name := print "CN=" (include "skiff.commonName" $) }}
-  {{- if and .tls.issuerRef .tls.subject (not (has $common_name (splitList "," .tls.subject))) }}
+  {{- if and (.tls).issuerRef (.tls).subject (not (has $common_name (splitList "," (.tls).subject))) }}
     {{- fail (printf "the chart asks cert-manager for %s: remove tls.subject, or make it that and what the issuer adds" $common_name) }}
   {{- end }}
   {{- range $path, $service := pick . "service" "external" }}
@@ -45,27 +45,28 @@
       {{- fail "the peers in networkPolicy restrict nothing without networkPolicy.enabled=true" }}
     {{- end }}
   {{- end }}
-  {{- if and .adopt (not (pick .config "log.retention.hours" "log.retention.minutes" "log.retention.ms")) }}
+  {{- if and .adopt (not (pick (default dict .config) "log.retention.hours" "log.retention.minutes" "log.retention.ms")) }}
     {{- fail "a shorter retention would delete adopted records: put Kafka's log.retention.hours into config (168 if it had none)" }}
   {{- end }}
-  {{- if and (or .tiered.endpoint .tiered.region .tiered.existingSecret) (not .tiered.url) }}
+  {{- if and (or (.tiered).endpoint (.tiered).region (.tiered).existingSecret) (not (.tiered).url) }}
     {{- fail "tiered storage needs tiered.url" }}
   {{- end }}
   {{- if and (or (.tables).endpoint (.tables).region (.tables).existingSecret) (not (or (.tables).warehouse (.tables).catalog)) }}
     {{- fail "tables need tables.warehouse or tables.catalog" }}
   {{- end }}
-  {{- if and .racks.podLabel .racks.names }}
+  {{- if and (.racks).podLabel (.racks).names }}
     {{- fail "set racks.podLabel or racks.names, not both" }}
   {{- end }}
   {{- $outside := (.listeners).external }}
   {{- $has_outside_security := or ($outside).protocol ($outside).clientAuth (($outside).tls).existingSecret (($outside).tls).issuerRef }}
-  {{- if and (or .external.host .external.annotations $has_outside_security) (not .external.type) }}
+  {{- if and (or (.external).host (.external).annotations $has_outside_security) (not (.external).type) }}
     {{- fail "access from outside needs external.type: NodePort or LoadBalancer" }}
   {{- end }}
-  {{- if and (eq .external.type "LoadBalancer") (not (regexMatch (gt $replicas 1 | ternary `\{id\}` ".") .external.host)) }}
+  {{- $has_names := regexMatch (gt $replicas 1 | ternary `\{id\}` ".") ((.external).host | default "") }}
+  {{- if and (eq (toString (.external).type) "LoadBalancer") (not $has_names) }}
     {{- fail "each load balancer needs its own name: set external.host, such as kafka-{id}.example.com" }}
   {{- end }}
-  {{- if gt (int (get .config "default.replication.factor")) $replicas }}
+  {{- if gt (int (get (default dict .config) "default.replication.factor")) $replicas }}
     {{- fail (printf "default.replication.factor in config is above replicas=%d: lower it, or add nodes" $replicas) }}
   {{- end }}
   {{- range .extraEnv }}

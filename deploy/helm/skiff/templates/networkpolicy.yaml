@@ -1,7 +1,7 @@
 {{- if (.Values.networkPolicy).enabled -}}
 {{- $ports := dict "clientFrom" (list 9092) "httpFrom" (list 9644) }}
-{{- if .Values.registry.enabled }}{{ $_ := set $ports "clientFrom" (list 9092 8081) }}{{ end }}
-{{- if .Values.external.type }}{{ $_ := set $ports "externalFrom" (list 9094) }}{{ end -}}
+{{- if (.Values.registry).enabled }}{{ $_ := set $ports "clientFrom" (list 9092 8081) }}{{ end }}
+{{- if (.Values.external).type }}{{ $_ := set $ports "externalFrom" (list 9094) }}{{ end -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 {{ include "skiff.metadata" (list . (include "skiff.fullname" .)) }}

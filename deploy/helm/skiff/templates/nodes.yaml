@@ -25,10 +25,10 @@ containers:
       - {name: client, containerPort: 9092}
       - {name: controller, containerPort: 9093}
       - {name: http, containerPort: 9644}
-      {{- if .Values.external.type }}
+      {{- if (.Values.external).type }}
       - {name: external, containerPort: 9094}
       {{- end }}
-      {{- if .Values.registry.enabled }}
+      {{- if (.Values.registry).enabled }}
       - {name: registry, containerPort: 8081}
       {{- end }}
     {{- if .Values.adopt }}

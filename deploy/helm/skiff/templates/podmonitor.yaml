@@ -1,4 +1,4 @@
-{{- if .Values.metrics.podMonitor.enabled -}}
+{{- if ((.Values.metrics).podMonitor).enabled -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 {{ include "skiff.metadata" (list . (include "skiff.fullname" .) dict .Values.metrics.podMonitor.labels) }}

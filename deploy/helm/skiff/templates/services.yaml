@@ -19,7 +19,7 @@ spec:
   selector: {{ toJson $selector }}
   ports:
     - {name: client, port: 9092}
-    {{- if .Values.registry.enabled }}
+    {{- if (.Values.registry).enabled }}
     - {name: registry, port: 8081, targetPort: registry}
     {{- end }}
 ---
@@ -49,7 +49,7 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-{{- $annotations := toJson .annotations | replace "{id}" (toString $id) | fromJson }}
+{{- $annotations := toJson (default dict .annotations) | replace "{id}" (toString $id) | fromJson }}
 {{ include "skiff.metadata" (list $ (printf "%s-%d-external" $name $id) $annotations) }}
 spec:
   {{- include "skiff.exposure" . | nindent 2 }}
@@ -64,7 +64,7 @@ spec:
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if .Values.dashboard.enabled }}
+{{- if (.Values.dashboard).enabled }}
 ---
 apiVersion: v1
 kind: Service
