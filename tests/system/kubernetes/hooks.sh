@@ -30,7 +30,10 @@ unpack() { # FOLDER CONFIG-MAP HELM-ARGUMENT...
 run_hook() { SKIFF_COMMAND_CONFIG=$1/client.properties timeout 60 bash "$1/chart/$1.sh"; } # NAME
 hook() { unpack "$1" "kafka-skiff-$1" --set-json "$2" && run_hook "$1"; }                 # NAME VALUES
 
-start_pod() { POD_NAME=kafka-skiff-0 SKIFF_COMMAND_CONFIG=$1/client.properties exec timeout 300 bash "$1/chart/node.sh"; } # FOLDER
+# Without --foreground, timeout passes a signal on twice, and the node does not shut down cleanly.
+start_pod() { # FOLDER
+  POD_NAME=kafka-skiff-0 SKIFF_COMMAND_CONFIG=$1/client.properties exec timeout --foreground 300 bash "$1/chart/node.sh"
+}
 is_final() { # REGEX COMMAND...: it says so, and exits with the status after which a job does not try again
   local text
   text=$("${@:2}" 2>&1)
@@ -59,7 +62,6 @@ printf '%s\n' authorizer.class.name=org.apache.kafka.metadata.authorizer.Standar
   >>node/chart/shared.properties
 mkdir -p node/skiff/controller && cp -r claim/data node
 start_pod node >node.log 2>&1 &
-# shellcheck disable=SC2034 # for lib.sh
 background=($!)
 must "the node runs" await 60 is_healthy 1
 check "one that had started beside Kafka's data before goes on, with a warning" grep 'WARNING: .*serves only .*/node/skiff' node.log
@@ -134,3 +136,28 @@ same "it has only taken rights away" "denied denied-later" "$(access)"
 check "and has restored the quota" shows 'producer_byte_rate: 1K' tool export --only quotas
 check "the same values pass as an upgrade" on_event apply post-upgrade
 same "which grants" "allowed bob denied" "$(access)"
+
+stop_pod() { kill "${background[0]}" && wait "${background[0]}"; }
+must "the topic of the chart's test is purged" tool topic purge --yes "$(grep -om1 'helm-test-[0-9]*' node.log | head -n 1)"
+must "the node stops" stop_pod
+must "its data becomes Kafka's, with that user and those ACLs" skiff export-kafka --config node/server.properties
+rm -r claim/data && mv node/skiff claim/data && rm -r node
+check "an adoption does not open such a cluster to everybody" refuses 'let everybody in' save '{"log.retention.ms": -1}'
+check "unless the values say so" save '{"log.retention.ms": -1, "authorizer.class.name": ""}'
+
+logins='sasl={"existingSecret": "a", "superUsers": ["admin", "app"]}'
+mkdir sasl && echo old | tee sasl/{admin,app} >/dev/null
+for name in node apply test; do mkdir -p "$name" && ln -s ../sasl "$name"; done
+unpack node kafka-skiff --set-json "$logins"
+start_pod node >node.log 2>&1 &
+background=($!)
+must "a node has two super users" hook apply "$logins"
+echo new >sasl/app
+check "the chart's test finds a password that the node has not read" refuses 'old password of app' hook test "$logins"
+run_hook apply >apply.log 2>&1 &
+background+=($!)
+check "an upgrade asks for a restart" await 40 grep 'kubectl rollout restart' apply.log
+must "the node stops again" stop_pod
+start_pod node >node.log 2>&1 &
+background[0]=$!
+check "and the upgrade ends after it" wait "${background[1]}"

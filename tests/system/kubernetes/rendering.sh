@@ -42,6 +42,8 @@ same "the hook gets the user and the ACLs" "billing orders billing-" \
 notes() { helm install kafka "$chart" --dry-run=client -f secure.yaml --set dashboard.enabled=true --set-json "config=$1"; } # JSON
 check "a console that would refuse everybody gets a warning" shows 'WARNING: the console' notes '{"admin.http.login": "required"}'
 check "which its remedy ends" lacks 'WARNING: the console' notes '{"admin.http.login": "required", "admin.http.login.without": ["tls"]}'
+check "an adoption without logins gets a warning" shows "WARNING: Bitnami's chart demands logins" \
+  helm install kafka "$chart" --dry-run=client --set 'adopt=true,config.log\.retention\.ms=-1'
 check "a revocation says what would undo it" shows 'WARNING: revoked access comes back' \
   helm install kafka "$chart" --dry-run=client -f secure.yaml --set 'users[0].absent=true'
 

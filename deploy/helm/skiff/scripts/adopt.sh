@@ -47,6 +47,14 @@ check_settings() {
     fail "$report"$'\n'"Uninstall the release, which keeps the claims, correct config in its values, and install it again."
 }
 
+# Bitnami's chart demands logins by default, and this one does not. The chart sets the authorizer whenever it enforces logins.
+check_security() { # REPORT
+  grep -qE '(ACLs|SCRAM credentials) [1-9]' "$1" || return 0
+  grep -q '^authorizer\.class\.name=' "$work/server.properties" ||
+    fail "Kafka has users or ACLs, but these values would let everybody in. Uninstall the release, which keeps the claims, and install" \
+      "it with sasl.existingSecret, or with clientAuth of a listener. For an open cluster, put authorizer.class.name: \"\" into config."
+}
+
 save() {
   if [[ -d $log_dir/controller || -d $log_dir/adopting-from-kafka ]]; then
     grep -E "^$POD_NAME( |$)" "$kept_lines"
@@ -54,7 +62,8 @@ save() {
   fi
   check_settings
   if ((index < VOTERS)); then
-    adopt --save "$work/own"
+    adopt --save "$work/own" 2>&1 | tee "$work/report" >&2
+    check_security "$work/report"
     echo "$POD_NAME $(base64 -w 0 "$work/own")"
   else
     adopt --dry-run

@@ -55,6 +55,7 @@ grow_from_one_node() {
 }
 
 check_config
+((${#SUPER_USERS[@]} == 0)) || echo "If logins fail below, see \"Changing security later\" in the chart's README.md."
 await "the cluster responds" responds
 revoke
 check_file access
@@ -67,3 +68,4 @@ apply_topics
 surplus=$(surplus_nodes)
 read -ra ids <<<"$surplus"
 ((${#ids[@]} == 0)) || unregister "${ids[@]}"
+$is_rollback || await "the running nodes have the super users' passwords" has_current_passwords

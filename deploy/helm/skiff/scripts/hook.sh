@@ -36,6 +36,32 @@ responds() { skiff node list --json >/dev/null; }
 running_brokers() { skiff cluster list-endpoints --json | json_values id | sort -n; }
 has_wanted_brokers() { [[ $(running_brokers) == "$(pod_ids "$REPLICAS" | sort -n)" ]]; }
 
+refuses_super_user() { # ADDRESS PROTOCOL USER
+  local SUPER_USERS=("$3") SASL=required TLS=none file=/run/skiff/super-user.properties
+  [[ $2 != *SSL ]] || TLS=required
+  print_client_config >"$file"
+  [[ $(timeout 10 skiff cluster cluster-id -b "$1" -c "$file" --json 2>&1 | json_values error) == SASL_AUTHENTICATION_FAILED ]]
+}
+
+# A node reads the super users' passwords only when it starts, and a changed secret restarts no pod.
+has_current_passwords() {
+  local protocols ids index user port=9091
+  protocols=$(grep '^listener\.security\.protocol\.map=' /etc/skiff/chart/shared.properties)
+  [[ $protocols =~ (BROKER|CLIENT):(SASL_[A-Z]+) ]] || return 0
+  local protocol=${BASH_REMATCH[2]}
+  [[ ${BASH_REMATCH[1]} == BROKER ]] || port=9092
+  ids=$(running_brokers) || return
+  for ((index = 0; index < REPLICAS; index++)); do
+    grep -qx "$(node_id "$index")" <<<"$ids" || continue
+    for user in "${SUPER_USERS[@]}"; do
+      refuses_super_user "$NAME-$index.$DOMAIN:$port" "$protocol" "$user" || continue
+      echo "$NAME-$index has an old password of $user, or none. Unless the pods are restarting, run:" \
+        "kubectl rollout restart -n ${DOMAIN%%.*} statefulset/$NAME" >&2
+      return 1
+    done
+  done
+}
+
 # Also nodes that are down.
 surplus_nodes() { skiff node list --json | json_values id | without_pod; }
 

@@ -6,6 +6,7 @@ topic=helm-test-$EPOCHSECONDS
 write_configs 0
 skiff health
 has_wanted_brokers || fail "the brokers that are up are $(running_brokers | xargs), but the release has $(pod_ids "$REPLICAS" | xargs)"
+has_current_passwords
 skiff topics --create --topic "$topic" --partitions "$REPLICAS"
 trap 'skiff topic delete --yes "$topic"' EXIT
 for ((partition = 0; partition < REPLICAS; partition++)); do skiff produce "$topic" --partition "$partition" "$partition"; done
