@@ -85,6 +85,14 @@ stop_node
 start "it starts on another directory" KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data /etc/kafka/docker/run
 check "and says where the earlier records are" grep "WARNING: /var/lib/kafka/data has a node's data" "$work/log"
 stop_node
+mv "$work/root/bitnami/kafka/data" "$work/root/var/lib/kafka/data/earlier"
+start "it starts on an empty directory" KAFKA_LOG_DIRS=/tmp/empty /etc/kafka/docker/run
+check "and also finds records at another depth" grep "WARNING: /var/lib/kafka/data/earlier has a node's data" "$work/log"
+stop_node
+mv "$work/root/var/lib/kafka/data/earlier" "$work/root/bitnami/kafka/data"
+start "it starts with other users than before" KAFKA_CLIENT_{USERS=ann,PASSWORDS=new} /etc/kafka/docker/run
+check "and says that SCRAM keeps the old ones" grep 'SCRAM keeps' "$work/log"
+stop_node
 start "it starts with only a variable that advertises a mapped port" KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092 /etc/kafka/docker/run
 same "and stays on 9092" 0 "$(status_of nc -z localhost 9092)"
 stop_node

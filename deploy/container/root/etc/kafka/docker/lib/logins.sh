@@ -77,6 +77,12 @@ configure_logins() {
   [[ -z $scram || $(words_of sasl.enabled.mechanisms) == PLAIN ]] || default initial.scram.credentials "${scram%,}"
 }
 
+note_stored_users() {
+  ((${#users[@]})) && has initial.scram.credentials && has_own_data || return 0
+  note "SCRAM keeps the users and passwords that the cluster has stored, even if KAFKA_CLIENT_USERS or KAFKA_CLIENT_PASSWORDS has" \
+    "changed. To change or delete one, use kafka-configs.sh"
+}
+
 # What Bitnami's producer.properties and consumer.properties have: the first user, on the clients' listener.
 print_client_settings() {
   local protocol mechanism=${KAFKA_CLIENT_SASL_MECHANISM:-} listener=${KAFKA_CLIENT_LISTENER_NAME:-CLIENT} entry=$scram_module name

@@ -109,6 +109,7 @@ write_config() { # FILE
   [[ ${is_adopting:-} ]] || check_data_of_kafka
   check_log_dirs
   note_unused_data
+  note_stored_users
   configure_zookeeper
   (umask 027 && print_settings >"$1")
 }

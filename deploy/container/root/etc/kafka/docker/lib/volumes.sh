@@ -3,6 +3,8 @@
 
 # Confluent's, Bitnami's and Apache's. The last is for a volume at /var/lib/kafka, whose data/ the image's anonymous volume hides.
 usual_dirs=(/var/lib/kafka/data /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs /var/lib/kafka/skiff)
+# A volume that was mounted at another depth before has its data elsewhere.
+other_dirs=(/var/lib/kafka/data/{data,kafka/data,skiff} /bitnami{,/data,/kafka,/kafka/kafka/data} /var/lib/kafka{,/data/*})
 handover_dir=/mnt/handover # the nodes of a cluster share a volume there while they are adopted
 
 first_existing() { # PATH...
@@ -48,8 +50,7 @@ choose_log_dir() {
   for dir in "${usual_dirs[@]}"; do
     [[ ! -e $dir/meta.properties || $(mount_of "$dir") == /tmp ]] || { echo "$dir" && return; }
   done
-  # A volume that was mounted at another depth before has its data elsewhere.
-  for dir in /var/lib/kafka/data/{data,kafka/data,skiff} /bitnami{,/data,/kafka,/kafka/kafka/data} /var/lib/kafka{,/data/*}; do
+  for dir in "${other_dirs[@]}"; do
     [[ ! -e $dir/meta.properties ]] || { echo "$dir" && return; }
   done
   for dir in "${usual_dirs[@]}"; do ! is_on_volume "$dir" || { echo "$dir" && return; }; done
@@ -104,8 +105,9 @@ check_log_dirs() {
 
 # After a change of mounts or variables, the node would otherwise seem to have lost its records.
 note_unused_data() {
-  local dir used
-  for dir in "${usual_dirs[@]}"; do
+  local dir used dirs=("${usual_dirs[@]}")
+  has_data || dirs+=("${other_dirs[@]}") # only once, because they may belong to other nodes that share the volume
+  printf '%s\n' "${dirs[@]}" | sort -u | while read -r dir; do
     [[ -e $dir/meta.properties && ! $dir -ef ${inherited_dir:-} ]] || continue
     for used in "${log_dirs[@]}" "${settings[metadata.log.dir]:-}"; do [[ ! $dir -ef $used ]] || continue 2; done
     note "WARNING: $dir has a node's data, but this node uses ${log_dirs[*]}. To serve those records instead, set KAFKA_LOG_DIRS=$dir"
