@@ -29,7 +29,7 @@
     {{- end }}
   {{- end }}
   {{- $common_name := print "CN=" (include "skiff.commonName" $) }}
-  {{- if and (.tls).issuerRef (.tls).subject (not (has $common_name (splitList "," (.tls).subject))) }}
+  {{- if and (.tls).issuerRef (.tls).subject (not (has $common_name (splitList "," (toString (.tls).subject)))) }}
     {{- fail (printf "the chart asks cert-manager for %s: remove tls.subject, or make it that and what the issuer adds" $common_name) }}
   {{- end }}
   {{- range $path, $service := pick . "service" "external" }}
