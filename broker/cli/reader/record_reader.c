@@ -25,6 +25,7 @@ struct record_reader {
     struct plain_record record;
     struct record_part parts[PART_SIDES][2]; /* by `with_defaults` */
     bool is_ready[PART_SIDES][2];
+    bool has_failed_lookup;
     struct arena arena; /* from `start` on, that of the current record */
     struct arena_mark start;
     struct writer scratch;
@@ -198,6 +199,7 @@ static void judge_frameless_part(struct part_job *job)
 {
     struct arena *arena = &job->reader->arena;
     struct schema_match format = find_part_format(job, job->reader->insists_on_formats);
+    job->reader->has_failed_lookup |= format.relation == RELATION_UNKNOWN && job->reader->insists_on_formats;
     if (format.relation == RELATION_UNKNOWN)
         mark_part(job, MARK_UNSURE, ARENA_TEXT(arena, "the topic's format is not known: %s", format.reason));
     if (format.relation != RELATION_OWN) return;
@@ -319,6 +321,7 @@ static void decode_named_schema(struct part_job *job, bool trusts)
         return;
     }
     struct schema_match match = find_schema_of_origin(job);
+    job->reader->has_failed_lookup |= match.relation == RELATION_UNKNOWN;
     if (may_be_accident) note_asked_id(job, match.relation);
     if (is_of_subject(match))
         decode_framed_part(job, match, match.reason);
@@ -358,6 +361,7 @@ static void decode_by_subject(struct part_job *job)
         return;
     }
     struct schema_match latest = match.relation == RELATION_UNKNOWN ? match : find_part_format(job, true);
+    job->reader->has_failed_lookup |= latest.relation == RELATION_UNKNOWN;
     if (latest.relation == RELATION_OWN)
         decode_with_or_without_id(job, latest.schema, "its schema id is none of that subject, so the latest version is used");
     else
@@ -441,10 +445,13 @@ static void write_topic_subject(const char *topic, enum part_side side, char sub
     (void)snprintf(subject, TOPIC_SUBJECT_SIZE, "%.*s-%s", TOPIC_NAME_MAX, topic, part_side_name(side));
 }
 
+bool record_reader_has_failed_lookup(const struct record_reader *reader) { return reader->has_failed_lookup; }
+
 void record_reader_take(struct record_reader *reader, const struct plain_record *record)
 {
     arena_rewind(&reader->arena, reader->start);
     reader->record = *record;
+    reader->has_failed_lookup = false;
     memset(reader->is_ready, 0, sizeof reader->is_ready);
     if (strcmp(reader->topic, record->topic) == 0) return;
     (void)snprintf(reader->topic, sizeof reader->topic, "%s", record->topic);

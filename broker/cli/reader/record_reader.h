@@ -78,6 +78,8 @@ const struct record_part *record_reader_part(struct record_reader *reader, enum 
 /* The value with its type, in place of its text. JSON without a schema id is read by the topic's JSON Schema. The type is valid until the
  * next call with the reader. *memory gets the bytes that the record takes by now. */
 const struct record_part *record_reader_typed_value(struct record_reader *reader, size_t *memory);
+/* Whether the registry has failed to supply a schema for the current record, as opposed to saying that there is none. */
+bool record_reader_has_failed_lookup(const struct record_reader *reader);
 /* From now on, a key or value without a schema id waits for its topic's format even if the registry is slow. */
 void record_reader_insist_on_formats(struct record_reader *reader);
 

@@ -30,11 +30,6 @@ struct consume_run {
 
 /* ---- output ---- */
 
-static void print_consumed(struct consume_run *run, const rd_kafka_message_t *message)
-{
-    if (record_lines_format(&run->lines, message, &run->line)) record_lines_print(&run->lines, &run->line);
-}
-
 static bool wants_more_records(const struct consume_run *run)
 {
     return !run->console.output_errno && (!run->count_max || run->lines.printed_count < run->count_max);
@@ -211,6 +206,19 @@ static void warn_of_recreated_topics(struct consume_run *run, struct receiver *r
     receiver->has_skipped |= names.count > 0;
 }
 
+/* Returns false if the group must not pass the record, because it may match once the registry supplies its schema. */
+static bool print_for_group(struct consume_run *run, const rd_kafka_message_t *message)
+{
+    int64_t untested = record_filter_doubts(run->lines.filter).unchecked_count;
+    if (record_lines_format(&run->lines, message, &run->line)) record_lines_print(&run->lines, &run->line);
+    if (!record_reader_has_failed_lookup(run->lines.reader) || record_filter_doubts(run->lines.filter).unchecked_count == untested)
+        return true;
+    return !cli_failed(run->console.command,
+                       "group %s stops before offset %lld of partition %d of %s, which cannot be tested without its schema. The next run "
+                       "begins there; to skip the record, use skiff group reset",
+                       run->group, (long long)message->offset, message->partition, run->console.rd.topic_name(message->rkt));
+}
+
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
@@ -223,18 +231,20 @@ static bool consume_with_group(struct consume_run *run)
     receiver.places_group = true;
     receiver.offset = cli_has(run->console.command, "--from-end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
     run->lines.follows = !receiver.stops_at_end;
+    run->lines.needs_lookups = true;
     if (!receiver_open(&receiver)) return false;
     warn_of_piped_commits(run);
     int64_t checked_us = console_now_us();
-    while (wants_more_records(run) && receiver_may_go_on(&receiver)) {
+    bool is_stuck = false;
+    while (!is_stuck && wants_more_records(run) && receiver_may_go_on(&receiver)) {
         if (console_now_us() - checked_us >= TOPIC_LIST_REFRESH_US) {
             warn_of_recreated_topics(run, &receiver);
             checked_us = console_now_us();
         }
         rd_kafka_message_t *message = receiver_next(&receiver, CONSOLE_POLL_MS);
         if (!message) continue;
-        print_consumed(run, message);
-        if (console_flush(&run->console)) receiver_confirm(&receiver, message);
+        is_stuck = !print_for_group(run, message);
+        if (!is_stuck && console_flush(&run->console)) receiver_confirm(&receiver, message);
         run->console.rd.message_destroy(message);
     }
     warn_of_recreated_topics(run, &receiver);
@@ -243,9 +253,9 @@ static bool consume_with_group(struct consume_run *run)
                  "the next program has ended early, but group %s commits all %lld records that have entered the pipe. To read them "
                  "again, use skiff group reset",
                  run->group, (long long)run->lines.printed_count - 1);
-    bool is_cut_short = receiver.has_skipped || (receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count));
+    bool is_cut_short = is_stuck || receiver.has_skipped || (receiver.stops_at_end && (!receiver.has_joined || receiver.unfinished.count));
     bool is_decided = report_search(run, is_cut_short ? "the records behind the group's offsets" : NULL);
-    return receiver_close(&receiver) && is_decided;
+    return receiver_close(&receiver) && is_decided && !is_stuck;
 }
 
 /* ---- the command ---- */

@@ -65,7 +65,8 @@ bool record_lines_format(struct record_lines *lines, const rd_kafka_message_t *m
     lines->read_count++;
     take_consumed_message(lines, message);
     if (!record_filter_matches(lines->filter, lines->reader)) {
-        if (lines->follows) note_first_untested(lines, message);
+        if (lines->follows && !(lines->needs_lookups && record_reader_has_failed_lookup(lines->reader)))
+            note_first_untested(lines, message);
         return false;
     }
     if (lines->console->is_json)

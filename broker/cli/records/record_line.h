@@ -22,6 +22,7 @@ struct record_lines {
     struct record_layout layout; /* unless the console prints JSON */
     bool names_topics;           /* in notes, since there may be several */
     bool follows;                /* so what a filter could not test is noted at once */
+    bool needs_lookups;          /* the caller stops at a record that a failed lookup leaves untested */
     int64_t read_count, printed_count;
     struct record_header *headers;
     size_t header_capacity;

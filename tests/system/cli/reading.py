@@ -174,6 +174,9 @@ def test_marks(paid, other):
     matches("and a search says that it cannot tell", "^1 .*0 records found among 5.*4 of them could not be tested: no response", said)
     said = run("consume", "payments", "-n", 1, "--where", "value.cents == 3", *down).said
     matches("at once, if it has no end", "^1 .*cannot be tested are left out, the first at offset 0 ", said)
+    search = ("payments", "-g", "audit", "--where", "value.cents == 3", "--print", "offset")
+    matches("a group stops before such a record", "^1 .*group audit stops before offset 0 ", read(*search, *down).said)
+    matches("so its next run finds it", "^0 0\n1\n", read(*search).said)
     if reason := why_lacking("pseudo-terminals"):
         check(f"a terminal shows the mark in the line # SKIP {reason}", True)
         return
