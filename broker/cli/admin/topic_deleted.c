@@ -41,7 +41,7 @@ static const struct metadata_response_partitions *find_dropped_partition(const s
     return NULL;
 }
 
-/* A release that does not know the question refuses it, and then nothing can be said. */
+/* A release that does not know the question refuses it, and then nothing can be said. Apache Kafka ignores it. */
 static void warn_of_each(struct tool *tool, const struct metadata_response *metadata, const struct names *names)
 {
     const bool *drops = ask_which_brokers_drop_deleted(tool, metadata);
@@ -51,7 +51,9 @@ static void warn_of_each(struct tool *tool, const struct metadata_response *meta
         const struct delete_topics_response *answer = deleted_topics_send(tool->client, DELETED_PREVIEW, topic->topic_id);
         const struct metadata_response_partitions *dropped = find_dropped_partition(metadata, drops, topic);
         if (!answer) return;
-        if (answer->skiff_error_code == KAFKA_POLICY_VIOLATION)
+        if (!answer->skiff_action)
+            cli_note(&tool->command, "%.*s cannot be undeleted: this cluster keeps no deleted topics", SLICE_ARG(topic->name));
+        else if (answer->skiff_error_code == KAFKA_POLICY_VIOLATION)
             cli_note(&tool->command, "%.*s cannot be undeleted: %.*s", SLICE_ARG(topic->name),
                      SLICE_ARG(table_printable(tool->arena, answer->skiff_error_message)));
         else if (dropped)

@@ -71,14 +71,17 @@ bool spared_find(struct tool *tool, const struct cluster_state *found, struct sp
 {
     int32_t node = client_any_node(tool->client);
     bool has_users = found->sections[STATE_USER].count > 0;
-    struct slice value;
+    struct slice id = arena_printf(tool->arena, "%d", node);
+    struct admin_configs_query query = {.type = CONFIG_RESOURCE_BROKER, .names = &id, .count = 1, .key = "super.users"};
+    struct describe_configs_response *response;
     *spared = (struct spared){.found = found, .callers.arena = tool->arena};
     find_callers(tool->arena, spared);
     if (!has_users && !found->sections[STATE_ACL].count) return true;
-    if (admin_read_setting(tool->client, node, CONFIG_RESOURCE_BROKER, arena_printf(tool->arena, "%d", node), "super.users", &value))
+    if (admin_describe_configs(tool->client, node, query, &response))
         return !has_users ||
                TOOL_FAIL(tool, "--prune spares the super users, but cannot read who they are: %s", client_reason(tool->client));
-    spared->super_users = names_split(tool->arena, arena_text(tool->arena, value), ';');
+    spared->super_users = names_split(tool->arena, arena_text(tool->arena, admin_setting_value(response->results, query.key)), ';');
+    spared->hides_super_users = response->results->configs_count > 0 && response->results->configs->is_sensitive;
     return true;
 }
 
@@ -118,6 +121,8 @@ bool spared_keeps_entry(struct tool *tool, const struct spared *spared, const st
         bool is_own = spared->user && strcmp(entry->title, spared->user) == 0;
         if (is_own || names_contain(&spared->super_users, TEXT_OF(tool->arena, "User:%s", entry->title)))
             reason = "it is you, or a super user";
+        else if (spared->hides_super_users)
+            reason = "the cluster hides who its super users are; skiff user delete removes a user";
     }
     if (reason) cli_note(&tool->command, "%s %s is not in the file, but stays: %s", state_kind_name(entry->kind), entry->title, reason);
     return reason != NULL;

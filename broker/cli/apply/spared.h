@@ -11,6 +11,7 @@ struct spared {
     struct names callers;
     bool is_caller_known;
     struct names super_users; /* principals */
+    bool hides_super_users;   /* as Apache Kafka does */
 };
 
 /* Whether a pattern under the file's `keep` matches this entry of the cluster. */
