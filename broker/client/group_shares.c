@@ -46,6 +46,12 @@ int16_t admin_fetch_share_offsets(struct client *client, int32_t node, struct sl
     return client_error(client);
 }
 
+/* Such a partition may well have an offset. The errors that are left out mean that it has no state. */
+static bool is_share_state_unread(int16_t error)
+{
+    return error && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && error != KAFKA_INVALID_REQUEST;
+}
+
 int16_t group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct describe_share_group_offsets_response_groups *of;
@@ -54,6 +60,12 @@ int16_t group_fetch_share_offsets(struct client *client, struct slice group, str
     for (int32_t t = 0; t < of->topics_count; t++)
         for (int32_t p = 0; p < of->topics[t].partitions_count; p++) {
             const struct describe_share_group_offsets_response_partitions *partition = &of->topics[t].partitions[p];
+            if (is_share_state_unread(partition->error_code)) {
+                client_judge(client, partition->error_code, SLICE_NULL);
+                client_complain(client, "its state for %.*s-%d cannot be read from __share_group_state",
+                                SLICE_ARG(of->topics[t].topic_name), partition->partition_index);
+                return partition->error_code;
+            }
             struct group_row *row = group_rows_add(rows, of->topics[t].topic_name, partition->partition_index);
             if (partition->error_code || partition->start_offset < 0) continue;
             row->committed = partition->start_offset;
