@@ -15,7 +15,7 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
 
 /* The two halves of a reset of the options' one group. The rows have their old offsets, too. False: stderr says why. */
 struct group_reset_plan {
-    struct group_rows rows;
+    struct group_rows rows; /* those of a share group also have `end` and `share_lag` */
     bool is_share;
 };
 NODISCARD bool group_reset_make_plan(struct client *client, const struct group_options *options, struct group_reset_plan *plan);

@@ -163,6 +163,7 @@ static bool take_current(struct reset *reset)
         struct group_row *row = &reset->rows.at[i];
         const struct group_row *is = group_rows_find(&committed, row->topic, row->partition);
         row->committed = is ? is->committed : ROW_UNKNOWN;
+        row->share_lag = is ? is->share_lag : ROW_UNKNOWN;
     }
     return true;
 }
@@ -289,6 +290,8 @@ bool group_reset_make_plan(struct client *client, const struct group_options *op
     struct reset reset = {.client = client, .options = options, .group = options->groups[0], .rows = {.arena = client_arena(client)}};
     bool is_planned = (options->reset != GROUP_OPTION_FROM_FILE || read_plan(&reset)) && is_inactive(&reset) && take_partitions(&reset) &&
                       aim(&reset) && take_current(&reset);
+    if (is_planned && reset.is_share) is_planned = ask_offsets(&reset, OFFSETS_LATEST);
+    for (size_t i = 0; reset.is_share && i < reset.rows.count; i++) reset.rows.at[i].end = reset.rows.at[i].found;
     *plan = (struct group_reset_plan){reset.rows, reset.is_share};
     return is_planned;
 }

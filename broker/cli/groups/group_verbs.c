@@ -5,6 +5,7 @@
 #include "broker/cli/command/units.h"
 #include "broker/cli/groups/group_commands.h"
 #include "broker/cli/groups/group_show.h"
+#include "common/checked.h"
 #include "common/str.h"
 
 #include <time.h>
@@ -37,6 +38,8 @@ static bool parse_topic_scopes(struct tool *tool, const char *const *texts, size
 }
 
 /* ---- reset ---- */
+
+#define RESET_COLUMNS "group:,topic,partition,offset,new_offset"
 
 static bool parse_reset_target(struct tool *tool, const char *text, struct group_options *to)
 {
@@ -72,10 +75,29 @@ static bool translate_reset_options(struct tool *tool, struct slice *group, stru
     return !tool_has(tool, "--to") || parse_reset_target(tool, tool_value(tool, "--to"), to);
 }
 
-static void print_reset_plan(struct tool *tool, struct slice group, const struct group_rows *rows)
+/* A reset makes a share group forget which records after its start it has finished. The brokers tell how many there are, but not where,
+ * so this is the most that can be delivered again. */
+static int64_t count_finished_repeats(const struct group_reset_plan *plan, const struct group_row *row)
 {
+    if (!plan->is_share || row->committed == ROW_UNKNOWN) return 0;
+    return max_i64(min_i64(row->end - row->committed - max_i64(row->share_lag, 0), row->end - row->target), 0);
+}
+
+static void note_finished_repeats(struct tool *tool, const struct group_reset_plan *plan)
+{
+    long long count = 0;
+    for (size_t i = 0; i < plan->rows.count; i++) count += count_finished_repeats(plan, &plan->rows.at[i]);
+    if (count)
+        cli_note(&tool->command,
+                 "a reset forgets the acknowledgements after the group's start, so up to %lld finished record(s) are delivered again",
+                 count);
+}
+
+static void print_reset_plan(struct tool *tool, struct slice group, const struct group_reset_plan *plan)
+{
+    const struct group_rows *rows = &plan->rows;
     struct listing listing;
-    listing_begin(&listing, tool, "group:,topic,partition,offset,new_offset");
+    listing_begin(&listing, tool, plan->is_share ? RESET_COLUMNS ",repeats_finished:" : RESET_COLUMNS);
     for (const struct group_row *row = rows->at; row < rows->at + rows->count; row++) {
         if (tool_has(tool, "--export")) {
             struct group_plan_line line = {.topic = row->topic, .partition = row->partition, .offset = row->target};
@@ -87,12 +109,15 @@ static void print_reset_plan(struct tool *tool, struct slice group, const struct
         listing_number(&listing, row->partition);
         listing_number(&listing, row->committed);
         listing_number(&listing, row->target);
+        if (plan->is_share) listing_number(&listing, count_finished_repeats(plan, row));
     }
     listing_end(&listing, NULL);
 }
 
-static bool is_reset_confirmed(struct tool *tool, struct slice group, const struct group_rows *rows)
+static bool is_reset_confirmed(struct tool *tool, struct slice group, const struct group_reset_plan *plan)
 {
+    const struct group_rows *rows = &plan->rows;
+    const char *bound = plan->is_share ? "up to " : "";
     long long skipped = 0, repeated = 0;
     size_t unknown = 0;
     for (const struct group_row *row = rows->at; row < rows->at + rows->count; row++) {
@@ -100,9 +125,10 @@ static bool is_reset_confirmed(struct tool *tool, struct slice group, const stru
         if (row->committed == ROW_UNKNOWN) continue;
         if (row->target > row->committed) skipped += row->target - row->committed;
         if (row->target < row->committed) repeated += row->committed - row->target;
+        repeated += count_finished_repeats(plan, row);
     }
-    return confirm(&tool->command, tool->client, "set %zu offset(s) of group %.*s, which skips %lld record(s) and reads %lld again%s",
-                   rows->count, SLICE_ARG(group), skipped, repeated,
+    return confirm(&tool->command, tool->client, "set %zu offset(s) of group %.*s, which skips %s%lld record(s) and reads %s%lld again%s",
+                   rows->count, SLICE_ARG(group), bound, skipped, bound, repeated,
                    unknown ? TEXT_OF(tool->arena, ", not counting %zu partition(s) without an offset", unknown) : "");
 }
 
@@ -127,10 +153,11 @@ static bool run_group_reset(struct tool *tool)
     if (plan.rows.count == 0)
         return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "group %.*s has no offsets: name its topics with --topic", SLICE_ARG(group));
     if (tool_has(tool, "--to") && !options.topic_count) note_partitions_left_out(tool, &plan.rows);
-    if (is_dry_run || !tool->is_json) print_reset_plan(tool, group, &plan.rows);
+    note_finished_repeats(tool, &plan);
+    if (is_dry_run || !tool->is_json) print_reset_plan(tool, group, &plan);
     if (is_dry_run) return true;
-    if (!is_reset_confirmed(tool, group, &plan.rows) || !group_reset_commit_plan(tool->client, &options, &plan)) return false;
-    if (tool->is_json) print_reset_plan(tool, group, &plan.rows);
+    if (!is_reset_confirmed(tool, group, &plan) || !group_reset_commit_plan(tool->client, &options, &plan)) return false;
+    if (tool->is_json) print_reset_plan(tool, group, &plan);
     tool_print(tool, "Reset group %.*s.\n", SLICE_ARG(group));
     return true;
 }

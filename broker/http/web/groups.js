@@ -13,7 +13,7 @@ import { filterField, gaps, table } from './table.js';
 /** @typedef {import('./parts.js').Child} Child */
 /** @typedef {import('./parts.js').Page} Page */
 /** @typedef {import('./table.js').Column} Column */
-/** @typedef {{topic: string, partition: number, offset: number | null, new_offset: number}} Move */
+/** @typedef {{topic: string, partition: number, offset: number | null, new_offset: number, repeats_finished?: number}} Move */
 
 const EVERY_MS = 10000; // the age of the oldest record costs a fetch for each partition
 const PREVIEW_ROWS = 200;
@@ -39,17 +39,21 @@ const groupVerdict = ({ verdict }) => verdict && badge(VERDICT_TONES[verdict] ??
 // ---- changes ----
 
 /** @type {(move: Move) => string | null} */
-function effectOf({ offset, new_offset: target }) {
-  if (offset === null) return null;
+function effectOf({ offset, new_offset: target, repeats_finished: finished }) {
+  if (offset === null || finished) return null;
   return target === offset ? 'none' : `${target > offset ? 'skips' : 'repeats'} ${count(Math.abs(target - offset))}`;
 }
 
 /** @type {(moves: Move[]) => Child} */
 function previewOf(moves) {
-  /** @type {(sign: number) => string} */
-  const total = (sign) =>
+  // Of a share group it is only known how many records after its offset are finished, and not which.
+  const bound = moves.some((each) => 'repeats_finished' in each) ? 'up to ' : '';
+  const finished = moves.reduce((sum, each) => sum + (each.repeats_finished ?? 0), 0);
+  /** @type {(sign: number, extra: number) => string} */
+  const total = (sign, extra) =>
+    bound +
     counted(
-      moves.reduce((sum, each) => sum + Math.max(sign * (each.new_offset - (each.offset ?? each.new_offset)), 0), 0),
+      moves.reduce((sum, each) => sum + Math.max(sign * (each.new_offset - (each.offset ?? each.new_offset)), 0), extra),
       'record',
     );
   /** @type {(move: Move) => HTMLElement} */
@@ -64,7 +68,7 @@ function previewOf(moves) {
   const more = moves.length > PREVIEW_ROWS && el('li', `and ${count(moves.length - PREVIEW_ROWS)} more`);
   return notice(
     'warning',
-    el('p', `It will skip ${total(1)}, and read ${total(-1)} again${limit}.`),
+    el('p', `It will skip ${total(1, 0)}, and read ${total(-1, finished)} again${limit}.`),
     el('ul.moves', moves.slice(0, PREVIEW_ROWS).map(line), more),
   );
 }
