@@ -180,7 +180,7 @@ static void print_txn_listing(struct txn_tool *t, const struct txn_column *colum
         else
             (str_ends_with(column->key, "_ms") ? listing_duration : listing_number)(&listing, number);
     }
-    listing_end(&listing, "There is none.");
+    listing_end(&listing, "There is none that you may see.");
 }
 
 /* ---- the command ---- */

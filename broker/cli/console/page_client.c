@@ -64,7 +64,8 @@ bool page_load_view(struct page_job *job, struct cluster_view *view)
 
 bool page_lacks_topic(struct page_job *job, struct slice topic)
 {
-    return page_fail(job, HTTP_NOT_FOUND, "there is no topic '%.*s': /topics lists them, and skiff topics --create makes one",
+    return page_fail(job, HTTP_NOT_FOUND,
+                     "there is no topic '%.*s': /topics lists those that you may see, and skiff topics --create makes one",
                      SLICE_ARG(topic));
 }
 

@@ -208,6 +208,15 @@ static bool is_matched_for_deletion(struct tool *tool, const struct view_partiti
     return fnmatch(pattern, TEXT_OF_SLICE(tool->arena, partition->topic), 0) == 0;
 }
 
+/* The list of all topics leaves out those that the user may not describe. */
+static void note_hidden_topic(struct tool *tool, struct slice name)
+{
+    struct metadata_response *metadata;
+    (void)admin_metadata(tool->client, CLIENT_ANY_NODE, &name, 1, &metadata);
+    if (metadata && metadata->topics_count == 1 && metadata->topics->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        cli_note(&tool->command, "%.*s is not deleted: you may not see whether it exists", SLICE_ARG(name));
+}
+
 /* One missing name stops all, since it may be a typo for another topic. */
 static bool choose_deleted_topics(struct tool *tool, struct names *names, struct names *descriptions)
 {
@@ -228,6 +237,8 @@ static bool choose_deleted_topics(struct tool *tool, struct names *names, struct
                   topic.bytes < 0 ? "" : TEXT_OF_SLICE(tool->arena, table_bytes(tool->arena, topic.bytes)),
                   topic.at->is_internal ? ", which the cluster itself needs" : "");
     }
+    for (size_t i = 0; i < named.count; i++)
+        if (!names_contain(names, named.at[i])) note_hidden_topic(tool, slice_str(named.at[i]));
     client_set_timeout(tool->client, tool->bootstrap.timeout_ms);
     return names->count || tool_has(tool, "--if-exists") || TOOL_FAIL(tool, "no topic matches %s", tool_value(tool, "--match"));
 }
