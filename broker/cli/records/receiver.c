@@ -280,11 +280,20 @@ static void on_member_log(const rd_kafka_t *member, int level, const char *facil
         (void)fprintf(stderr, "skiff consume: the group's offset is outside the log, so records may be missing: %s\n", text);
 }
 
+/* librdkafka's close succeeds even if its commit is refused. */
+static void on_member_commit(rd_kafka_t *member, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *offsets, void *user)
+{
+    struct receiver *receiver = ((struct console *)user)->owner;
+    (void)member, (void)offsets;
+    if (err != RD_KAFKA_RESP_ERR__NO_OFFSET) receiver->commit_error = err;
+}
+
 static bool open_group_member(struct receiver *receiver)
 {
     struct console *console = receiver->console;
     rd_kafka_conf_t *conf = console->rd.conf_new();
     console->rd.conf_set_rebalance_cb(conf, on_member_rebalance);
+    if (receiver->places_group) console->rd.conf_set_offset_commit_cb(conf, on_member_commit);
     if (receiver->places_group && pairs_number(&console->settings, "log_level", -1) == 0) {
         pairs_set(&console->settings, "log_level", "4");
         pairs_set(&console->settings, "log.thread.name", "false");
@@ -445,9 +454,14 @@ static void close_group_member(struct receiver *receiver)
     (void)signal(SIGALRM, on_close_overdue);
     (void)alarm(CLOSE_TIMEOUT_S);
     if (receiver->group || receiver->has_joined) (void)rd->consumer_close(receiver->member);
+    if (receiver->places_group) (void)rd->poll(receiver->member, 0); /* calls on_member_commit() */
     rd->destroy_flags(receiver->member, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
     (void)alarm(0);
     progress_end(progress);
+    if (!receiver->commit_error) return;
+    cli_note(receiver->console->command, "the last commit of group %s has failed, so the next run may print records again: %s",
+             receiver->group, rd->err2str(receiver->commit_error));
+    receiver->console->is_broken |= receiver_is_lasting_error(receiver->commit_error);
 }
 
 bool receiver_close(struct receiver *receiver)

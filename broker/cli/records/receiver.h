@@ -29,6 +29,7 @@ struct receiver {
     bool skips_forbidden; /* a topic that may not be read does not stop the others */
     bool places_group;    /* where the group has no offset, `offset` or `from_ms` is committed; `stops_at_end` needs it */
     bool has_skipped;
+    rd_kafka_resp_err_t commit_error; /* of the latest commit, with `places_group` */
     struct map ends; /* TOPIC:PARTITION -> int64_t, as it was at the first assignment */
     struct names unfinished;
     rd_kafka_t *scout, *member;
