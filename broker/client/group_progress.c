@@ -1,6 +1,7 @@
 /* What the members of a group read, and how far they are behind (group_questions.h). */
 #include "broker/client/group_questions.h"
 #include "common/checked.h"
+#include "common/str.h"
 #include "proto/codec.h"
 #include "proto/records/record_batch.h"
 
@@ -76,11 +77,23 @@ struct batch_transaction group_transaction_of_batch(struct fetch_response_partit
     return found;
 }
 
+/* The last header with a number counts, as in the leader's share_runs.c. */
+static int64_t read_due_header(struct record *record)
+{
+    int64_t due_ms = ROW_UNKNOWN, number = 0;
+    for (struct record_header header; record_next_header(record, &header);) {
+        bool is_time = slice_equal_str(header.key, "deliver-at");
+        if ((is_time || slice_equal_str(header.key, "delay-ms")) && header.value.n > 0 && str_parse_i64(str_trim(header.value), &number))
+            due_ms = max_i64(is_time ? number : saturating_add_i64(record->timestamp, number), 0);
+    }
+    return due_ms;
+}
+
 enum record_search { RECORD_FOUND, RECORD_NOT_HERE, RECORD_UNREADABLE };
 
 /* Looks for the first record from *offset on, and moves *offset to it, or behind the batches. */
 static enum record_search find_first_record(struct fetch_response_partitions *fetched, bool is_read_committed, int64_t *offset,
-                                            int64_t *timestamp)
+                                            int64_t *timestamp, int64_t *due_ms)
 {
     struct slice batches = fetched->records;
     struct record_batch batch;
@@ -92,6 +105,7 @@ static enum record_search find_first_record(struct fetch_response_partitions *fe
         if (!record_batch_is_control(&batch) && !(is_aborted && is_read_committed)) {
             enum err err = record_iterator_init(&it, &batch, BATCH_BYTES_MAX);
             while (!err && !is_found && record_iterator_next(&it, &record)) is_found = record.offset >= *offset;
+            if (is_found) *due_ms = read_due_header(&record);
             bool is_whole = record_iterator_is_whole(&it);
             record_iterator_deinit(&it);
             if (!is_found && !is_whole) return RECORD_UNREADABLE;
@@ -110,10 +124,10 @@ void group_find_next_record(struct client *client, struct group_row *row)
     enum record_search search = RECORD_NOT_HERE;
     for (int i = 0; i < LAG_FETCHES_MAX && search == RECORD_NOT_HERE && offset < row->end; i++) {
         struct fetch_response_partitions fetched = group_fetch_with_outcomes(client, row, offset, i == 0 ? 1 : i * LAG_FETCH_BYTES);
-        bool is_read_committed = !fetched.error_code && row->committed <= fetched.last_stable_offset;
+        bool is_read_committed = !row->reads_uncommitted && !fetched.error_code && row->committed <= fetched.last_stable_offset;
         row->is_at_open_transaction = is_read_committed && offset >= fetched.last_stable_offset;
         if (row->is_at_open_transaction) break;
-        search = find_first_record(&fetched, is_read_committed, &offset, &timestamp);
+        search = find_first_record(&fetched, is_read_committed, &offset, &timestamp, &row->header_due_ms);
     }
     if (search == RECORD_FOUND) row->next_record = offset;
     if (search == RECORD_FOUND && timestamp >= 0) row->lag_ms = max_i64(env_wall_ms(client_env(client)) - timestamp, 0);

@@ -89,8 +89,9 @@ struct fetch_response_partitions group_fetch_with_outcomes(struct client *client
 /* To be called for each batch of such a fetch in turn, since a marker takes its transaction off the list of aborted ones. */
 struct record_batch;
 struct batch_transaction group_transaction_of_batch(struct fetch_response_partitions *fetched, const struct record_batch *batch);
-/* Looks for the first record that a consumer of the group would get, and sets `lag_ms`, `next_record` and `is_at_open_transaction`.
- * Markers and aborted records do not count, nor does an open transaction unless the group has read into it. */
+/* Looks for the first record that a consumer of the group would get, and sets `lag_ms`, `next_record`, `header_due_ms` and
+ * `is_at_open_transaction`. Markers do not count. Without `reads_uncommitted`, aborted records do not either, nor does an open transaction
+ * unless the group has read into it. */
 void group_find_next_record(struct client *client, struct group_row *row);
 
 #endif

@@ -23,6 +23,7 @@ struct group_row *group_rows_add(struct group_rows *rows, struct slice topic, in
                               .target = ROW_UNKNOWN,
                               .lag_ms = ROW_UNKNOWN,
                               .next_record = ROW_UNKNOWN,
+                              .header_due_ms = ROW_UNKNOWN,
                               .share_lag = ROW_UNKNOWN};
     return row;
 }

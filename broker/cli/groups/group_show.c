@@ -287,7 +287,9 @@ static void print_total_lag(struct tool *tool, const struct group_lag *lag)
     if (lag->beyond_end)
         tool_print(tool, "In %zu partition(s) its offset lies behind the end of the log: auto.offset.reset decides where it goes on.\n",
                    lag->beyond_end);
-    if (lag->deleted) tool_print(tool, "%lld more offset(s) were deleted before the group had read them.\n", (long long)lag->deleted);
+    if (lag->deleted)
+        tool_print(tool, "%s%lld more offset(s) were deleted before the group had read them.\n", lag->share_group.p ? "Up to " : "",
+                   (long long)lag->deleted);
     if (lag->unlisted)
         tool_print(tool, "The group has no offset in %zu more partition(s), whose records are not counted.\n", lag->unlisted);
     if (lag->uncommitted) tool_print(tool, "%zu partition(s) have no offset yet, and count from their start.\n", lag->uncommitted);

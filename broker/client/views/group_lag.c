@@ -2,6 +2,7 @@
 #include "broker/client/views/group_lag.h"
 
 #include "common/checked.h"
+#include "common/str.h"
 #include "proto/codec_build.h"
 
 /* ---- offsets ---- */
@@ -32,6 +33,7 @@ int16_t group_lag_load(struct client *client, const struct describe_groups_respo
     struct group_rows *rows = &lag->rows;
     *lag = (struct group_lag){
         .rows = {.arena = client_arena(client)}, .records = ROW_UNKNOWN, .oldest_ms = ROW_UNKNOWN, .has_members = group->members_count > 0};
+    if (group_is_share(group)) lag->share_group = group->group_id;
     int16_t error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(client, group->group_id, rows);
     if (error) return error;
     group_add_assigned(client, group, rows);
@@ -96,19 +98,64 @@ struct written_ago history_written_ago(const struct api_versions_response_skiff_
     return ago;
 }
 
+/* ---- share groups ---- */
+
+/* A share group's isolation level is a setting on the brokers. It matters only if the first search has passed over something. */
+static void heed_share_isolation(struct client *client, struct slice group, struct group_row *row)
+{
+    struct slice level;
+    struct group_row all = *row;
+    if (row->lag_ms == ROW_UNKNOWN || row->next_record == max_i64(row->committed, row->start)) return;
+    int16_t error = admin_read_setting(client, row->leader, CONFIG_RESOURCE_GROUP, group, "share.isolation.level", &level);
+    if (slice_equal_str(level, "read_committed")) return;
+    all.reads_uncommitted = true;
+    all.lag_ms = all.next_record = ROW_UNKNOWN;
+    group_find_next_record(client, &all);
+    if (error && all.next_record != row->next_record) all.lag_ms = all.next_record = ROW_UNKNOWN;
+    *row = all;
+}
+
+/* A delayed record waits only from when it is due. Returns what is left of `waited_ms`, or ROW_UNKNOWN. */
+static int64_t heed_share_delay(struct client *client, const struct group_row *row, int64_t waited_ms)
+{
+    struct describe_configs_response_results *settings;
+    int64_t delay_ms = 0;
+    struct arena_mark mark = arena_mark(client_arena(client));
+    if (admin_topic_configs(client, row->leader, row->topic, &settings)) return ROW_UNKNOWN;
+    bool heeds_headers = slice_equal_str(admin_setting_value(settings, "share.delay.headers.enable"), "true");
+    bool has_delay = str_parse_i64(admin_setting_value(settings, "share.delay.ms"), &delay_ms) && delay_ms > 0;
+    arena_rewind(client_arena(client), mark);
+    if (!heeds_headers && !has_delay) return waited_ms;
+    if (row->lag_ms == ROW_UNKNOWN) return ROW_UNKNOWN;
+    int64_t overdue_ms = has_delay ? row->lag_ms - delay_ms : waited_ms;
+    if (heeds_headers && row->header_due_ms != ROW_UNKNOWN) overdue_ms = env_wall_ms(client_env(client)) - row->header_due_ms;
+    /* With headers, a later record may have been due for much longer. */
+    if (heeds_headers && overdue_ms < min_i64(waited_ms, LAG_BEHIND_MS) && group_lag_of_row(row) > 1) return ROW_UNKNOWN;
+    return min_i64(waited_ms, max_i64(overdue_ms, 0));
+}
+
+/* Apache Kafka, which has no history, can report a start offset whose record is long finished. */
+static int64_t correct_share_wait(struct client *client, const struct group_row *row, struct leader_history **known, int64_t waited_ms)
+{
+    bool has_finished_some = group_position_of_row(row) > max_i64(row->committed, row->start);
+    return has_finished_some && !find_end_history(client, row, known) ? ROW_UNKNOWN : heed_share_delay(client, row, waited_ms);
+}
+
 /* ---- the verdict ---- */
 
 /* Sets `lag_ms`, and returns how long the row's next record has waited, or ROW_UNKNOWN. Producers choose the timestamps, so the history
  * corrects the age in both directions. Without a fetch it alone can show a long wait, for more than the one offset of a marker. */
-static int64_t measure_row_wait(struct client *client, struct group_row *row, struct leader_history **known,
-                                const struct lag_budget *budget, bool skips_recent)
+static int64_t measure_row_wait(struct client *client, const struct group_lag *lag, struct group_row *row, struct leader_history **known,
+                                const struct lag_budget *budget)
 {
+    bool skips_recent = budget->seeks_only_behind && lag->records <= LAG_RECORDS_MAX;
     if (client_now_us(client) > budget->until_us) return ROW_UNKNOWN;
     const struct api_versions_response_skiff_history *ends = find_end_history(client, row, known);
     int64_t now_ms = env_wall_ms(client_env(client)), position = max_i64(row->committed, row->start);
     if (skips_recent && history_written_ago(ends, position, now_ms).most_ms < LAG_BEHIND_MS) return 0;
     struct arena_mark mark = arena_mark(client_arena(client));
     group_find_next_record(client, row);
+    if (lag->share_group.p) heed_share_isolation(client, lag->share_group, row);
     arena_rewind(client_arena(client), mark);
     if (row->lag_ms == ROW_UNKNOWN) {
         int64_t least_ms = history_written_ago(ends, position + 1, now_ms).least_ms;
@@ -148,13 +195,13 @@ void group_lag_judge(struct client *client, struct group_lag *lag, const struct 
 {
     struct lag_evidence seen = {.is_partial = lag->rows.count == 0};
     struct leader_history *known = NULL;
-    bool skips_recent = budget->seeks_only_behind && lag->records <= LAG_RECORDS_MAX;
     lag->oldest_ms = lag->rows.count ? 0 : ROW_UNKNOWN;
     for (size_t i = 0; i < lag->rows.count; i++) {
         struct group_row *row = &lag->rows.at[i];
         int64_t records = group_lag_of_row(row);
         if (records == 0) row->lag_ms = 0;
-        int64_t waited_ms = records > 0 ? measure_row_wait(client, row, &known, budget, skips_recent) : records;
+        int64_t waited_ms = records > 0 ? measure_row_wait(client, lag, row, &known, budget) : records;
+        if (lag->share_group.p && waited_ms >= LAG_KEEP_UP_MS) waited_ms = correct_share_wait(client, row, &known, waited_ms);
         /* A member that has committed nothing may have begun at the end, and then these records do not wait for it. */
         if (row->committed == ROW_UNKNOWN && row->next_record != ROW_UNKNOWN) waited_ms = ROW_UNKNOWN;
         if (row->committed != ROW_UNKNOWN) lag->waited_ms = max_i64(lag->waited_ms, waited_ms);

@@ -28,6 +28,7 @@ struct group_lag {
     size_t beyond_end;      /* rows whose offset lies behind the end of their log */
     int64_t deleted;        /* offsets that were deleted before the group has read them */
     bool has_members;
+    struct slice share_group; /* its name, or null for a group of another kind */
     /* After group_lag_judge(): */
     enum lag_verdict verdict;
     int64_t oldest_ms; /* the greatest `lag_ms` of the rows; ROW_UNKNOWN if that of any is */

@@ -2,6 +2,7 @@
 
 import json
 import re
+import subprocess
 import time
 import urllib.request
 from urllib.parse import urlencode
@@ -9,7 +10,7 @@ from urllib.parse import urlencode
 import wire_cases
 from caller import Caller
 from clusters import Cluster, Transaction, batch
-from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, same, tool
+from rig import AUTHORIZER, TOOL, check, eventually, finish, jaas, matches, properties, same, tool
 
 MINUTE_MS = 60_000
 SETTINGS = {
@@ -117,6 +118,9 @@ def write_old_records():
     """A broker's history would tell that these records have just come, and it forgets that in a restart."""
     cluster.create("old")
     cluster.write("old", wire_cases.batch([b"x"] * 100, timestamp=int(time.time() * 1000) - 13 * MINUTE_MS))
+    cluster.create("scheduled")
+    records = [wire_cases.record(i, None, b"x", [(b"delay-ms", b"%d" % (delay * MINUTE_MS))]) for i, delay in enumerate((1, 60, 60))]
+    cluster.write("scheduled", wire_cases.batch(records, records=b"".join(records), timestamp=int(time.time() * 1000) - 13 * MINUTE_MS))
     cluster.stop()
     cluster.start()
     assert admin.skiff("cluster wait --timeout 1m")[0] == 0
@@ -181,6 +185,28 @@ def share_group():
     accepted = [{"FirstOffset": 1, "LastOffset": 99, "AcknowledgeTypes": [1]}]
     leader.ask("ShareAcknowledge", 1, of_member(1, AcknowledgementBatches=accepted))
     comes_to("all front ends give the share group a lag of 1", {(1, 0, "lagging")}, lambda: admin.lags("workers"))
+    said = admin.skiff("group reset workers --shift-by 1")[1]
+    matches("a reset says that it forgets the 99", "up to 99 finished.*skips up to 1 record.s. and reads up to 99 again", said)
+    same("none is repeated from the end", 0, admin.objects("group reset workers --to latest --dry-run")[0].get("repeats_finished"))
+
+
+def share_settings():
+    def has_answer(name, answer, *commands):
+        for words in commands:
+            assert admin.skiff(words + " --yes")[0] == 0
+        comes_to(name, {answer}, lambda: admin.lags("queue"))
+
+    cluster.create("undone")
+    Transaction(cluster, "aborted", "undone").end(commits=False)
+    has_answer("a share group gets aborted records", (2, 0, "lagging"), "group reset queue --share --topic undone --to 0")
+    has_answer("unless it is told otherwise", (2, 0, "caught-up"), "group config queue share.isolation.level=read_committed")
+    has_answer("old records wait", (1, 10, "behind"), "group delete queue", "group reset queue --share --topic scheduled --to 2")
+    has_answer("but not during the topic's delay", (1, 10, "lagging"), "topic config scheduled share.delay.ms=1h")
+    has_answer("only after it", (1, 10, "behind"), "topic config scheduled share.delay.ms=1m")
+    has_answer("a header replaces that delay", (1, 10, "lagging"), "topic config scheduled share.delay.headers.enable=true")
+    has_answer("a record that is not due says nothing about the next", (2, 10, None), "group reset queue --to 1")
+    has_answer("one that is overdue counts", (3, 10, "behind"), "group reset queue --to 0")
+    admin.skiff("group delete queue --yes")
 
 
 def lagging():
@@ -196,6 +222,8 @@ def lagging():
 def few_rights():
     app = User("--bootstrap-server", cluster.nodes[0].address("SASL"), "--command-config", properties("app.properties", LOGIN))
     app.log_in("app", "x")
+    matches("hidden transactions may exist", "none that you may see", app.skiff("txn list")[1])
+    matches("and so may a hidden topic", "old is not deleted", app.skiff("topic delete old --if-exists --yes")[1])
     cluster.run("acl", "add", "app", "--group", "billing", "--operation", "Describe")
     comes_to("without the topic the lag is unknown, not 0", {(None, None, None)}, lambda: app.objects("group list") and app.lags("billing"))
     cluster.run("acl", "add", "app", "--topic", "old", "--operation", "Describe")
@@ -207,6 +235,20 @@ def few_rights():
     cluster.run("acl", "add", "app", "--topic", "old", "--operation", "Read")
     app.finds("the lag once the user may read", {"not-checked", "group-lag"}, 0)
     cluster.commit("billing", "old", 100)
+    refused_commit(app)
+
+
+def refused_commit(app):
+    cluster.create("revoked")
+    cluster.write("revoked", batch("a"))
+    cluster.run("acl", "add", "app", "--consumer", "--topic", "revoked", "--group", "revoked")
+    words = [TOOL, "consume", "revoked", "-g", "revoked", "-n", "2", *app.options]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
+        reader.stdout.readline()
+        cluster.run("acl", "remove", "app", "--group", "revoked", "--yes")
+        cluster.write("revoked", batch("b"))
+        said = reader.communicate(timeout=60)[1]
+    matches("consume fails if its group may no longer commit", "^1 .*authoriz", f"{reader.returncode} {said}")
 
 
 def stuck_link():
@@ -243,6 +285,7 @@ transactions()
 member_that_keeps_up()
 far_behind()
 share_group()
+share_settings()
 lagging()
 few_rights()
 stuck_link()
