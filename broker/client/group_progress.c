@@ -1,9 +1,8 @@
 /* What the members of a group read, and how far they are behind (group_questions.h). */
 #include "broker/client/group_questions.h"
 #include "common/checked.h"
-#include "common/str.h"
 #include "proto/codec.h"
-#include "proto/records/record_batch.h"
+#include "proto/records/delay_header.h"
 
 #define ASSIGNMENT_VERSION 3
 #define BATCH_BYTES_MAX    (64 << 20)
@@ -77,16 +76,11 @@ struct batch_transaction group_transaction_of_batch(struct fetch_response_partit
     return found;
 }
 
-/* The last header with a number counts, as in the leader's share_runs.c. */
 static int64_t read_due_header(struct record *record)
 {
-    int64_t due_ms = ROW_UNKNOWN, number = 0;
-    for (struct record_header header; record_next_header(record, &header);) {
-        bool is_time = slice_equal_str(header.key, "deliver-at");
-        if ((is_time || slice_equal_str(header.key, "delay-ms")) && header.value.n > 0 && str_parse_i64(str_trim(header.value), &number))
-            due_ms = max_i64(is_time ? number : saturating_add_i64(record->timestamp, number), 0);
-    }
-    return due_ms;
+    struct delay_header header = record_delay_header(record);
+    if (!header.is_present) return ROW_UNKNOWN;
+    return max_i64(header.is_time ? header.ms : saturating_add_i64(record->timestamp, header.ms), 0);
 }
 
 enum record_search { RECORD_FOUND, RECORD_NOT_HERE, RECORD_UNREADABLE };

@@ -6,8 +6,7 @@
 #include "common/checked.h"
 #include "common/map.h"
 #include "common/mutant.h"
-#include "common/str.h"
-#include "proto/records/record_batch.h"
+#include "proto/records/delay_header.h"
 
 #define OPENED_BYTES_ENOUGH (4 << 20) /* of records whose headers one reading looks at, on the broker's loop */
 #define RUNS_ENOUGH         SHARE_RANGES_MAX
@@ -62,17 +61,11 @@ static int64_t due_after(const struct share_reading *reading, int64_t timestamp,
     return delay_ms > 0 && timestamp >= 0 ? due_from_wall(reading, saturating_add_i64(timestamp, delay_ms)) : 0;
 }
 
-/* The last header counts. One that is no number does not. */
 static int64_t due_of_record(const struct share_reading *reading, struct record *record)
 {
-    int64_t due_ms = due_after(reading, record->timestamp, reading->delay_ms), number = 0;
-    for (struct record_header header; record_next_header(record, &header);) {
-        bool is_time = slice_equal_str(header.key, SHARE_HEADER_DELIVER_AT);
-        if ((is_time || slice_equal_str(header.key, SHARE_HEADER_DELAY)) && header.value.n > 0 &&
-            str_parse_i64(str_trim(header.value), &number))
-            due_ms = is_time ? due_from_wall(reading, number) : due_after(reading, record->timestamp, number);
-    }
-    return due_ms;
+    struct delay_header header = record_delay_header(record);
+    if (header.is_time) return due_from_wall(reading, header.ms);
+    return due_after(reading, record->timestamp, header.is_present ? header.ms : reading->delay_ms);
 }
 
 /* Returns false if it has stopped inside the batch. What cannot be opened is left to the caller, and then to the client. */

@@ -5,9 +5,6 @@
 #include "broker/coordinators/share/core/share_window.h"
 #include "common/slice.h"
 
-#define SHARE_HEADER_DELIVER_AT "deliver-at" /* milliseconds since 1970, in decimal digits */
-#define SHARE_HEADER_DELAY      "delay-ms"   /* after the record's timestamp */
-
 #define SHARE_OPENED_BYTES_MAX (16u << 20) /* a record batch that expands further is not looked into */
 
 struct share_reading {
