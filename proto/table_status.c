@@ -12,7 +12,9 @@
 #define RECENT_GAP_MS 86400000
 
 #define NUMBERS(F)                                                                                                                         \
-    F(rows) F(bad_rows) F(files) F(missed_offsets) F(missed_ms) F(diverged_ms) F(committed_ms) F(reported_ms) F(troubled_ms) F(writer_node)
+    F(rows)                                                                                                                                \
+    F(bad_rows)                                                                                                                            \
+    F(files) F(missed_offsets) F(missed_ms) F(diverged_ms) F(doubted_ms) F(committed_ms) F(reported_ms) F(troubled_ms) F(writer_node)
 #define TEXTS(F) F(name) F(location) F(reason) F(topic_id) F(table_id)
 
 const char *const table_mode_names[] = {"off", "append", "latest"};
@@ -81,4 +83,19 @@ int64_t table_status_stuck_ms(const struct table_status *status, int64_t since_m
 bool table_status_has_recent_gap(const struct table_status *status, int64_t now_ms)
 {
     return status->missed_ms >= 0 && now_ms - status->missed_ms < RECENT_GAP_MS;
+}
+
+const char *table_status_explain_gap(const struct table_status *status, struct arena *arena)
+{
+    const char *deleted =
+        ARENA_TEXT(arena, "the records of %" PRId64 " offsets were deleted before the table had them", status->missed_offsets);
+    const char *replaced = "the table may lack records that an unclean election has brought back, so compare it with the topic";
+    const char *doubted = "another engine has changed the table's rows, and has expired the snapshots that would show how. If it has "
+                          "rolled the table back, records are missing, so compare the table with the topic";
+    if (status->diverged_ms < 0 && status->missed_offsets <= 0) return doubted;
+    const char *cause = status->diverged_ms < 0      ? deleted
+                        : status->missed_offsets > 0 ? ARENA_TEXT(arena, "%s. Also, %s", deleted, replaced)
+                                                     : replaced;
+    const char *listed = ARENA_TEXT(arena, "%s. Its property skiff.state lists the last gaps", cause);
+    return status->doubted_ms < 0 ? listed : ARENA_TEXT(arena, "%s. Also, %s", listed, doubted);
 }

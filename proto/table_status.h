@@ -34,6 +34,7 @@ struct table_status {
     int64_t missed_offsets; /* that were deleted before the table had them */
     int64_t missed_ms;      /* of the last gap */
     int64_t diverged_ms;    /* of the last gap of unknown size, which an unclean election has left */
+    int64_t doubted_ms;     /* of the last change by another engine that may have been a rollback, and so a gap */
     int64_t committed_ms, reported_ms;
     int64_t troubled_ms; /* since when it waits or is stopped */
     int64_t writer_node; /* whose worker has reported; -1: `skiff table run` has */
@@ -49,6 +50,7 @@ struct table_status {
                            .missed_offsets = -1,                                                                                           \
                            .missed_ms = -1,                                                                                                \
                            .diverged_ms = -1,                                                                                              \
+                           .doubted_ms = -1,                                                                                               \
                            .committed_ms = -1,                                                                                             \
                            .reported_ms = -1,                                                                                              \
                            .troubled_ms = -1,                                                                                              \
@@ -64,5 +66,7 @@ void table_status_put_json(const struct table_status *status, struct json *json)
 int64_t table_status_stuck_ms(const struct table_status *status, int64_t since_ms, int64_t now_ms);
 /* Whether it has missed records within the last day. */
 bool table_status_has_recent_gap(const struct table_status *status, int64_t now_ms);
+/* Says what a table with a gap lacks, and why. */
+const char *table_status_explain_gap(const struct table_status *status, struct arena *arena);
 
 #endif

@@ -19,6 +19,7 @@ struct table_view {
     struct table_state state;
     bool has_foreign_changes; /* another engine may have changed rows since Skiff's last commit */
     bool is_state_doubtful;   /* it was rolled back to a snapshot whose offsets are not known */
+    bool has_new_doubt;       /* it may have been, and state.doubted_ms is not committed yet */
     struct manifests manifests;
     struct columns columns; /* with the changes that are not committed yet */
     const json_t *spec;

@@ -136,7 +136,7 @@ static enum commit_result finish_append(struct append *append, struct table_roun
         state->partitions[p].bad_rows += append->rows.bad_rows[p];
     }
     if (!row_writer_flush(&append->rows)) return COMMIT_FAILED;
-    if (!has_moved && !round->is_resumed) return COMMIT_DONE;
+    if (!has_moved && !round->is_resumed && !round->table.has_new_doubt) return COMMIT_DONE;
     state->appends += append->rows.files.count > 0;
     if (round->is_resumed) state->resumed = state->appends;
     append->range.check = append->rows.check;

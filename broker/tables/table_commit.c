@@ -182,14 +182,13 @@ static void put_summary_totals(struct commit_attempt *attempt, json_t *summary)
 {
     static const char *const DELETE_TOTALS[] = {"total-delete-files", "total-position-deletes", "total-equality-deletes"};
     const json_t *before = doc_get(metadata_current_snapshot(attempt->round->table.loaded.metadata), "summary");
-    int64_t rows = 0, files = 0, bytes = 0;
+    int64_t files = 0, bytes = 0;
     bool has_deletes = false;
     for (const struct manifest *manifest = attempt->manifests.at; manifest < attempt->manifests.at + attempt->manifests.count; manifest++) {
         has_deletes |= manifest->has_deletes;
-        rows += manifest->has_deletes ? 0 : manifest->rows[ENTRY_ADDED] + manifest->rows[ENTRY_EXISTING];
         files += manifest->has_deletes ? 0 : manifest_live_files(manifest);
     }
-    put_summary_number(attempt, summary, "total-records", rows);
+    put_summary_number(attempt, summary, "total-records", attempt->change->state.rows);
     put_summary_number(attempt, summary, "total-data-files", files);
     for (size_t i = 0; i < ARRAY_COUNT(DELETE_TOTALS); i++)
         doc_put_text(summary, DELETE_TOTALS[i], has_deletes ? doc_text(before, DELETE_TOTALS[i]) : "0");
@@ -246,8 +245,10 @@ static bool add_snapshot(struct commit_attempt *attempt, json_t *updates)
     state->snapshot_id = attempt->context.snapshot_id = (int64_t)(round->world->random(round->world) >> 1) | 1;
     attempt->context.spec = round->table.spec;
     add_schema_change(attempt, updates, properties);
-    const char *text = table_state_print(state, round->arena);
     struct slice list = store_manifests(attempt);
+    state->rows = manifests_count_rows(attempt->manifests);
+    state->doubted_ms = round->table.state.doubted_ms; /* the view is newer than the change if this attempt follows a conflict */
+    const char *text = table_state_print(state, round->arena);
     doc_put_text(properties, STATE_PROPERTY, text);
     doc_put_text(branch, "action", "set-snapshot-ref");
     doc_put_text(branch, "ref-name", "main");

@@ -31,12 +31,14 @@ struct table_state {
     enum table_mode mode;
     const char *value_field; /* in mode latest, from which all rows were made */
     int64_t sequence;        /* of the snapshot; 0 before the first one */
-    int64_t snapshot_id;     /* 0 before the first one, or if an older version of Skiff has written it */
+    int64_t snapshot_id;     /* 0 before the first one */
     int64_t token;           /* random, so that a writer knows its own commit */
     int64_t committed_ms;
     int64_t appends; /* that have added files */
     int64_t resumed; /* the appends up to this one have read another log than the topic's present one */
     int64_t missed_offsets;
+    int64_t rows;       /* in the snapshot's data files */
+    int64_t doubted_ms; /* when a writer last found a change that may have been a rollback; 0: never */
     struct table_partition *partitions;
     int32_t partition_count;
     struct table_gap gaps[STATE_GAPS_MAX]; /* the last ones */

@@ -20,8 +20,17 @@ void table_view_deinit(struct table_view *view)
     *view = (struct table_view){0};
 }
 
-/* No ancestor of the current snapshot has a state. The property is right only if the oldest one descends from Skiff's last commit. */
-static void judge_expired_history(struct table_view *view, const json_t *oldest)
+/* A rollback removes all manifests of Skiff's last commit. A rewrite of files does so too, but it keeps the number of rows. */
+static bool shows_last_commit(const struct table_view *view)
+{
+    for (size_t i = 0; i < view->manifests.count; i++)
+        if (view->manifests.at[i].snapshot_id == view->state.snapshot_id) return true;
+    return manifests_count_rows(view->manifests) == view->state.rows || MUTANT("table_assumes_no_rollback");
+}
+
+/* No ancestor of the current snapshot has a state. The property is right only if the oldest one descends from Skiff's last commit.
+ * Without evidence for or against that, the table goes on, because a deletion of rows looks the same. It then reports a possible gap. */
+static void judge_expired_history(struct table_view *view, const json_t *oldest, int64_t now_ms)
 {
     const json_t *metadata = view->loaded.metadata;
     int64_t own_id = view->state.snapshot_id, parent_id = table_json_number(oldest, "parent-snapshot-id", NO_SNAPSHOT);
@@ -32,12 +41,14 @@ static void judge_expired_history(struct table_view *view, const json_t *oldest)
     bool has_other_base = own_id > 0 && parent_id != NO_SNAPSHOT && (sequence == view->state.sequence + 1 || outlives_parent);
     view->has_foreign_changes |= oldest != NULL;
     view->is_state_doubtful = sequence < view->state.sequence || has_other_base;
+    view->has_new_doubt = view->state.mode == TABLE_APPEND && own_id > 0 && !view->is_state_doubtful && !shows_last_commit(view);
+    if (view->has_new_doubt) view->state.doubted_ms = now_ms;
 }
 
 /* The state in a summary follows a rollback. The property is for a table whose snapshots with a state have all expired. */
-static bool find_table_state(struct table_round *round, struct table_view *view)
+static bool read_state_and_manifests(struct table_round *round, struct table_view *view)
 {
-    const json_t *metadata = view->loaded.metadata, *snapshot = metadata_current_snapshot(metadata), *oldest = NULL;
+    const json_t *metadata = view->loaded.metadata, *current = metadata_current_snapshot(metadata), *snapshot = current, *oldest = NULL;
     const char *text = NULL;
     for (; snapshot && !(text = doc_text(doc_get(snapshot, "summary"), STATE_PROPERTY));
          snapshot = metadata_parent_snapshot(metadata, snapshot)) {
@@ -51,7 +62,8 @@ static bool find_table_state(struct table_round *round, struct table_view *view)
     }
     if (!table_state_parse(text, round->arena, &view->state))
         return ROUND_STOP(round, "the table's %s is damaged, or of a newer version of Skiff", STATE_PROPERTY);
-    if (!snapshot) judge_expired_history(view, oldest);
+    if (current && !table_read_list(round->world, view->location, current, round->arena, &view->manifests)) return false;
+    if (!snapshot) judge_expired_history(view, oldest, round->began_ms);
     return true;
 }
 
@@ -77,9 +89,7 @@ static bool read_loaded_table(struct table_round *round, struct table_view *view
     while (location.n > 0 && location.p[location.n - 1] == '/') location.n--;
     view->location = arena_text(round->arena, location);
     view->file_prefix = ARENA_TEXT(round->arena, "skiff-%08x-", crc32c(slice_str(doc_text(metadata, "table-uuid"))));
-    const json_t *snapshot = metadata_current_snapshot(metadata);
-    return find_table_state(round, view) && find_table_columns(round, view) &&
-           (!snapshot || table_read_list(round->world, view->location, snapshot, round->arena, &view->manifests));
+    return read_state_and_manifests(round, view) && find_table_columns(round, view);
 }
 
 enum err table_view_load(struct table_round *round, struct table_view *view)

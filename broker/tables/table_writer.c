@@ -167,16 +167,13 @@ static bool write_table(struct table_round *round)
 static void describe_table(const struct table_view *table, struct arena *arena, struct table_status *status)
 {
     const struct table_state *state = &table->state;
-    status->rows = status->bad_rows = status->files = 0;
-    for (const struct manifest *manifest = table->manifests.at; manifest && manifest < table->manifests.at + table->manifests.count;
-         manifest++) {
-        int64_t rows = manifest->rows[ENTRY_ADDED] + manifest->rows[ENTRY_EXISTING];
-        status->rows += manifest->has_deletes ? 0 : rows;
-        status->files += manifest_live_files(manifest);
-    }
+    status->rows = manifests_count_rows(table->manifests);
+    status->bad_rows = status->files = 0;
+    for (size_t i = 0; i < table->manifests.count; i++) status->files += manifest_live_files(&table->manifests.at[i]);
     for (int32_t p = 0; p < state->partition_count; p++) status->bad_rows += state->partitions[p].bad_rows;
     status->missed_offsets = state->missed_offsets;
-    status->missed_ms = state->gap_count ? state->gaps[state->gap_count - 1].noticed_ms : -1;
+    status->doubted_ms = state->doubted_ms > 0 ? state->doubted_ms : -1;
+    status->missed_ms = max_i64(state->gap_count ? state->gaps[state->gap_count - 1].noticed_ms : -1, status->doubted_ms);
     for (const struct table_gap *gap = state->gaps; gap < state->gaps + state->gap_count; gap++)
         if (gap->first == GAP_FIRST_UNKNOWN) status->diverged_ms = gap->noticed_ms;
     status->committed_ms = state->committed_ms;

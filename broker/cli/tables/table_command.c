@@ -38,9 +38,11 @@ static void print_new_gap(struct tool *tool, const char *topic, const struct tab
 {
     struct table_tool *own = table_tool_of(tool);
     if (!table_status_has_recent_gap(status, status->reported_ms) || (!has_changed && status->missed_ms <= own->printed_gap_ms)) return;
+    struct arena_mark mark = arena_mark(tool->arena);
     own->printed_gap_ms = max_i64(own->printed_gap_ms, status->missed_ms);
-    cli_note(&tool->command, "the table of %s %s missed records. Its property skiff.state lists the last gaps", topic,
-             status->missed_offsets > 0 ? "has" : "may have");
+    cli_note(&tool->command, "the table of %s %s missed records: %s", topic, status->missed_offsets > 0 ? "has" : "may have",
+             table_status_explain_gap(status, tool->arena));
+    arena_rewind(tool->arena, mark);
 }
 
 static void print_round(void *user, const char *topic, const struct table_status *status, bool has_changed)

@@ -107,14 +107,7 @@ static void judge_table(struct arena *arena, struct listed_table *table, int64_t
             ARENA_TEXT(arena, "its writer has not reported for %lld minutes: %s", (long long)stuck_ms / 60000,
                        table->mode == TABLE_OFF ? "start it again, or delete its group" : "see the log of the node that leads partition 0");
     }
-    if (!table_status_has_recent_gap(status, now_ms)) return;
-    const char *deleted =
-        ARENA_TEXT(arena, "the records of %lld offsets were deleted before the table had them", (long long)status->missed_offsets);
-    const char *replaced = "the table may lack records that an unclean election has brought back, so compare it with the topic";
-    const char *cause = status->diverged_ms < 0      ? deleted
-                        : status->missed_offsets > 0 ? ARENA_TEXT(arena, "%s. Also, %s", deleted, replaced)
-                                                     : replaced;
-    table->gap = ARENA_TEXT(arena, "%s. Its property skiff.state lists the last gaps", cause);
+    if (table_status_has_recent_gap(status, now_ms)) table->gap = table_status_explain_gap(status, arena);
 }
 
 static int16_t read_table_report(struct client *client, const struct metadata_response_topics *topic, bool is_thorough,

@@ -45,6 +45,15 @@ static inline int64_t manifest_live_files(const struct manifest *manifest)
     return manifest->files[ENTRY_EXISTING] + manifest->files[ENTRY_ADDED];
 }
 
+/* The rows in the data files, including those that delete files hide. */
+static inline int64_t manifests_count_rows(struct manifests manifests)
+{
+    int64_t rows = 0;
+    for (size_t i = 0; i < manifests.count; i++)
+        if (!manifests.at[i].has_deletes) rows += manifests.at[i].rows[ENTRY_ADDED] + manifests.at[i].rows[ENTRY_EXISTING];
+    return rows;
+}
+
 /* What a manifest's header says. */
 struct manifest_context {
     const json_t *schema, *spec; /* the table's, with their ids. The spec has one field */

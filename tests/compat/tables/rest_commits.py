@@ -154,6 +154,26 @@ def test_rollback_without_history():
         rig.matches(f"{topic}: a rollback to unknown offsets stops the table", "stopped: .* rolled back", node.run_once(topic, settings)[1])
 
 
+def test_history_that_shows_nothing():
+    """Another engine rewrites all files, commits again, and keeps only its last snapshot."""
+    for topic, rolls_back in ("rewritten", False), ("hidden", True):
+        node.create(topic)
+        first = add_commit(topic, "kept").current_snapshot().snapshot_id
+        table = add_commit(topic, "last")
+        if rolls_back:
+            table.manage_snapshots().rollback_to_snapshot(first).commit()
+        table.update_spec().remove_field("_kafka_timestamp_day").commit()
+        table.overwrite(table.scan().to_arrow())
+        add_empty_snapshot(table)
+        table.maintenance.expire_snapshots().by_ids(
+            [each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]
+        ).commit()
+        status, output = node.run_once(topic, settings)
+        rig.same(
+            f"{topic}: the table goes on, and warns only if it may lack rows", (0, rolls_back), (status, "rolled the table back" in output)
+        )
+
+
 def test_retention_of_other_partitions():
     node.create("regrouped")
     table = add_commit("regrouped", "early")
@@ -206,6 +226,7 @@ test_new_columns()
 test_expiry()
 test_branches()
 test_rollback_without_history()
+test_history_that_shows_nothing()
 test_retention_of_other_partitions()
 test_metadata_files()
 test_renamed_table()

@@ -117,6 +117,13 @@ static bool pause_for_days(struct lake *lake)
     return true;
 }
 
+/* A maintenance job that follows a rollback at once leaves no snapshot that shows the rollback. */
+static bool roll_back_and_maintain(struct lake *lake)
+{
+    return lake_act_as_stranger(lake, LAKE_ROLLBACK) && lake_act_as_stranger(lake, LAKE_REWRITE) &&
+           lake_act_as_stranger(lake, LAKE_REWRITE) && lake_act_as_stranger(lake, LAKE_EXPIRE);
+}
+
 static bool let_event_happen(struct lake *lake, enum lake_event event)
 {
     int64_t until_ms = lake->now_ms + prng_range(&lake->prng, 1, 5 * LAKE_MINUTE_MS);
@@ -125,6 +132,7 @@ static bool let_event_happen(struct lake *lake, enum lake_event event)
     if (event == LAKE_OVERLAP) return run_idle_writer(lake);
     if (event == LAKE_PAUSE) return pause_for_days(lake);
     if (event == LAKE_DROP) return lake_drop_table(lake);
+    if (event == LAKE_ROLLBACK && lake->version % 4 == 0) return roll_back_and_maintain(lake);
     if (event >= LAKE_DELETE_ROW && event <= LAKE_ROLLBACK) return lake_act_as_stranger(lake, event);
     if (event == LAKE_OUTAGE)
         *(prng_chance(&lake->prng, 1, 2) ? &lake->store_down_until_ms : &lake->registry_down_until_ms) = until_ms;

@@ -142,7 +142,9 @@ struct lake_snapshot {
     struct table_state state; /* its own, or that of its nearest ancestor with one */
     uint8_t *marks;           /* MARK_..., by serial */
     size_t mark_count;
-    bool has_strangers_deletes; /* since Skiff's last commit */
+    const struct lake_snapshot *own; /* Skiff's last commit among itself and its ancestors, even if that has expired */
+    int64_t stored_rows;             /* in its data files */
+    bool has_strangers_deletes;      /* since Skiff's last commit */
 };
 enum { MARK_IS_PASSED = 1, MARK_IS_ROW = 2 };
 

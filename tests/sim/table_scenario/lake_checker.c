@@ -210,7 +210,7 @@ static void take_own_state(struct lake *lake, struct lake_snapshot *snapshot, co
         if (has_mark(snapshot, record, MARK_IS_ROW) && record->is_lost) snapshot->marks[i] |= MARK_IS_PASSED;
         if (!record->is_lost && is_passed_by(&snapshot->state, topic, record)) snapshot->marks[i] |= MARK_IS_PASSED;
     }
-    lake->last_own = snapshot;
+    lake->last_own = snapshot->own = snapshot;
 }
 
 static bool has_ancestor_with_state(const json_t *metadata)
@@ -239,6 +239,14 @@ static struct lake_snapshot *create_lake_snapshot(struct lake *lake, int64_t id)
     return snapshot;
 }
 
+/* A rollback that an expiry hides must not pass in silence, unless it has left the number of rows as it was. */
+static void check_hidden_rollback(const struct checked_commit *commit)
+{
+    bool is_rolled_back = commit->before->own != commit->passed->own && commit->before->stored_rows != commit->passed->stored_rows;
+    bool is_told = commit->author->resumes || commit->after->state.doubted_ms >= commit->author->clock_ms;
+    if (is_rolled_back && !is_told) lake_fail(commit->lake, "TB-GAP", "a commit goes on behind a rollback, and records no doubt");
+}
+
 /* `passed` is the snapshot whose offsets counted before. */
 static const struct lake_snapshot *check_new_snapshot(struct lake *lake, const struct lake_author *author,
                                                       const struct lake_snapshot *passed)
@@ -249,7 +257,9 @@ static const struct lake_snapshot *check_new_snapshot(struct lake *lake, const s
     map_put(&lake->snapshots, MAP_KEY(&snapshot->id), snapshot);
     for (size_t i = 0; i < passed->mark_count; i++) snapshot->marks[i] = passed->marks[i] & MARK_IS_PASSED;
     mark_snapshot_rows(lake, lake_list_of(lake, json), snapshot);
+    snapshot->stored_rows = manifests_count_rows(lake_list_of(lake, json)->manifests);
     if (author->is_stranger) {
+        snapshot->own = lake->current->own;
         snapshot->state = passed->state;
         snapshot->has_strangers_deletes = lake->current->has_strangers_deletes || strcmp(doc_text(summary, "operation"), "delete") == 0;
         return snapshot;
@@ -259,6 +269,7 @@ static const struct lake_snapshot *check_new_snapshot(struct lake *lake, const s
     if (table_json_number(json, "parent-snapshot-id", NO_SNAPSHOT) != lake->current->id)
         lake_fail(lake, "TB-ONCE", "a commit has replaced another one");
     if (snapshot->state.missed_offsets > 0 && !lake->has_removed_records) lake_fail(lake, "TB-GAP", "a gap is recorded in a whole log");
+    check_hidden_rollback(&commit);
     if (snapshot->state.mode == TABLE_LATEST) check_latest_commit(&commit);
     for (size_t i = 0; snapshot->state.mode == TABLE_APPEND && i < lake->record_count; i++)
         check_appended_record(&commit, lake->records[i]);
