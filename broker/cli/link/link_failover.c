@@ -141,17 +141,31 @@ static bool keep_earlier_facts(struct link_facts *facts, const struct link_facts
     return true;
 }
 
-/* The link cannot copy a topic whose name is taken here, and only the source could tell whether it has one. */
-static void print_taken_names(const struct link_run *run, const struct link_view *before)
+/* The link cannot copy a topic whose name is taken here, and only the source could tell whether it has one. False: no name is taken. */
+static bool print_taken_names(const struct link_run *run, const struct link_view *before)
 {
+    bool is_any = false;
     MAP_FOR_EACH (&run->own.view.by_name, const struct metadata_response_topics, own) {
         const char *name = arena_text(run->arena, own->name);
         if (!link_view_find(before, name) && !link_view_find(&run->view, name) && link_selects(&run->selection, own->name) &&
-            link_wants_topic(before->link, own->name))
+            link_wants_topic(before->link, own->name)) {
+            is_any = true;
             link_print(run,
                        "%s: this topic is no copy of this link. If the source has a topic of that name, all its records are missing here",
                        name);
+        }
     }
+    return is_any;
+}
+
+/* Group offsets do not wait for a topic that needs a person, so no moment is sure to be older than its records. */
+static void warn_of_missing_output(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
+{
+    bool lacks_topic = !verdict->is_source_known && print_taken_names(run, before);
+    VERDICT_EACH(topic, verdict) lacks_topic |= topic->is_selected && (topic->fate == TOPIC_REPLACED || topic->fate == TOPIC_NOT_COPIED);
+    if (lacks_topic)
+        link_print(run, "warning: a group that writes to a topic whose records are missing may skip the input of those records. Set it "
+                        "back with `skiff group reset` before its consumers start");
 }
 
 static void print_failover_cost(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
@@ -165,8 +179,8 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
         link_print(run, verdict->keeps_offsets
                             ? "warning: the groups may skip input whose output is missing"
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
+    warn_of_missing_output(run, verdict, before);
     if (verdict->is_source_known) return;
-    print_taken_names(run, before);
     for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
         const char *name = before->ahead->topics[i];
         if (!link_view_find(before, name) && link_selects(&run->selection, slice_str(name)) &&

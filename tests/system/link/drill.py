@@ -1,4 +1,5 @@
 """See drill.sh."""
+
 import re
 
 import wire_cases
@@ -7,8 +8,10 @@ from rig import check, eventually, finish, matches, same
 
 
 def outcome(verdict):
-    return (sorted((found["group"], found["topic"], found["partition"], found["after"]) for found in verdict["offsets"]),
-            [(found["topic"], found["partition"], found["end"]) for found in verdict["partitions"]])
+    return (
+        sorted((found["group"], found["topic"], found["partition"], found["after"]) for found in verdict["offsets"]),
+        [(found["topic"], found["partition"], found["end"]) for found in verdict["partitions"]],
+    )
 
 
 def fail_over(name, words):
@@ -43,6 +46,7 @@ def await_moment(link, group, expected):
     def is_stored():
         shown = west.link(f"failover {link} --exact --dry-run")
         return shown.startswith("0") and f"of {link}.in-0, from" not in shown and "aside" not in shown
+
     assert eventually(lambda: offset(group, link + ".in") == expected) and eventually(is_stored)
 
 
@@ -78,12 +82,18 @@ matches("follow refuses while the drill's consumers run", "^1: .*group drill can
 leave()
 writer, reader = Transaction(west, "writer", "drill.out"), Transaction(west, "reader", "own")
 reader.send_offset("drill", "drill.in", 5)
-matches("or its transactions could still commit", "^1: .*drill.out-0 has an open transaction.*group drill .*an open transaction has",
-        west.link("follow drill"))
+matches(
+    "or its transactions could still commit",
+    "^1: .*drill.out-0 has an open transaction.*group drill .*an open transaction has",
+    west.link("follow drill"),
+)
 writer.end(False)
 reader.end(False)
-matches("its dry run lists records and offsets", "^0: .*drill.out-0: each replica sets offsets 1 to 4 aside.*"
-        "group drill is set to offset 0 of drill.in-0, from 6.*nothing was changed", west.link("follow drill --dry-run"))
+matches(
+    "its dry run lists records and offsets",
+    "^0: .*drill.out-0: each replica sets offsets 1 to 4 aside.*group drill is set to offset 0 of drill.in-0, from 6.*nothing was changed",
+    west.link("follow drill --dry-run"),
+)
 same("and changes nothing", 6, offset("drill", "drill.in"))
 matches("follow", "^0: .*follows its source again", west.link("follow drill"))
 check("the copy is the source's again", west.has_copy_of(east, "drill.out"))
@@ -182,7 +192,11 @@ east.create("resync.out")
 for _ in range(40):
     east.write("resync.out", batch("x" * 100000))
 west.reaches("a topic is made again", "resync", "created again")
-matches("a failover would say so", "^0: .*lost: .*resync.out and created it again", west.link("failover resync --dry-run"))
+matches(
+    "a failover would say so",
+    "(?s)^0: .*lost: .*resync.out and created it again.*may skip the input",
+    west.link("failover resync --dry-run"),
+)
 assert eventually(lambda: offset("ahead", "ahead.in") == offset("exact", "exact.in") == offset("exact", "exact.idle") == share_start() == 2)
 west.link("alter resync --rate 1")
 matches("a resync that cannot get far", "^0: .*resyncing", west.link("resync resync"))

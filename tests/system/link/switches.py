@@ -136,7 +136,7 @@ def undone_drill():
     same("a group has only the source's offsets again", [6, -1], [west.committed("billing", "orders", i)[0] for i in range(2)])
     west.reaches("a topic that the drill has made is in the way", "dr", "topic new is not copied: another topic")
     west.await_copy("dr", east)
-    matches("and a failover names it", "new: this topic is no copy", west.link("failover dr"))
+    matches("and a failover names it", "(?s)new: this topic is no copy.*may skip the input", west.link("failover dr"))
     same("a share group gets what it has acknowledged only in a drill", [0, 1, 2, 3, 4, 5], fetch_shared(west, "after-the-drill"))
     return east, west
 
