@@ -49,7 +49,8 @@
  *      enters one of these two rules.
  *
  *  E12 Each unclean election records the end of the new leader's log (controller/metadata/image_losses.h), so that groups skip none of the
- *      records that follow. It therefore waits for a report, unless an operator has asked for it. From SKIFF_LEVEL_FLUSH_POLICY on. */
+ *      records that follow. It therefore waits for a report. One that an operator asks for does not wait, and records nothing without a
+ *      report. From SKIFF_LEVEL_FLUSH_POLICY on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
