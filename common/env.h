@@ -246,7 +246,8 @@ const char *env_stream_peer(const struct env_stream *stream);
 /* Reads the keys and certificates, which waits for the disk. From then on their files are read again when they change. */
 NODISCARD enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out,
                                   char reason[static TLS_REASON_MAX]);
-/* New connections get these options; open ones go on. After an error, and with `is_trial`, nothing has changed. */
+/* New connections get these options; open ones go on. With `is_trial` nothing changes. After an error the keys stay as they
+ * were until the files can be used, but a server no longer lets clients in by a truststore that the options have replaced. */
 NODISCARD enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
                                   char reason[static TLS_REASON_MAX]);
 /* When the own certificate expires, in seconds since 1970; 0: there is none. */

@@ -28,6 +28,7 @@ struct tls_options {
     enum tls_client_auth client_auth;           /* of a server */
     bool checks_host;                           /* a client demands a certificate for the host that it has dialed */
     bool allows_dn_changes, allows_san_changes; /* when the own certificate is replaced */
+    bool is_of_start;                           /* the node has stored these options before its start, so the names may change */
 };
 
 #endif

@@ -105,7 +105,7 @@ static void on_rest_activation(struct env_message *message, int64_t now_us)
     struct rest *rest = CONTAINER_OF(message, struct rest, activation);
     (void)now_us;
     rest->authorizer->is_loaded = true;
-    /* Clients that are connected already may have been checked with the truststore of the config file. */
+    /* Handshakes that are under way may have begun with the truststore of the config file. */
     if (node_security_has_new_truststore(rest->security, REST_LISTENER_NAME)) https_relay_close_connections(rest->relay);
     tell_deleting_policy(rest);
 }

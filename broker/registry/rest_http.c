@@ -259,7 +259,8 @@ static bool can_serve_rest(struct rest *rest)
 static void serve_rest_client(void *user, int socket, const struct env_stream *stream)
 {
     struct rest *rest = user;
-    if (!can_serve_rest(rest)) {
+    /* Until the node has its metadata, a certificate may have passed a truststore that a dynamic config replaces. */
+    if (!can_serve_rest(rest) || (!rest->authorizer->is_loaded && env_stream_subject(stream))) {
         (void)close(socket);
         return;
     }

@@ -71,6 +71,17 @@ static bool use_own_store(SSL_CTX *context, const struct tls_options *options, c
     return is_used || tls_refuse(reason, "OpenSSL refuses the keystore's certificate: %s", openssl_take_error());
 }
 
+static bool use_keys_of(SSL_CTX *context, SSL_CTX *other)
+{
+    const struct openssl *ssl = openssl();
+    STACK_OF(X509) *issuers = NULL;
+    X509 *own = ssl->SSL_CTX_get0_certificate(other);
+    (void)ssl->SSL_CTX_ctrl(other, SSL_CTRL_GET_CHAIN_CERTS, 0, (void *)&issuers);
+    return !own || (ssl->SSL_CTX_use_certificate(context, own) == 1 &&
+                    ssl->SSL_CTX_use_PrivateKey(context, ssl->SSL_CTX_get0_privatekey(other)) == 1 &&
+                    ssl->SSL_CTX_ctrl(context, SSL_CTRL_CHAIN, 1, issuers) == 1);
+}
+
 /* A renewed CA often has the name of the old one. If a certificate does not name its issuer's key, OpenSSL would try only the first. */
 static int find_trusted_issuer(X509 **issuer, X509_STORE_CTX *chain, X509 *certificate)
 {
@@ -157,12 +168,12 @@ static SSL_TICKET_RETURN judge_session_ticket(SSL *connection, SSL_SESSION *sess
     return is_valid ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_IGNORE_RENEW;
 }
 
-/* Any thread. NULL: see `reason`. */
-static SSL_CTX *build_tls_context(const struct tls_options *options, char *reason)
+/* Any thread. With `keys_of`, that context stands in for the keystore. NULL: see `reason`. */
+static SSL_CTX *build_tls_context(const struct tls_options *options, SSL_CTX *keys_of, char *reason)
 {
     struct tls_store own = {0}, trusted = {0};
     SSL_CTX *context = NULL;
-    if (tls_store_read_own(options, &own, reason) && tls_store_read_trusted(options, &trusted, reason)) {
+    if ((keys_of || tls_store_read_own(options, &own, reason)) && tls_store_read_trusted(options, &trusted, reason)) {
         const struct openssl *ssl = openssl();
         context = ssl->SSL_CTX_new(ssl->TLS_method());
         ASSERT(context != NULL);
@@ -175,7 +186,8 @@ static SSL_CTX *build_tls_context(const struct tls_options *options, char *reaso
         (void)ssl->SSL_CTX_set_session_id_context(context, (const uint8_t *)"skiff", strlen("skiff"));
         (void)ssl->SSL_CTX_set_num_tickets(context, 1);
         (void)ssl->SSL_CTX_set_session_ticket_cb(context, NULL, judge_session_ticket, NULL);
-        if (!set_versions_and_suites(context, options, reason) || !use_own_store(context, options, &own, reason) ||
+        if (!set_versions_and_suites(context, options, reason) ||
+            !(keys_of ? use_keys_of(context, keys_of) : use_own_store(context, options, &own, reason)) ||
             !use_trusted_store(context, options, &trusted, reason)) {
             ssl->SSL_CTX_free(context);
             context = NULL;
@@ -210,7 +222,7 @@ static bool may_replace_context(const struct env_tls *tls, const SSL_CTX *contex
 {
     const struct openssl *ssl = openssl();
     const X509 *before = ssl->SSL_CTX_get0_certificate(tls->context), *now = ssl->SSL_CTX_get0_certificate(context);
-    if (!before || !now) return true;
+    if (!before || !now || (options->is_of_start && tls->is_behind)) return true;
     if (!options->allows_dn_changes && ssl->X509_NAME_cmp(ssl->X509_get_subject_name(before), ssl->X509_get_subject_name(now)) != 0)
         return tls_refuse(reason, "the new certificate has another subject: that takes a restart, or ssl.allow.dn.changes=true");
     return options->allows_san_changes || has_all_names(now, before) ||
@@ -281,7 +293,24 @@ static void replace_tls_context(struct env_tls *tls, SSL_CTX *context)
     if (!keeps_nodes_connected(tls, context, reason)) log_line(tls->io->env.logger, LOG_ERROR, "tls", "%s: %s", tls->options.name, reason);
     openssl()->SSL_CTX_free(tls->context);
     tls->context = context;
-    tell_certificate(tls, " now");
+    tls->lacks_truststore = false;
+}
+
+/* Takes `context`, which was built from the present options and files, or is NULL. False: the keys stay, and `reason` says why. The
+ * truststore is then loaded alone, so that a wrong keystore does not keep a removed CA trusted. */
+static bool take_tls_context(struct env_tls *tls, SSL_CTX *context, char *reason)
+{
+    char ignored[TLS_REASON_MAX];
+    if (context && may_replace_context(tls, context, &tls->options, reason)) {
+        replace_tls_context(tls, context);
+        tls->is_behind = false;
+        tell_certificate(tls, " now");
+        return true;
+    }
+    openssl()->SSL_CTX_free(context);
+    context = build_tls_context(&tls->options, tls->context, ignored);
+    if (context) replace_tls_context(tls, context);
+    return false;
 }
 
 /* ---- files that change ---- */
@@ -311,6 +340,7 @@ struct files_look {
     struct env_tls *tls;
     struct tls_options options;
     uint64_t stamp, update_count;
+    bool is_retry;    /* the files are read even if they have not changed */
     SSL_CTX *context; /* NULL: nothing has changed, or see `reason` */
     char reason[TLS_REASON_MAX];
 };
@@ -319,7 +349,7 @@ static void run_files_look(struct lane_job *job)
 {
     struct files_look *look = CONTAINER_OF(job, struct files_look, job);
     uint64_t stamp = stamp_tls_files(&look->options);
-    if (stamp != look->stamp) look->context = build_tls_context(&look->options, look->reason);
+    if (stamp != look->stamp || look->is_retry) look->context = build_tls_context(&look->options, NULL, look->reason);
     look->stamp = stamp;
 }
 
@@ -329,15 +359,12 @@ static void finish_files_look(struct lane_job *job, bool tells)
     struct env_tls *tls = look->tls;
     struct env *env = &tls->io->env;
     bool is_wanted = tells && !tls->is_destroyed;
-    if (is_wanted && look->update_count == tls->update_count && look->stamp != tls->files_stamp) {
+    if (is_wanted && look->update_count == tls->update_count && (look->stamp != tls->files_stamp || look->context)) {
         tls->files_stamp = look->stamp;
-        if (look->context && may_replace_context(tls, look->context, &tls->options, look->reason)) {
-            replace_tls_context(tls, look->context);
-            look->context = NULL;
-        } else {
+        if (!take_tls_context(tls, look->context, look->reason))
             log_line(env->logger, LOG_ERROR, "tls", "%s keeps its keys and certificates, though their files have changed: %s",
                      tls->options.name, look->reason);
-        }
+        look->context = NULL;
     }
     if (is_wanted) env_timer_set(env, &tls->look_timer, env->now_us + LOOK_AT_FILES_US);
     openssl()->SSL_CTX_free(look->context);
@@ -355,6 +382,7 @@ static void on_files_timer(struct env_timer *timer, int64_t now_us)
     look->tls = tls;
     look->stamp = tls->files_stamp;
     look->update_count = tls->update_count;
+    look->is_retry = tls->lacks_truststore;
     tls_options_copy(&look->options, &tls->options);
     tls->references++;
     lane_submit(&tls->io->download_lane, &look->job);
@@ -383,6 +411,12 @@ static bool tls_texts_equal(const struct tls_options *a, const struct tls_option
     return true;
 }
 
+static bool names_same_truststore(const struct tls_options *a, const struct tls_options *b)
+{
+    return slice_equal(slice_str(a->texts[TLS_TRUSTSTORE_LOCATION]), slice_str(b->texts[TLS_TRUSTSTORE_LOCATION])) &&
+           slice_equal(slice_str(a->texts[TLS_TRUSTSTORE_CERTIFICATES]), slice_str(b->texts[TLS_TRUSTSTORE_CERTIFICATES]));
+}
+
 static void check_advertised_host(const struct env_tls *tls, const char *host)
 {
     const struct openssl *ssl = openssl();
@@ -396,7 +430,7 @@ static void check_advertised_host(const struct env_tls *tls, const char *host)
 static enum err io_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char *reason)
 {
     uint64_t stamp = stamp_tls_files(options);
-    SSL_CTX *context = build_tls_context(options, reason);
+    SSL_CTX *context = build_tls_context(options, NULL, reason);
     if (!context) return ERR_TLS;
     struct env_tls *tls = mem_alloc(sizeof *tls);
     *tls = (struct env_tls){
@@ -413,23 +447,30 @@ static enum err io_tls_create(struct env *env, const struct tls_options *options
     return ERR_OK;
 }
 
+static enum err try_tls_options(const struct env_tls *tls, const struct tls_options *options, char *reason)
+{
+    SSL_CTX *context = build_tls_context(options, NULL, reason);
+    bool is_good = context && may_replace_context(tls, context, options, reason) && keeps_nodes_connected(tls, context, reason);
+    openssl()->SSL_CTX_free(context);
+    return is_good ? ERR_OK : ERR_TLS;
+}
+
+/* Only a trial can refuse options. Afterwards the operator has been told that they hold, so they are kept even if they cannot be loaded. */
 static enum err io_tls_update(struct env_tls *tls, const struct tls_options *options, bool is_trial, char *reason)
 {
-    if (!is_trial && tls_texts_equal(options, &tls->options)) return ERR_OK;
-    uint64_t stamp = stamp_tls_files(options);
-    SSL_CTX *context = build_tls_context(options, reason);
-    bool is_good =
-        context && may_replace_context(tls, context, options, reason) && (!is_trial || keeps_nodes_connected(tls, context, reason));
-    if (!is_good || is_trial) {
-        openssl()->SSL_CTX_free(context);
-        return is_good ? ERR_OK : ERR_TLS;
-    }
+    if (is_trial) return try_tls_options(tls, options, reason);
+    if (!tls->is_behind && tls_texts_equal(options, &tls->options)) return ERR_OK;
+    tls->is_behind = true;
+    tls->lacks_truststore |= options->client_auth != TLS_CLIENT_AUTH_NONE && !names_same_truststore(options, &tls->options);
     tls_options_deinit(&tls->options);
     tls_options_copy(&tls->options, options);
-    tls->files_stamp = stamp;
+    tls->files_stamp = stamp_tls_files(options);
     tls->update_count++;
-    replace_tls_context(tls, context);
-    return ERR_OK;
+    if (take_tls_context(tls, build_tls_context(options, NULL, reason), reason)) return ERR_OK;
+    if (tls->lacks_truststore)
+        (void)snprintf(reason + strlen(reason), TLS_REASON_MAX - strlen(reason),
+                       ". It refuses all client certificates until it can load the truststore");
+    return ERR_TLS;
 }
 
 void tls_unref(struct env_tls *tls)

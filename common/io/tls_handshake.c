@@ -100,6 +100,8 @@ static void finish_handshake_step(struct lane_job *job, bool tells)
     if (link->step_error == SSL_ERROR_WANT_READ || link->step_error == SSL_ERROR_WANT_WRITE) {
         link->mask = link->step_error == SSL_ERROR_WANT_READ ? UV_READABLE : UV_WRITABLE;
         io_stream_watch(stream);
+    } else if (link->subject && link->tls->lacks_truststore) {
+        io_stream_fail_tls(stream, "its certificate cannot be checked, because this node cannot load the listener's truststore");
     } else if (link->step_error == SSL_ERROR_NONE) {
         leave_handshake_lists(link);
         tls_open_link(link);

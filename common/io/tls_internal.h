@@ -28,6 +28,7 @@
     F(OPENSSL_sk_new_null) F(OPENSSL_sk_num) F(OPENSSL_sk_push) F(OPENSSL_sk_value) F(OSSL_PROVIDER_try_load) F(PEM_read_bio_PrivateKey) \
     F(PEM_read_bio_X509_AUX) F(PEM_write_bio_PrivateKey) F(PEM_write_bio_X509) F(PKCS12_free) F(SSL_CTX_add_client_CA) \
     F(SSL_CTX_ctrl) F(SSL_CTX_free) F(SSL_CTX_get0_certificate) F(SSL_CTX_get0_param) F(SSL_CTX_get_cert_store) F(SSL_CTX_new) \
+    F(SSL_CTX_get0_privatekey) \
     F(SSL_CTX_set_cipher_list) F(SSL_CTX_set_ciphersuites) F(SSL_CTX_set_default_verify_paths) F(SSL_CTX_set_num_tickets) \
     F(SSL_CTX_set_options) F(SSL_CTX_set_session_id_context) F(SSL_CTX_set_verify) F(SSL_CTX_use_PrivateKey) F(SSL_CTX_use_certificate) \
     F(SSL_ctrl) F(SSL_do_handshake) F(SSL_free) F(SSL_get0_peer_certificate) F(SSL_get_error) F(SSL_get_rbio) F(SSL_get_verify_result) \
@@ -84,6 +85,8 @@ struct env_tls {
     uint64_t update_count;
     struct env_timer look_timer;
     bool is_destroyed;
+    bool is_behind;        /* the options have changed, and could not be loaded yet */
+    bool lacks_truststore; /* the context has one that the options have replaced, so no client's certificate counts */
     /* Handshakes of a server (tls_handshake.c), oldest first. */
     struct list shaking, queued;
     uint32_t shaking_count;

@@ -138,7 +138,7 @@ static struct env_tls *open_tls_use(struct node_security *security, const char *
 
 static const struct image_configs *own_stored_settings(const struct node_security *security)
 {
-    return image_broker_configs(security->image, config_node_id(security->config));
+    return security->recalled ? security->recalled : image_broker_configs(security->image, config_node_id(security->config));
 }
 
 static bool update_tls_use(struct node_security *security, const struct tls_use *use, struct setting_places places, bool is_trial,
@@ -151,8 +151,9 @@ static bool update_tls_use(struct node_security *security, const struct tls_use 
     places.file = security->config;
     places.unfilled = &unfilled;
     struct tls_options options = options_of_use(use, places);
+    options.is_of_start = !is_trial && !security->authorizer.is_loaded;
+    bool is_good = env_tls_update(security->env, use->tls, &options, is_trial || MUTANT("keystore_stays"), why) == ERR_OK && !unfilled;
     if (unfilled) (void)snprintf(why, TLS_REASON_MAX, "%s", unfilled);
-    bool is_good = !unfilled && env_tls_update(security->env, use->tls, &options, is_trial || MUTANT("keystore_stays"), why) == ERR_OK;
     arena_deinit(&arena);
     return is_good;
 }
@@ -313,8 +314,30 @@ bool node_security_has_new_truststore(const struct node_security *security, cons
     return false;
 }
 
+static char *copy_setting_text(struct node_security *security, const char *text)
+{
+    return memcpy(arena_alloc(&security->arena, strlen(text) + 1), text, strlen(text) + 1);
+}
+
+void node_security_recall(struct node_security *security, const struct image *image)
+{
+    const struct image_configs *own = image_broker_configs(image, config_node_id(security->config));
+    struct image_configs *copy = arena_alloc(&security->arena, sizeof *copy);
+    copy->count = own ? own->count : 0;
+    copy->items = arena_calloc(&security->arena, copy->count, sizeof *copy->items);
+    for (uint32_t i = 0; own && i < own->count; i++)
+        copy->items[i] =
+            (struct image_config){copy_setting_text(security, own->items[i].name), copy_setting_text(security, own->items[i].value)};
+    security->recalled = copy;
+    node_security_on_configs(security);
+}
+
 void node_security_on_caught_up(struct node_security *security)
 {
+    if (security->recalled) {
+        security->recalled = NULL;
+        node_security_on_configs(security);
+    }
     for (size_t i = 0; i < security->listener_count; i++) {
         struct guarded_listener *listener = security->listeners[i];
         listener->gate.ends_early_connections = listener->gate.tls && node_security_has_new_truststore(security, listener->name);

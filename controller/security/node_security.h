@@ -59,8 +59,10 @@ const char *node_security_failed_login(const struct node_security *security, str
 void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response);
 /* The settings of brokers in the image have changed. */
 void node_security_on_configs(struct node_security *security);
-/* For ports that are open before the node has its metadata. Until then they have the truststore of the config file. If a dynamic config
- * replaces that, the clients of that time must connect again. */
+/* A controller connects and accepts before its image is up to date. Until then it uses the dynamic stores of `image`, which is the metadata
+ * as it last knew it. */
+void node_security_recall(struct node_security *security, const struct image *image);
+/* Ends that time. If a listener has a dynamic truststore, its clients must connect again: a node on an empty disk could not recall it. */
 void node_security_on_caught_up(struct node_security *security);
 /* The check_stores() of struct asked_node; `user` is the node_security. */
 bool node_security_check_stores(void *user, bool replaces, const struct dynamic_config_change *changes, size_t count,

@@ -33,6 +33,7 @@ struct node_security {
     struct env *env;
     const struct config *config;
     const struct image *image;
+    const struct image_configs *recalled; /* stands in for this node's settings in the image until it has caught up; may be NULL */
     bool is_of_controller;
     struct arena arena;
     struct authorizer authorizer;

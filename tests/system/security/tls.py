@@ -347,32 +347,57 @@ def trust_as_in_java():
 
 
 def removed_ca_after_restart():
-    settings = {"ssl.keystore.location": "node.pem", "ssl.truststore.location": write("wide.crt", read("ca.crt") + read("other-ca.crt")),
+    """The config files have only the old CA, and dynamic configs replace it."""
+    settings = {"ssl.keystore.location": certificate("former", "/CN=node", "other-ca"), "ssl.truststore.location": "other-ca.crt",
                 "ssl.client.auth": "required", "schema.registry.security.protocol": "SSL"}
-    first, second = nodes = [Node(f"early{i}", {"PLAINTEXT": "PLAINTEXT", "CONTROLLER": "SSL"}, settings, node_id=i) for i in (1, 2)]
-    first.settings["schema.registry.listener"] = registry = f"127.0.0.1:{reserve_port()}"
+    protocols = {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "CONTROLLER": "SSL"}
+    first, second = nodes = [Node(f"early{i}", protocols, settings, node_id=i) for i in (1, 2)]
+    ports = {"ssl": first.ports["SSL"], "controller": first.ports["CONTROLLER"], "registry": reserve_port()}
+    first.settings["schema.registry.listener"] = f"127.0.0.1:{ports['registry']}"
+    wide = write("wide.crt", read("ca.crt") + read("other-ca.crt"))
+
+    def answers(listener, own):
+        context = tls_context(own)
+        context.load_verify_locations(wide)
+        with contextlib.suppress(OSError):
+            if listener != "registry":
+                return bool(Caller(ports[listener], context).ask("ApiVersions", 0, {}))
+            web = http.client.HTTPSConnection("127.0.0.1", ports[listener], context=context, timeout=60)
+            web.request("GET", "/")
+            return bool(web.getresponse())
+        return False
+
+    def open_to(own):
+        return [listener for listener in ports if answers(listener, own)]
+
+    def change(node, store, path, listeners=ports):
+        words = [f"listener.name.{listener}.ssl.{store}.location={path}" for listener in listeners]
+        return tool("node", "config", node.settings["node.id"], *words, "-b", node.await_start().address("PLAINTEXT"))
     for node in nodes:
         node.settings["controller.quorum.voters"] = f"1@{first.address('CONTROLLER')},2@{second.address('CONTROLLER')}"
         node.launch()
-    changes = [f"listener.name.{listener}.ssl.truststore.location=ca.crt" for listener in ("controller", "registry")]
-    matches("a dynamic truststore belongs into the config file, too", "config file too",
-            tool("node", "config", 1, *changes, "-b", first.await_start().address("PLAINTEXT"))[1])
+    for step in ("truststore", wide), ("keystore", write("later.pem", read("node.pem"))), ("truststore", "ca.crt"):
+        assert all(eventually(lambda n=node, s=step: change(n, *s)[0] == 0) for node in nodes)
+    said = change(first, "truststore", write("narrow.crt", read("ca.crt")), ("ssl", "registry"))[1]
+    matches("a dynamic truststore belongs into the config file, too", "config file too", said)
     for node in nodes:
         node.abandon()
+    os.remove("narrow.crt")
+    first.settings["ssl.keystore.location"] = certificate("renamed", "/CN=renamed", "other-ca")
     first.launch()
-    caller = eventually(lambda: Caller(first.ports["CONTROLLER"], tls_context("forged.pem")))
-    web = http.client.HTTPSConnection(registry, context=tls_context("forged.pem"), timeout=60)
-    assert eventually(lambda: web.connect() is None)
+    check("a controller has its dynamic stores before there is a quorum", eventually(lambda: answers("controller", "node.pem"), 20))
+    assert eventually(lambda: "the schema registry" in first.log()[first.log_start:])
+    same("and the removed CA gets in nowhere", [], open_to("former.pem"))
     second.start()
     first.await_start()
-
-    def fails(ask):
-        with contextlib.suppress(OSError):
-            ask()
-            return False
-        return True
-    check("a client of the removed CA cannot stay on a controller that restarts", eventually(lambda: fails(lambda: caller.ask("ApiVersions", 0, {})), 20))
-    check("nor on the registry", eventually(lambda: fails(lambda: web.request("GET", "/") or web.getresponse().read()), 20))
+    same("nor if the new truststore is missing", [], open_to("former.pem"))
+    matches("which the node reports", "narrow.crt cannot be read.*refuses all client certificates", first.log())
+    write("narrow.crt", read(wide))
+    check("the file is loaded when it is back", eventually(lambda: open_to("node.pem") == list(ports), 20))
+    write("later.pem", "half a file")
+    write("narrow.crt", read("ca.crt"))
+    check("a broken keystore does not keep a CA trusted", eventually(lambda: not open_to("former.pem"), 20))
+    same("and the other clients go on", list(ports), open_to("node.pem"))
     for node in nodes:
         node.abandon()
 
