@@ -73,6 +73,12 @@ static struct login_verdict finish_login_inquiry(struct login_inquiry *inquiry, 
 
 /* ---- a password ---- */
 
+/* A token of the catalog shows this. Without the key, its holder could test guesses at the password. */
+static struct digest hash_scram_account(const struct site_node *node, struct slice stored_key)
+{
+    return crypto_hmac(DIGEST_SHA256, digest_slice(&node->login_key->secret), stored_key);
+}
+
 static bool is_plain_user(const struct sasl_rules *rules, const struct console_user *user)
 {
     char message[PAGE_USER_MAX + CONSOLE_PASSWORD_MAX + 3];
@@ -123,7 +129,7 @@ struct login_verdict login_check_password(const struct site_node *node, struct c
         if (account->iterations == 0 || !scram_account_has_password(account, mechanism, slice_str(user->password))) continue;
         inquiry->verdict = ADMITTED;
         inquiry->user.mechanism = (enum sasl_mechanism)mechanism;
-        inquiry->user.account = crypto_hash(DIGEST_SHA256, account->stored_key);
+        inquiry->user.account = hash_scram_account(node, account->stored_key);
     }
     return finish_login_inquiry(inquiry, user);
 }
@@ -197,11 +203,11 @@ struct login_verdict login_check_token(const struct site_node *node, const char 
 
 /* ---- whether it still holds ---- */
 
-static bool has_same_account(const struct image *image, const struct console_user *user)
+static bool has_same_account(const struct site_node *node, const struct image *image, const struct console_user *user)
 {
     if (user->account.size == 0) return true;
     const Skiff__ScramRecord *record = image_scram_user(image, (int)user->mechanism, slice_str(user->name));
-    struct digest account = record ? crypto_hash(DIGEST_SHA256, pb_slice(record->stored_key)) : (struct digest){0};
+    struct digest account = record ? hash_scram_account(node, pb_slice(record->stored_key)) : (struct digest){0};
     return secret_equal(digest_slice(&account), digest_slice(&user->account));
 }
 
@@ -224,15 +230,15 @@ static void look_up_standing(void *subject)
     const struct authorizer *authorizer = node_security_authorizer(security);
     uint32_t level = image_feature_level(authorizer->image, FEATURE_SKIFF);
     inquiry->verdict = ADMITTED;
-    if (level == 0)
+    if (level == 0 || (user->is_of_catalog && !authorizer->is_loaded))
         inquiry->verdict = NOT_READY;
-    else if (!has_same_account(authorizer->image, user))
+    else if (!has_same_account(&inquiry->node, authorizer->image, user))
         inquiry->verdict = OLD_PASSWORD;
     else if (user->relies_on_certificate && node_security_has_new_truststore(security, user->listener->name))
         inquiry->verdict = NEW_TRUSTSTORE;
     else if (level >= SKIFF_LEVEL_ACT_AS)
         secret_wipe(user->password, sizeof user->password);
-    else if (user->method != CONSOLE_PASSWORD)
+    else if (user->method != CONSOLE_PASSWORD || user->is_of_catalog)
         inquiry->verdict = NEEDS_UPGRADE;
     else if (!config_console_goes_without(inquiry->node.config, "address") &&
              has_acl_with_host(authorizer, arena_printf(&inquiry->arena, "User:%s", user->name)))

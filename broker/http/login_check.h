@@ -16,7 +16,8 @@ struct console_user {
     struct digest subject;      /* after a login with a certificate: a hash of its subject */
     struct oidc_grant *grant;   /* after one with OpenID Connect. A session and each of its visits have a reference. */
     enum sasl_mechanism mechanism;
-    struct digest account; /* of SCRAM: a hash of the user's key, which changes with the password */
+    struct digest account; /* of SCRAM: a hash of the user's key under the node's login_key; it changes with the password */
+    bool is_of_catalog;    /* known by a token of the catalog, which may be older than this process */
     /* Kept only below SKIFF_LEVEL_ACT_AS, where brokers know a user by nothing else. */
     char password[CONSOLE_PASSWORD_MAX + 1];
 };

@@ -30,6 +30,7 @@
 #define ONLY_PROXY                                                                                                                         \
     "the listener demands the user's certificate, and behind a trusted proxy the console sees only the proxy's: connect directly, "        \
     "or let the proxy check certificates and allow it with admin.http.login.without=certificate"
+#define STARTING  "this node is starting: try again in a moment"
 #define NOT_SMALL "the body of this request may have 8192 bytes at most"
 #define TOO_LARGE "a record that is sent over HTTP has at most 1048576 bytes, like any other body: use a Kafka client for this one"
 
@@ -109,8 +110,7 @@ static enum MHD_Result answer_visit(struct visit *visit)
     struct site *site = visit->site;
     record_visit(visit);
     if (visit->error) return site_refuse_at(visit->connection, site_routes[visit->order.route].path, visit->status, visit->error);
-    if (visit->attempt && visit->attempt->is_for_catalog)
-        return site_send_catalog_token(visit->connection, web_sessions_share(&site->sessions, &visit->user, admin_now_ms()));
+    if (visit->attempt && visit->attempt->is_for_catalog) return site_send_catalog_token(visit);
     if (visit->attempt && visit->attempt->only_begins)
         return site_send(visit->connection, HTTP_OK, HTTP_JSON, site_json_response(&visit->attempt->answer));
     if (visit->attempt)
@@ -276,7 +276,11 @@ static enum MHD_Result admit_catalog_visit(struct site *site, struct MHD_Connect
 {
     const char *authorization = http_header(connection, "Authorization"), *path = site_routes[route].path;
     bool is_login = site_routes[route].need == PAGE_NEEDS_LOGIN;
-    const struct web_session *session = is_login ? NULL : site_login_find_bearer(authorization, &site->sessions);
+    if (!site->options.node.login_key->is_set) return site_refuse_at(connection, path, HTTP_UNAVAILABLE, STARTING);
+    struct web_session of_token = {0}; /* lasts for this request */
+    bool has_token = !is_login && catalog_token_read(&site->options.node, &site->access.doors[CONSOLE_PASSWORD],
+                                                     site_login_bearer(authorization), time(NULL), &of_token.user);
+    const struct web_session *session = has_token ? &of_token : NULL;
     const char *refusal = session ? NULL : site_access_refusal(&site->access, site_routes[route].need);
     if (session && session->user.relies_on_certificate && address->is_proxied)
         return site_refuse_at(connection, path, HTTP_FORBIDDEN, ONLY_PROXY);

@@ -2,6 +2,7 @@
 #ifndef SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 #define SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 
+#include "broker/http/catalog_token.h"
 #include "broker/http/site.h"
 #include "broker/http/site_access.h"
 #include "broker/http/site_limits.h"
@@ -78,7 +79,7 @@ struct MHD_Response *site_error(const char *error);
 bool site_is_catalog_path(const char *path);
 /* Clients of the catalog expect Iceberg's errors, and OAuth's when they ask for a token. */
 enum MHD_Result site_refuse_at(struct MHD_Connection *connection, const char *path, unsigned status, const char *error);
-enum MHD_Result site_send_catalog_token(struct MHD_Connection *connection, const struct web_session *session);
+enum MHD_Result site_send_catalog_token(const struct visit *visit);
 /* `session` may be NULL. Only a response that sets the cookie has the token. */
 enum MHD_Result site_send_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session,
                                   bool sets_cookie);

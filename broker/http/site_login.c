@@ -126,19 +126,11 @@ const struct web_session *site_login_find_session(const struct config *config, s
     bool is_poll = http_header(connection, SITE_POLL_HEADER) != NULL;
     const struct web_session *session =
         web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
-    if (!session || session->is_of_catalog) return NULL; /* query engines pass that token around, and it must only read the catalog */
+    if (!session) return NULL;
     return session->user.method != CONSOLE_CERTIFICATE || has_certificate_of(connection, &session->user) ? session : NULL;
 }
 
-const struct web_session *site_login_find_bearer(const char *authorization, struct web_sessions *sessions)
-{
-    struct slice both = credentials_of(authorization, "Bearer");
-    if (both.n != 2 * (size_t)SESSION_SECRET_CHARS) return NULL;
-    const struct web_session *session =
-        web_sessions_use(sessions, slice_make(both.p, SESSION_SECRET_CHARS),
-                         slice_make(both.p + SESSION_SECRET_CHARS, SESSION_SECRET_CHARS), false, admin_now_ms());
-    return session && session->is_of_catalog ? session : NULL;
-}
+struct slice site_login_bearer(const char *authorization) { return credentials_of(authorization, "Bearer"); }
 
 void site_login_set_cookie(const struct config *config, struct MHD_Connection *connection, struct MHD_Response *response, const char *id)
 {

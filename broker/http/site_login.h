@@ -33,8 +33,8 @@ void site_login_destroy(struct login_attempt *attempt);
 /* NULL: the request belongs to no session. One that has begun with a certificate needs it for each request. */
 const struct web_session *site_login_find_session(const struct config *config, struct MHD_Connection *connection,
                                                   struct web_sessions *sessions);
-/* The catalog's token is the id of a session followed by its token. */
-const struct web_session *site_login_find_bearer(const char *authorization, struct web_sessions *sessions);
+/* The token in this header, which may be NULL. Null: it has none. */
+struct slice site_login_bearer(const char *authorization);
 /* `id` NULL removes the cookie. */
 void site_login_set_cookie(const struct config *config, struct MHD_Connection *connection, struct MHD_Response *response, const char *id);
 

@@ -6,6 +6,12 @@
 #include "common/config/listeners.h"
 #include "controller/node/controller_node.h"
 
+/* Signs the catalog's tokens. It is set once: after the ports have opened, and before the loops run. */
+struct login_key {
+    struct digest secret;
+    _Atomic bool is_set;
+};
+
 struct site_node {
     const struct config *config;
     const struct listeners *listeners;
@@ -17,6 +23,7 @@ struct site_node {
     struct node_security *broker_security;     /* only on the broker's loop; NULL without a broker */
     struct controller_node *const *controller; /* only on the controller's loop, which every node has */
     struct question_gate *gate;
+    const struct login_key *login_key;
 };
 
 /* The address at which this node reaches one of its own listeners. */

@@ -3,7 +3,7 @@
 #include "common/json.h"
 #include "common/str.h"
 
-#include <stdio.h>
+#include <time.h>
 
 /* Nothing but this port's own files may run or load, and no script may turn text into markup. */
 #define CONTENT_POLICY                                                                                                                     \
@@ -64,19 +64,20 @@ enum MHD_Result site_refuse_at(struct MHD_Connection *connection, const char *pa
     return site_send(connection, status, HTTP_JSON, site_json_response(&text));
 }
 
-enum MHD_Result site_send_catalog_token(struct MHD_Connection *connection, const struct web_session *session)
+enum MHD_Result site_send_catalog_token(const struct visit *visit)
 {
     struct writer text = {0};
     struct json json = {.buffer = &text};
-    char token[(2 * SESSION_SECRET_CHARS) + 1];
-    (void)snprintf(token, sizeof token, "%s%s", session->id, session->token);
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
     json_begin_object(&json, NULL);
-    json_put_text(&json, "access_token", slice_str(token));
+    json_put_text(&json, "access_token", catalog_token_write(&visit->site->options.node, &visit->user, time(NULL), &arena));
     json_put_text(&json, "token_type", SLICE_LITERAL("bearer"));
     json_put_text(&json, "issued_token_type", SLICE_LITERAL("urn:ietf:params:oauth:token-type:access_token"));
-    json_put_number(&json, "expires_in", SESSION_IDLE_MS / 1000);
+    json_put_number(&json, "expires_in", CATALOG_TOKEN_LIFETIME_S);
     json_end(&json);
-    return site_send(connection, HTTP_OK, HTTP_JSON, site_json_response(&text));
+    arena_deinit(&arena);
+    return site_send(visit->connection, HTTP_OK, HTTP_JSON, site_json_response(&text));
 }
 
 enum MHD_Result site_send_session(struct site *site, struct MHD_Connection *connection, const struct web_session *session, bool sets_cookie)

@@ -51,7 +51,7 @@ static struct web_session **choose_session_slot(struct web_sessions *sessions, c
     return empty ? empty : oldest;
 }
 
-static struct web_session *add_session(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms)
+const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms)
 {
     drop_expired_sessions(sessions, now_ms);
     struct web_session **slot = choose_session_slot(sessions, user->name);
@@ -64,35 +64,6 @@ static struct web_session *add_session(struct web_sessions *sessions, const stru
     draw_session_secret((*slot)->id);
     draw_session_secret((*slot)->token);
     return *slot;
-}
-
-const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms)
-{
-    return add_session(sessions, user, now_ms);
-}
-
-/* A session that has begun with an older password must end as it would have. */
-static bool is_same_login(const struct console_user *a, const struct console_user *b)
-{
-    return strcmp(a->name, b->name) == 0 && a->listener == b->listener && a->mechanism == b->mechanism &&
-           secret_equal(digest_slice(&a->account), digest_slice(&b->account)) &&
-           secret_equal(slice_str(a->password), slice_str(b->password));
-}
-
-const struct web_session *web_sessions_share(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms)
-{
-    drop_expired_sessions(sessions, now_ms);
-    for (size_t i = 0; i < SESSIONS_MAX; i++) {
-        struct web_session *session = sessions->at[i];
-        if (!session || !session->is_of_catalog || now_ms - session->began_ms > SESSION_LIFETIME_MS - SESSION_IDLE_MS ||
-            !is_same_login(&session->user, user))
-            continue;
-        session->used_ms = now_ms;
-        return session;
-    }
-    struct web_session *session = add_session(sessions, user, now_ms);
-    session->is_of_catalog = true;
-    return session;
 }
 
 const struct web_session *web_sessions_use(struct web_sessions *sessions, struct slice id, struct slice token, bool is_poll, int64_t now_ms)

@@ -17,7 +17,6 @@ struct web_session {
     char id[SESSION_SECRET_CHARS + 1], token[SESSION_SECRET_CHARS + 1];
     struct console_user user;
     int64_t began_ms, used_ms;
-    bool is_of_catalog;
 };
 /* Zero at the start. */
 struct web_sessions {
@@ -26,8 +25,6 @@ struct web_sessions {
 
 /* Beyond a limit it ends the least recently used session: one of the same user, if that user is at the limit. */
 const struct web_session *web_sessions_begin(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms);
-/* The catalog's clients log in often and never log out, so those of one user share a session while it has at least an idle time left. */
-const struct web_session *web_sessions_share(struct web_sessions *sessions, const struct console_user *user, int64_t now_ms);
 /* NULL: there is none with both secrets, or it has expired. The pointer is valid until the next call. A request
  * that the page repeats by itself is a poll, and leaves the session idle. */
 const struct web_session *web_sessions_use(struct web_sessions *sessions, struct slice id, struct slice token, bool is_poll,

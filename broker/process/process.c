@@ -88,6 +88,7 @@ struct process {
     struct table_workers *tables;
     struct audit_sink audit;
     struct node_dirs dirs;
+    struct login_key login_key;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
     int waiting_fd;                /* tells tools that this broker does not serve yet; otherwise -1 */
     struct node_status told;       /* to other processes, through told_fd */
@@ -511,6 +512,7 @@ static int open_admin(struct process *process)
                  .controller_loop = io_env(process->controller_io),
                  .broker_io = process->main_io,
                  .controller_io = process->controller_io,
+                 .login_key = &process->login_key,
                  .controller = &process->controller},
         .node_id = config_node_id(&process->config),
         .allows_faults = process->options.allows_faults,
@@ -553,6 +555,14 @@ static int open_http_ports(struct process *process)
 {
     if (process->options.has_implicit_registry) return open_admin(process) || open_registry(process);
     return open_registry(process) || open_admin(process);
+}
+
+static void set_login_key(struct process *process)
+{
+    if (!process->admin) return;
+    process->login_key.secret =
+        secrets_login_key(&process->config, &process->listeners, io_env(process->controller_io), process->dirs.controller);
+    process->login_key.is_set = true;
 }
 
 static void admin_runs(struct process *process, size_t loop)
@@ -700,8 +710,10 @@ static int run_process(struct process *process)
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
         !config_check_findings(&process->config, process->dirs.controller, &process->logger) ||
         !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
-        (process->is_broker && choose_shards(process)) || start_controller(process))
+        (process->is_broker && choose_shards(process)))
         return 1;
+    set_login_key(process);
+    if (start_controller(process)) return 1;
     admin_runs(process, CONTROLLER_LOOP);
     if (!process->options.is_temporary) remark_on_data(process);
     if (process->is_broker && start_broker(process)) return 1;

@@ -3,6 +3,9 @@
 #include "broker/client/credentials.h"
 #include "broker/client/secret_sources.h"
 #include "broker/process/refuse.h"
+#include "broker/storage/log/checkpoint.h"
+#include "common/config/console_door.h"
+#include "common/config/table_order.h"
 #include "common/limits.h"
 #include "common/str.h"
 
@@ -14,6 +17,7 @@
 #include <unistd.h>
 
 #define TICKET_KEY_BYTES 32
+#define LOGIN_KEY_FILE   "catalog-key"
 
 bool secrets_read(struct config *config)
 {
@@ -30,6 +34,25 @@ bool secrets_read(struct config *config)
     if (access(path, F_OK) != 0) return true;
     wrong = system_reader.read(path, &config->arena, &config->values[CONFIG_INITIAL_SCRAM_CREDENTIALS].text);
     return !wrong || refuse_start("%s cannot be read: %s: change its owner", path, wrong);
+}
+
+struct digest secrets_login_key(const struct config *config, const struct listeners *listeners, struct env *env, const char *directory)
+{
+    struct digest key = {.size = digest_size(DIGEST_SHA256)};
+    struct buf *stored = NULL;
+    int failed = getentropy(key.bytes, key.size);
+    ASSERT(!failed);
+    if (!config_has_tables(config) || !config_console_door(config, listeners, CONSOLE_PASSWORD).listener) return key;
+    enum err err = file_read_wait(env, directory, LOGIN_KEY_FILE, key.size, &stored);
+    if (!err && stored->size == key.size)
+        memcpy(key.bytes, stored->data, key.size);
+    else
+        err = file_replace_wait(env, directory, LOGIN_KEY_FILE, digest_slice(&key));
+    if (err)
+        log_line(env_logger(env), LOG_WARN, "admin",
+                 "%s/" LOGIN_KEY_FILE " cannot be written, so a restart will end the catalog's tokens: %s", directory, err_text(err));
+    buf_unref(stored);
+    return key;
 }
 
 static bool has_secrets(const struct config *config, const struct listeners *listeners)

@@ -27,6 +27,13 @@ const char *listener_sasl_read_jaas(const struct config *config, const char *lis
     return wrong ? ARENA_TEXT(arena, "%s: %s", setting.n ? "sasl.jaas.config" : "the JAAS file of KAFKA_OPTS", wrong) : NULL;
 }
 
+const char *node_security_plain_password(const struct config *config, const char *listener, const char *user, struct arena *arena)
+{
+    const struct jaas_entry *entry = NULL;
+    if (listener_sasl_read_jaas(config, listener, SASL_PLAIN, arena, &entry)) return NULL;
+    return jaas_option(entry, ARENA_TEXT(arena, "user_%s", user));
+}
+
 static bool find_listener_jaas(struct node_security *security, const char *listener, enum sasl_mechanism mechanism,
                                const struct jaas_entry **entry)
 {

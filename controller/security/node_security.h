@@ -71,5 +71,7 @@ void node_security_measure(const struct node_security *security, struct metrics 
 
 /* The options of a TLS server with the settings of this listener name, for a port that is not Kafka's. They borrow from the config. */
 struct tls_options node_security_server_options(const struct config *config, const char *listener);
+/* NULL: the listener has no such user of PLAIN. Any thread. */
+const char *node_security_plain_password(const struct config *config, const char *listener, const char *user, struct arena *arena);
 
 #endif

@@ -7,19 +7,13 @@
 #include "common/str.h"
 #include "controller/security/security_internal.h"
 
-static const char *find_plain_password(const struct config *config, const char *listener, const char *principal, struct arena *arena)
-{
-    const struct jaas_entry *entry = NULL;
-    if (listener_sasl_read_jaas(config, listener, SASL_PLAIN, arena, &entry)) return NULL;
-    return jaas_option(entry, ARENA_TEXT(arena, "user_%s", principal + strlen("User:")));
-}
-
 static bool has_same_password(const struct config *config, struct listener_login login)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    const char *used = find_plain_password(config, login.listener, login.principal, &arena);
-    const char *needed = find_plain_password(config, REST_LISTENER_NAME, login.principal, &arena);
+    const char *name = login.principal + strlen("User:");
+    const char *used = node_security_plain_password(config, login.listener, name, &arena);
+    const char *needed = node_security_plain_password(config, REST_LISTENER_NAME, name, &arena);
     bool is_same = used && needed && secret_equal(slice_str(used), slice_str(needed));
     arena_deinit(&arena);
     return is_same;

@@ -69,7 +69,7 @@ def forged_requests():
     same("a password in the URL is refused", 400, status_of(guest, "/session?password=admin-secret", {"user": "admin"}))
     same("a form cannot log in", 403, status_of(guest, "/session", {"user": "admin", "password": "admin-secret"}, X_Skiff_Token=None))
     token = guest.ask("/iceberg/v1/oauth/tokens", {"client_id": "admin", "client_secret": "admin-secret"})[1]["access_token"]
-    same("a token of the catalog is no session", 401, creates(Cookie="skiff_session_0=" + token[:32], X_Skiff_Token=token[32:]))
+    same("a token of the catalog is no session", 401, creates(Cookie="skiff_session_0=" + token[:32], X_Skiff_Token=token[-32:]))
     same("none of these has created the topic", 404, status_of(admin, "/topics/forged"))
 
 

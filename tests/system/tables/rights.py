@@ -67,7 +67,6 @@ def the_catalog():
     basic = "Basic " + base64.b64encode(b"viewer:viewer-secret").decode()
     same("the password may be in the header", 200, guest.ask(TOKENS, {"grant_type": "client_credentials"}, Authorization=basic)[0])
     token = bearer("viewer")
-    same("the clients of a user share a token", token, bearer("viewer"))
     same("a user without rights sees no table", ([], 404), seen_by(token))
     allow("viewer", "Describe", "--topic", "pay")
     same("nor with Describe", ([], 404), seen_by(token))
@@ -105,8 +104,30 @@ def the_export() -> None:
     matches("and with Read, on", "^0 ", says("config", "wages", *APPEND))
 
 
+def the_tokens() -> None:
+    def statuses(*tokens: str) -> list[int]:
+        return [guest.ask(TABLES, Authorization=token)[0] for token in tokens]
+
+    cluster.skiff("user", "create", "ann", text="ann-secret")
+    assert eventually(lambda: Visitor(node).log_in("ann", "ann-secret") == 200)
+    ann, admin, viewer = map(bearer, ("ann", "admin", "viewer"))
+    changed = [ann[:i] + ("B" if ann[i] == "A" else "A") + ann[i + 1 :] for i in range(len("Bearer "), len(ann), 2)]
+    same("a changed token is refused", {401}, set(statuses(*changed, ann[:-4], ann + "AAAA")))
+    node.stop()
+    node.settings["sasl.jaas.config"] = node.settings["sasl.jaas.config"].replace("viewer-secret", "another")
+    cluster.start()
+    same("tokens outlast a restart, but not their password", [200, 200, 401], statuses(ann, admin, viewer))
+    cluster.skiff("user", "delete", "ann", "--yes")
+    same("nor their user", [401], statuses(ann))
+    node.stop()
+    os.remove(node.settings["log.dirs"] + "/controller/catalog-key")
+    cluster.start()
+    same("nor the node's key", [401], statuses(admin))
+
+
 the_writer()
 the_catalog()
 the_export()
+the_tokens()
 node.stop()
 finish()
