@@ -18,7 +18,7 @@ struct http_connection {
     struct list_node node; /* not linked: it is being closed */
     struct MHD_Connection *connection;
     struct http_certificate *certificate; /* may be NULL */
-    bool was_used;
+    bool was_used, is_uncounted;
     char address[INET6_ADDRSTRLEN];
 };
 
@@ -54,7 +54,7 @@ static void close_idlest_beyond(struct http_server *server, const char *address,
     size_t count = 0, unused_count = 0;
     LIST_FOR_EACH (&server->by_use, node) {
         struct http_connection *one = CONTAINER_OF(node, struct http_connection, node);
-        if (address && strcmp(one->address, address) != 0) continue;
+        if (one->is_uncounted || (address && strcmp(one->address, address) != 0)) continue;
         count++;
         if (!one->was_used && unused_count++ == 0) unused = one;
         if (!idlest && !microhttpd()->MHD_get_connection_info(one->connection, MHD_CONNECTION_INFO_CONNECTION_SUSPENDED)->suspended)
@@ -99,6 +99,12 @@ static void touch_http_connection(struct http_server *server, struct MHD_Connect
     one->was_used = true;
     list_remove(&one->node);
     list_push_back(&server->by_use, &one->node);
+}
+
+void http_connection_set_counted(struct MHD_Connection *connection, bool is_counted)
+{
+    struct http_connection *one = microhttpd()->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (one) one->is_uncounted = !is_counted;
 }
 
 const char *http_connection_address(struct MHD_Connection *connection)

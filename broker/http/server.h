@@ -70,6 +70,8 @@ void http_server_stop(struct http_server *server);
 /* Takes a connected socket whose client has the address `peer`, and closes it also when it refuses it. `certificate` is the subject of the
  * client's, or NULL. Any thread. */
 void http_server_adopt(struct http_server *server, int socket, const char *peer, const char *certificate);
+/* For a connection that another limit covers. Such connections must stay well below connections_max. */
+void http_connection_set_counted(struct MHD_Connection *connection, bool is_counted);
 /* The most connections that can be open: the library takes a moment to notice those that were closed. */
 static inline unsigned http_server_hard_limit(const struct http_server *server) { return 2 * (unsigned)server->connections_max; }
 

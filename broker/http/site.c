@@ -405,6 +405,7 @@ enum MHD_Result site_continue(void *request, struct slice upload)
         if (visit->attempt) http_wipe(upload);
         return admin_now_ms() - visit->began_ms < UPLOAD_MS_MAX ? MHD_YES : MHD_NO;
     }
+    if (!visit->status && site_is_catalog_path(site_routes[visit->order.route].path) && site_queue_hold(visit)) return MHD_YES;
     if (!visit->status) check_visit_limits(visit);
     if (visit->status) return answer_visit(visit);
     return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
@@ -420,6 +421,7 @@ void site_on_completed(void *user, struct MHD_Connection *connection, void **req
     if (visit->order_file >= 0) (void)close(visit->order_file);
     if (visit->answer_file >= 0) (void)close(visit->answer_file);
     site_limits_leave_place(&visit->place);
+    site_queue_advance(visit->site);
     (void)site_limits_resize_body(&visit->site->limits, &visit->place, 0, 0);
     site_login_destroy(visit->attempt);
     oidc_grant_unref(visit->user.grant);
@@ -489,6 +491,7 @@ struct site *site_create(const struct site_options *options)
     const struct listener_config *of_tokens = site->access.doors[CONSOLE_OIDC].listener;
     if (of_tokens) site->oidc = oidc_create(&site->options.node, of_tokens);
     site->order.access = site->access.records;
+    list_init(&site->queue);
     pthread_mutex_init(&site->mutex, NULL);
     pthread_cond_init(&site->resumed, NULL);
     uint64_t seed = 0;
@@ -507,6 +510,7 @@ void site_stop(struct site *site)
     workers_stop(&site->workers);
     pthread_mutex_lock(&site->mutex);
     site->is_stopping = true;
+    site_queue_stop(site);
     while (site->suspended > 0) pthread_cond_wait(&site->resumed, &site->mutex);
     pthread_mutex_unlock(&site->mutex);
 }

@@ -1,4 +1,4 @@
-/* Shared by site.c and site_responses.c, which run on libmicrohttpd's thread, and visit_thread.c. */
+/* Shared by site.c, site_queue.c and site_responses.c, which run on libmicrohttpd's thread, and visit_thread.c. */
 #ifndef SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 #define SKIFF_BROKER_HTTP_SITE_INTERNAL_H
 
@@ -29,7 +29,8 @@ struct site {
     struct site_limits limits; /* libmicrohttpd's thread */
     pthread_mutex_t mutex;
     pthread_cond_t resumed;
-    size_t suspended; /* this and the next: under the mutex */
+    struct list queue; /* this and the next two: under the mutex */
+    size_t suspended;
     bool is_stopping;
 };
 
@@ -42,6 +43,8 @@ struct visit {
     int order_file, answer_file;
     size_t body_bytes;
     struct place place;
+    struct list_node queue_node;
+    bool has_queued;
     int64_t began_ms, wait_us, cpu_us;
     struct console_user user;      /* of the session, or who tries to log in; otherwise its name is empty */
     struct login_attempt *attempt; /* NULL: it is no login */
@@ -69,6 +72,15 @@ static inline void settle_visit(struct visit *visit, unsigned status, const char
 
 /* Suspends the connection until the visit has its status. False: the node stops, or has no thread left. */
 bool start_visit_thread(struct visit *visit);
+
+/* ---- site_queue.c ---- */
+
+/* True: there is no place for the visit yet, and its connection is suspended. A visit waits only once. */
+bool site_queue_hold(struct visit *visit);
+/* After a place was left. */
+void site_queue_advance(struct site *site);
+/* Any thread, with the mutex. */
+void site_queue_stop(struct site *site);
 
 /* ---- site_responses.c ---- */
 

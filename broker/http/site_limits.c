@@ -50,21 +50,34 @@ static bool has_room_for_answer(struct site_limits *limits, const struct place *
     return false;
 }
 
+/* `party` NULL: of all. */
+static size_t count_site_places(struct site_limits *limits, enum place_kind kind, const char *party)
+{
+    size_t count = 0;
+    LIST_FOR_EACH (&limits->places, node) {
+        const struct place *other = CONTAINER_OF(node, struct place, node);
+        count += other->kind == kind && (!party || strcmp(other->party, party) == 0);
+    }
+    return count;
+}
+
+bool site_limits_has_place(struct site_limits *limits, const struct place *place)
+{
+    return count_site_places(limits, place->kind, NULL) < limits->places_max &&
+           count_site_places(limits, place->kind, place->party) < limits->places_max * 2 / 3;
+}
+
 bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us)
 {
     static const char *const KINDS[] = {[PLACE_OF_SESSION] = "requests of sessions",
                                         [PLACE_OF_VISITOR] = "requests without a login",
                                         [PLACE_OF_LOGIN] = "logins",
                                         [PLACE_OF_SIGN_ON] = "logins with OpenID Connect"};
-    size_t count = 0, count_of_party = 0;
-    LIST_FOR_EACH (&limits->places, node) {
-        const struct place *other = CONTAINER_OF(node, struct place, node);
-        count += other->kind == place->kind;
-        count_of_party += other->kind == place->kind && strcmp(other->party, place->party) == 0;
-    }
-    if (count >= limits->places_max || count_of_party >= limits->places_max * 2 / 3) {
+    if (list_is_linked(&place->node)) return true;
+    if (!site_limits_has_place(limits, place)) {
         site_limit_reached(limits, BUDGET_CONSOLE_REQUESTS, now_us, "a request of %s is refused: %zu %s are under way, %zu of them its own",
-                           place->party, count, KINDS[place->kind], count_of_party);
+                           place->party, count_site_places(limits, place->kind, NULL), KINDS[place->kind],
+                           count_site_places(limits, place->kind, place->party));
         return false;
     }
     if (!has_room_for_answer(limits, place, now_us)) return false;

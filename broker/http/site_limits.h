@@ -48,6 +48,8 @@ void site_limits_init(struct site_limits *limits, const struct config *config, s
 void site_limit_reached(struct site_limits *limits, enum budget budget, int64_t now_us, const char *format, ...) PRINTF_LIKE(4, 5);
 
 /* The caller has set the kind and the party. */
+bool site_limits_has_place(struct site_limits *limits, const struct place *place);
+/* The same, and takes it, unless it is taken already. */
 NODISCARD bool site_limits_take_place(struct site_limits *limits, struct place *place, int64_t now_us);
 /* Does nothing if the place was not taken. */
 void site_limits_leave_place(struct place *place);

@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 from lake import APPEND, LAKE, workers_of
 from pyiceberg.catalog.rest import RestCatalog
@@ -76,7 +77,10 @@ def the_catalog():
     os.environ["REQUESTS_CA_BUNDLE"] = write("bundle.crt", read("ca.crt"))
     catalog = RestCatalog("skiff", uri=f"https://{guest.address}/iceberg", credential="viewer:viewer-secret")
     same("pyiceberg logs in and reads", ["100"], catalog.load_table("kafka.pay").scan().to_arrow()["_kafka_value"].to_pylist())
-    check("its login is in the audit log", cluster.audit(event="http", operation="Login", principal="User:viewer"))
+    with ThreadPoolExecutor(24) as pool:
+        answers = pool.map(lambda visitor: visitor.ask(TABLES, Authorization=token)[0], [Visitor(node) for _ in range(48)])
+        same("requests from many threads wait for their turn", {200}, set(answers))
+    check("the login is in the audit log", cluster.audit(event="http", operation="Login", principal="User:viewer"))
     cluster.skiff("topic", "delete", "pay", "--yes")
     same("the table of a deleted topic keeps its rights", (["pay"], 200), seen_by(token))
     cluster.skiff("acls", "--remove", "--force", "--allow-principal", "User:viewer", "--operation", "Read", "--topic", "pay")
