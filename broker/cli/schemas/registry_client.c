@@ -102,6 +102,8 @@ static void set_registry_login(struct registry_client *registry)
 static void set_registry_tls(struct registry_client *registry)
 {
     struct tls_pem *pem = &registry->pem;
+    const char *authorities = getenv("SSL_CERT_FILE"); /* OpenSSL reads it for the brokers, but libcurl does not */
+    if (!pem->trusted && authorities && *authorities) SET(CURLOPT_CAINFO, authorities);
     if (pem->trusted) (void)curl_set_trust(registry->lib, registry->curl, pem->trusted, &registry->trust_fd);
     if (!registry->checks_host) SET(CURLOPT_SSL_VERIFYHOST, 0L);
     if (!pem->key || !pem->chain) return;

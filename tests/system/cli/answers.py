@@ -164,6 +164,8 @@ def test_librdkafka_names():
     matches("half a login is refused", "^1 .*must both have a value", as_kcat({"sasl.password": ""}, "topic", "list"))
     other_trust = {"schema.registry.ssl.truststore.location": "other.crt"}
     matches("a registry can have a truststore of its own", "^1 .*schema registry.*certificate", as_kcat(other_trust, "schema", "list"))
+    said = User(node, **{"ssl.truststore.location": ""}).run("schema", "list", SSL_CERT_FILE="ca.crt").said
+    matches("SSL_CERT_FILE counts for brokers and registry", "^0 .*named-value", said)
 
 
 def test_error_codes():
