@@ -18,7 +18,6 @@
 #define WARNING_PERIOD_US   10000000
 #define STATUS_AFTER_SIGNAL 128
 #define BOOTSTRAP_NODES_MAX 100
-#define RDKAFKA_2_6_1       0x02060100
 
 static volatile sig_atomic_t ending_signal;
 
@@ -127,8 +126,10 @@ bool console_connect(struct console *console, bool is_producer)
     bootstrap->addresses = CONSOLE_TEXT(console, "%s", bootstrap->addresses);
     /* librdkafka gets the brokers that serve now. With the user's list it would pause after each dead one that it picks. */
     pairs_set(settings, "bootstrap.servers", client_list_addresses(client, &console->arena, BOOTSTRAP_NODES_MAX));
-    if (is_producer) client_announce_change(client);
+    bool can_log_in = java_login_check_scram(console, client);
+    if (can_log_in && is_producer) client_announce_change(client);
     client_destroy(client);
+    if (!can_log_in) return false;
     pairs_default(settings, "socket.nagle.disable", "true");
     pairs_default(settings, "reconnect.backoff.ms", "50");
     pairs_default(settings, "reconnect.backoff.max.ms",
@@ -160,22 +161,10 @@ bool console_end_output(struct console *console)
            !cli_failed(console->command, "cannot write the output: %s", strerror(console->output_errno));
 }
 
-/* The broker blames the password, although console_connect() has logged in with it. */
-static void explain_refused_scram(struct console *console)
-{
-    const struct credentials *own = credentials_get();
-    if (!own || !scram_is_mechanism(own->login.mechanism) || console->rd.version() >= RDKAFKA_2_6_1 || console->has_explained_scram) return;
-    console->has_explained_scram = true;
-    cli_note(console->command,
-             "this host has a librdkafka before 2.6.1, whose SCRAM logins Apache Kafka 4 refuses. If the broker is Kafka, "
-             "install a newer librdkafka, or use another mechanism");
-}
-
 static void on_console_error(rd_kafka_t *handle, int err, const char *reason, void *user)
 {
     struct console *console = user;
     console->is_broken |= err == RD_KAFKA_RESP_ERR__FATAL;
-    if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION) explain_refused_scram(console);
     /* The record that has failed tells of this one. */
     if (console->rd.fatal_error(handle, (char[CONSOLE_ERROR_MAX]){0}, CONSOLE_ERROR_MAX) == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE) return;
     if (err == RD_KAFKA_RESP_ERR__FATAL)

@@ -40,7 +40,7 @@ struct console {
     const char *trusted; /* the truststore as PEM without line ends, or NULL */
     int handle_count;
     int64_t quiet_until_us;
-    bool has_explained_scram;
+    bool is_login_refused; /* in java_login_check_scram() */
     bool is_broken; /* a client has had a fatal error */
     bool wants_metrics;
     int output_errno; /* of the first write to stdout that has failed */

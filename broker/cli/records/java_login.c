@@ -1,14 +1,20 @@
 /* See java_login.h. */
 #include "broker/cli/records/java_login.h"
 
+#include "broker/client/admin.h"
 #include "common/array.h"
 #include "common/base64.h"
 #include "common/io/io.h"
 #include "common/io/kerberos.h"
 #include "common/os/os.h"
+#include "gen/kmsg.h"
 
 #include <openssl/x509_vfy.h>
 #include <unistd.h>
+
+#define RDKAFKA_2_6_1  0x02060100
+#define TRIAL_WAIT_MS  500
+#define TRIAL_ATTEMPTS 20
 
 /* From a text, librdkafka before 2.8 sends only the first certificate. The file lives as long as the process. NULL: there is no /proc. */
 static const char *put_chain_into_file(struct console *console, const char *chain)
@@ -104,4 +110,48 @@ bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const stru
     tls_pem_deinit(&pem);
     if (!is_good) cli_note(console->command, "%s", why);
     return is_good;
+}
+
+/* ---- SCRAM with a librdkafka that sends its nonce twice ---- */
+
+static void on_trial_error(rd_kafka_t *handle, int err, const char *reason, void *console)
+{
+    (void)handle;
+    ((struct console *)console)->is_login_refused |= err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, "invalid credentials");
+}
+
+/* Any other trouble is left to the command's real client. */
+static void try_rdkafka_login(struct console *console)
+{
+    const struct rdkafka *rd = &console->rd;
+    const rd_kafka_metadata_t *metadata = NULL;
+    char why[CONSOLE_ERROR_MAX];
+    rd_kafka_conf_t *conf = rd->conf_new();
+    rd->conf_set_opaque(conf, console);
+    rd->conf_set_error_cb(conf, on_trial_error);
+    (void)rd->conf_set(conf, "bootstrap.servers", pairs_get(&console->settings, "bootstrap.servers", ""), why, sizeof why);
+    (void)rd->conf_set(conf, "log_level", "0", why, sizeof why);
+    rd_kafka_t *handle = java_login_apply(console, conf, credentials_get()) ? rd->new(RD_KAFKA_PRODUCER, conf, why, sizeof why) : NULL;
+    if (!handle) {
+        rd->conf_destroy(conf);
+        return;
+    }
+    for (int i = 0; i < TRIAL_ATTEMPTS && !console->is_login_refused && rd->metadata(handle, false, NULL, &metadata, TRIAL_WAIT_MS); i++)
+        (void)rd->poll(handle, 0);
+    if (metadata) rd->metadata_destroy(metadata);
+    rd->destroy(handle);
+}
+
+/* Skiff and Kafka 3 accept that login. Other brokers do not tell their version, so only a trial shows it. */
+bool java_login_check_scram(struct console *console, struct client *client)
+{
+    const struct credentials *own = credentials_get();
+    struct api_versions_response *facts = NULL;
+    if (!own || !scram_is_mechanism(own->login.mechanism) || own->login.is_token || console->rd.version() >= RDKAFKA_2_6_1) return true;
+    (void)admin_node_facts(client, client_any_node(client), &facts);
+    if (facts && slice_is_null(facts->skiff_version)) try_rdkafka_login(console);
+    return !console->is_login_refused ||
+           !cli_failed(console->command,
+                       "the password is right, but this host has a librdkafka before 2.6.1, whose SCRAM logins Apache Kafka 4 refuses. "
+                       "Use Skiff's static binary, which has a newer librdkafka, or install a newer one, or use another mechanism");
 }

@@ -9,5 +9,7 @@
 NODISCARD bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const struct credentials *credentials);
 /* librdkafka's callback for OAUTHBEARER; `user` is the console. A new client needs one call, since it connects before it is polled. */
 void java_login_give_token(rd_kafka_t *handle, const char *config, void *user);
+/* Fails if the brokers refuse an old librdkafka's SCRAM login. `client` has logged in, so the password is not the cause. */
+NODISCARD bool java_login_check_scram(struct console *console, struct client *client);
 
 #endif
