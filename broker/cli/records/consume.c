@@ -6,6 +6,7 @@
 #include "broker/cli/records/record_choices.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/str.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -219,6 +220,14 @@ static bool print_for_group(struct consume_run *run, const rd_kafka_message_t *m
                        run->group, (long long)message->offset, message->partition, run->console.rd.topic_name(message->rkt));
 }
 
+/* An application's settings can say so, too. That start must also be committed, or each run would skip what came since the last one. */
+static bool does_group_begin_at_end(struct consume_run *run)
+{
+    struct slice reset = slice_str(pairs_get(&run->console.settings, "auto.offset.reset", "earliest"));
+    return cli_has(run->console.command, "--from-end") ||
+           (run->from_ms == NOT_GIVEN && str_list_has(SLICE_LITERAL("latest,largest,end"), reset));
+}
+
 /* A record is committed only after it has left this process, so the next run begins with the first one that was not printed. */
 static bool consume_with_group(struct consume_run *run)
 {
@@ -229,7 +238,7 @@ static bool consume_with_group(struct consume_run *run)
     if (!run->topics.is_regex && run->topics.pattern) pairs_set(&run->console.settings, "exclude.internal.topics", "false");
     pairs_default(&run->console.settings, "auto.offset.reset", "earliest");
     receiver.places_group = true;
-    receiver.offset = cli_has(run->console.command, "--from-end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
+    receiver.offset = does_group_begin_at_end(run) ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
     run->lines.follows = !receiver.stops_at_end;
     run->lines.needs_lookups = true;
     if (!receiver_open(&receiver)) return false;

@@ -19,6 +19,7 @@
 #define LOOK_PERIOD_US     5000000
 #define WAITING_PERIOD_US  300000 /* between looks while there is nothing to read */
 #define OWN_GROUP_AFTER_US 1000000
+#define SLOW_JOIN_US       20000000
 #define SERVE_PERIOD_US    20000
 #define CLOSE_TIMEOUT_S    10
 #define NAME_SLIP_MAX      2
@@ -28,12 +29,27 @@ struct received_topic {
     struct received_topic *next;
     rd_kafka_topic_t *handle; /* the scout's */
     int32_t partition_count;
+    int32_t first_count; /* of the partitions that were there at the start */
 };
 
 static void fail_receiver(struct receiver *receiver, const char *what, const char *why)
 {
     cli_note(receiver->console->command, "%s: %s", what, why);
     receiver->console->is_broken = true;
+}
+
+/* Returns whether the partition was unfinished. */
+static bool note_partition_end(struct receiver *receiver, const char *topic, int32_t partition, bool is_at_end)
+{
+    struct names *unfinished = &receiver->unfinished;
+    size_t count_before = unfinished->count;
+    char name[PARTITION_KEY_SIZE];
+    (void)snprintf(name, sizeof name, "%s:%d", topic, partition);
+    for (size_t i = 0; i < unfinished->count; i++)
+        if (strcmp(unfinished->at[i], name) == 0) unfinished->at[i] = unfinished->at[--unfinished->count];
+    bool was_unfinished = unfinished->count < count_before;
+    if (!is_at_end) NAMES_ADD(unfinished, "%s", name);
+    return was_unfinished;
 }
 
 /* ---- which topics ---- */
@@ -137,6 +153,29 @@ static void seek_by_duration(struct receiver *receiver, rd_kafka_topic_partition
     rd->topic_partition_list_destroy(times);
 }
 
+/* By itself the member would find new partitions only after five minutes. Only a response with all topics makes it join again. */
+static void refresh_member_metadata(struct receiver *receiver)
+{
+    const struct rdkafka *rd = &receiver->console->rd;
+    const rd_kafka_metadata_t *metadata = NULL;
+    if (!rd->metadata(receiver->member, true, NULL, &metadata, LOOK_TIMEOUT_MS)) rd->metadata_destroy(metadata);
+}
+
+/* librdkafka waits for such a partition without a word. */
+static void report_leaderless_partitions(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
+{
+    for (int i = 0; i < told->partition_cnt; i++) {
+        int32_t partition = told->partitions[i].id;
+        char text[CONSOLE_ERROR_MAX];
+        if (told->partitions[i].leader >= 0) continue;
+        (void)snprintf(text, sizeof text, "partition %d of %s has no leader", partition, told->topic);
+        if (!receiver->stops_at_end) console_warn(receiver->console, text);
+        if (!note_partition_end(receiver, told->topic, partition, true)) continue;
+        cli_note(receiver->console->command, "%s, so its records are left for the next run; skiff doctor says why", text);
+        receiver->has_skipped = true;
+    }
+}
+
 /* All records of a partition that has appeared since the start are new, so it is read from its beginning. */
 static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topic_t *told)
 {
@@ -144,6 +183,10 @@ static bool follow_topic(struct receiver *receiver, const rd_kafka_metadata_topi
     struct received_topic *topic = find_or_add_received(receiver, told->topic);
     int64_t offset = receiver->has_looked && receiver->offset < 0 ? RD_KAFKA_OFFSET_BEGINNING : receiver->offset;
     if (!topic) return false;
+    if (!receiver->has_looked) topic->first_count = told->partition_cnt;
+    if (receiver->places_group) report_leaderless_partitions(receiver, told);
+    if (receiver->places_group && receiver->member && topic->partition_count > 0 && topic->partition_count < told->partition_cnt)
+        refresh_member_metadata(receiver);
     rd_kafka_topic_partition_list_t *added = rd->topic_partition_list_new(1);
     for (; topic->partition_count < told->partition_cnt; topic->partition_count++)
         if (is_read_by_scout(receiver, topic->partition_count))
@@ -178,16 +221,6 @@ static void look_for_topics(struct receiver *receiver)
 
 /* ---- the member ---- */
 
-static void note_partition_end(struct receiver *receiver, const char *topic, int32_t partition, bool is_at_end)
-{
-    struct names *unfinished = &receiver->unfinished;
-    char name[PARTITION_KEY_SIZE];
-    (void)snprintf(name, sizeof name, "%s:%d", topic, partition);
-    for (size_t i = 0; i < unfinished->count; i++)
-        if (strcmp(unfinished->at[i], name) == 0) unfinished->at[i] = unfinished->at[--unfinished->count];
-    if (!is_at_end) NAMES_ADD(unfinished, "%s", name);
-}
-
 /* A copy of the list with the starts or the ends of the logs, which the caller destroys. An unknown offset stays `edge`. */
 static rd_kafka_topic_partition_list_t *ask_log_edges(struct receiver *receiver, const rd_kafka_topic_partition_list_t *list, int64_t edge)
 {
@@ -216,6 +249,12 @@ static bool is_behind_log_end(const struct receiver *receiver, const rd_kafka_me
     return end && message->offset >= *end;
 }
 
+static bool has_appeared_since_start(struct receiver *receiver, const rd_kafka_topic_partition_t *partition)
+{
+    const struct received_topic *topic = find_or_add_received(receiver, partition->topic);
+    return !topic || partition->partition >= topic->first_count;
+}
+
 /* Sets the offsets at which the partitions begin. The end and "an hour ago" move, so such a beginning is committed at once: otherwise the
  * next run would skip what has been written to a quiet partition in between. */
 static void place_group_member(struct receiver *receiver, rd_kafka_t *member, rd_kafka_topic_partition_list_t *list)
@@ -239,7 +278,10 @@ static void place_group_member(struct receiver *receiver, rd_kafka_t *member, rd
                      (long long)each->offset, (long long)starts->elems[i].offset - 1, each->partition, each->topic);
         bool is_new = each->offset < 0 && !each->err;
         if (each->offset == RD_KAFKA_OFFSET_END || (is_new && receiver->offset == RD_KAFKA_OFFSET_END))
-            each->offset = ends->elems[i].offset;
+            each->offset = (!receiver->from_ms && has_appeared_since_start(receiver, each) ? starts : ends)->elems[i].offset;
+        if (each->offset == RD_KAFKA_OFFSET_END)
+            cli_note(console->command, "the end of partition %d of %s is not known, so the group may skip what is written there next",
+                     each->partition, each->topic);
         if (receiver->stops_at_end) remember_log_end(receiver, &ends->elems[i]);
     }
     if (has_moving_start && lacks_offset && pairs_flag(&console->settings, "enable.auto.commit", true)) err = rd->commit(member, list, 0);
@@ -276,7 +318,7 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
 static void on_member_log(const rd_kafka_t *member, int level, const char *facility, const char *text)
 {
     (void)member, (void)level;
-    if (strcmp(facility, "OFFSET") == 0 && strstr(text, "offset reset"))
+    if (strcmp(facility, "OFFSET") == 0 && strstr(text, "offset reset") && !strstr(text, "failed to query logical offset"))
         (void)fprintf(stderr, "skiff consume: the group's offset is outside the log, so records may be missing: %s\n", text);
 }
 
@@ -371,6 +413,10 @@ static void serve_receiver(struct receiver *receiver, int64_t now_us)
     if (receiver->topics && !receiver->is_subscribed && (receiver->group || has_own_group)) subscribe_member(receiver);
     (void)rd->poll(receiver->scout, 0);
     if (!receiver->member) return;
+    if (receiver->places_group && !receiver->has_joined && !receiver->has_noted_slow_join && now_us > receiver->opened_us + SLOW_JOIN_US) {
+        cli_note(receiver->console->command, "still waiting to join group %s; skiff group describe says why", receiver->group);
+        receiver->has_noted_slow_join = true;
+    }
     (void)rd->poll(receiver->member, 0);
     rd_kafka_message_t *trouble = receiver->group ? NULL : rd->consumer_poll(receiver->member, 0);
     if (trouble) rd->message_destroy(trouble); /* no record depends on the own group */

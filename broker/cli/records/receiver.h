@@ -36,7 +36,7 @@ struct receiver {
     rd_kafka_queue_t *queue; /* of the scout's records */
     regex_t expression;
     struct received_topic *topics;
-    bool has_looked, is_subscribed, has_joined;
+    bool has_looked, is_subscribed, has_joined, has_noted_slow_join;
     int64_t opened_us, look_at_us, serve_at_us;
     int64_t from_ms;                      /* where partitions without an offset begin, as with auto.offset.reset=by_duration; or 0 */
     int64_t joining_since_us, joining_us; /* the time in rebalances */

@@ -338,6 +338,10 @@ def test_several_topics():
     same("a new group begins at --from, and can stop at the end", [b"a3", b"b2"], sorted(read(*grouped).stdout.split()))
     send("log.b", b"b4", partition=1)
     same("and goes on from there", "0 b4\n", read(*grouped).said)
+    from_latest = ("logxa", "-g", "latest", "-c", write("latest.properties", "auto.offset.reset=latest"))
+    same("its settings can make a group begin at the end", "0 ", read(*from_latest).said)
+    send("logxa", b"between")
+    same("and the next run gets what came in between", "0 between\n", read(*from_latest).said)
     found = objects("__consumer_offsets", "--decoder", "internal", "-w", "key.data.topic == 'log.b' and key.data.partition == 1")
     same("its commits can be read", [0, 1, 2], [each["value"]["data"]["offset"] for each in found])
 
