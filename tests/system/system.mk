@@ -44,7 +44,7 @@ DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/sy
 CHECK_RUN += 'tests/system/console/records.sh three_bad with_markup few_rights no_script'
 DEPLOY_RUN += 'RECORDS=1000000 SKIFF_BUILD=release tests/system/console/records.sh three_bad'
 CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
-DEPLOY_RUN += 'tests/system/cli/find_and_send.sh 1000000' $(call system,cli/share_state)
+DEPLOY_RUN += 'tests/system/cli/find_and_send.sh 1000000' $(call system,cli/share_state cli/list_gaps)
 DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 COMPAT_RUN += 'tests/system/migrate/link_ending.sh --kafka' $(call system,cli/on_kafka)

@@ -121,7 +121,10 @@ static void print_features(struct tool *tool, const struct feature_survey *surve
     }
     if (!tool->is_json) table_print(&listing.table); /* also without a row */
     if (silent.count) tool_print(tool, "Nodes that have not answered: %s\n", ids_text(tool->arena, silent));
-    if (survey->view.active_controller == VIEW_UNKNOWN) tool_print(tool, "No controller is active, so only brokers were asked.\n");
+    if (survey->view.is_denied)
+        tool_print(tool, "Only brokers were asked, because " VIEW_DENIED_TEXT ".\n");
+    else if (survey->view.active_controller == VIEW_UNKNOWN)
+        tool_print(tool, "No controller is active, so only brokers were asked.\n");
     if (!tool->is_json) return;
     json_end(&tool->json);
     tool_put_ids(tool, "silent", silent);

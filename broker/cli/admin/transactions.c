@@ -3,6 +3,7 @@
 #include "broker/cli/admin/transactions_internal.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/table.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -72,6 +73,7 @@ static bool run_transactions_list(struct txn_tool *t)
             NAMES_ADD(&t->cells, "%.*s", SLICE_ARG(state->transaction_state));
         }
     }
+    (void)list_gaps_note_coordinator(&t->tool.command, t->tool.client, COORDINATORS_OF_TRANSACTIONS);
     return true;
 }
 

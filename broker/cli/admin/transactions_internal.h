@@ -14,7 +14,7 @@ struct txn_tool {
     int64_t silent_ms; /* in place of timeout_minutes */
     int64_t began_us;
     bool is_confirmed; /* so that the next attempt does not ask again */
-    bool has_said_it_waits;
+    bool has_said_it_waits, has_checked_rights;
     bool wants_retry;   /* the attempt has failed, and has not said why */
     struct names cells; /* row after row */
 };

@@ -3,6 +3,7 @@
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/admin/transactions_internal.h"
 #include "broker/cli/command/confirm.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/table.h"
 #include "common/checked.h"
 
@@ -27,7 +28,7 @@ static const struct metadata_response *look_up_txn_options(struct txn_tool *t)
     if (!metadata) return NULL;
     const struct metadata_response_topics *topic = t->topic ? topic_lookup(metadata, slice_str(t->topic)) : NULL;
     if (t->topic && !topic) {
-        tool_report_failure(&t->tool, "there is no topic %s", t->topic);
+        tool_report_failure(&t->tool, "there is no topic %s, or you may not see it", t->topic);
         topic_lookup_suggest(&t->tool, metadata, t->topic);
     } else if (topic && t->partition >= topic->partitions_count) {
         tool_report_failure(&t->tool, "topic %s has no partition %lld: its last is %d", t->topic, (long long)t->partition,
@@ -106,7 +107,7 @@ bool txn_tool_describe_producers(struct txn_tool *t)
 /* Without this check the transactions of a coordinator that is down would seem to hang. */
 static bool check_all_coordinators_serve(struct txn_tool *t, const struct metadata_response *metadata, struct ids brokers)
 {
-    struct asked_replica at = {.topic = SLICE_LITERAL("__transaction_state")};
+    struct asked_replica at = {.topic = SLICE_LITERAL(COORDINATORS_OF_TRANSACTIONS)};
     const struct metadata_response_topics *topic = topic_lookup(metadata, at.topic);
     for (; topic && at.partition < topic->partitions_count; at.partition++)
         if (!ids_contain(brokers, topic->partitions[at.partition].leader_id))
@@ -116,15 +117,34 @@ static bool check_all_coordinators_serve(struct txn_tool *t, const struct metada
     return true;
 }
 
+/* That no coordinator lists a producer proves nothing if its id, or a coordinator that is down, can be hidden from this user. */
+static bool check_all_transactions_visible(struct txn_tool *t)
+{
+    struct client *client = t->tool.client;
+    struct metadata_response_topics *topic = NULL;
+    if (t->has_checked_rights) return true;
+    int16_t error = admin_describe_topic(client, CLIENT_ANY_NODE, SLICE_LITERAL(COORDINATORS_OF_TRANSACTIONS), &topic);
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        client_complain(client, "this user may not Describe the topic " COORDINATORS_OF_TRANSACTIONS);
+    else if (topic)
+        error = list_gaps_check_rights(client, CLIENT_ANY_NODE, ACL_TRANSACTIONAL_ID);
+    if (error && !t->tool.command.kafka_name) return txn_tool_check(t, "cannot tell whether an open transaction hangs", error);
+    if (error) cli_note(&t->tool.command, "these transactions may not hang: %s", client_reason(client));
+    t->has_checked_rights = true;
+    return true;
+}
+
 /* Sets *id if a coordinator has the partition in the producer's transaction. */
 static bool find_transaction_owner(struct txn_tool *t, const struct asked_replica *at, int64_t producer_id, struct slice *id)
 {
     struct ids brokers = tool_node_ids(&t->tool);
+    bool is_listed = false;
     if (!check_all_coordinators_serve(t, at->metadata, brokers)) return false;
     for (int32_t b = 0; b < brokers.count; b++) {
         const struct list_transactions_response *listed = txn_tool_list(t, brokers.at[b], producer_id);
         if (!listed) return false;
         if (listed->transaction_states_count == 0) continue;
+        is_listed = true;
         const struct describe_transactions_response_transaction_states *state =
             txn_tool_describe(t, brokers.at[b], listed->transaction_states->transactional_id);
         if (!state) return false;
@@ -132,7 +152,7 @@ static bool find_transaction_owner(struct txn_tool *t, const struct asked_replic
             if (slice_equal(state->topics[i].topic, at->topic) && ids_contain(IDS_OF(state->topics[i].partitions), at->partition))
                 *id = state->transactional_id;
     }
-    return true;
+    return is_listed || check_all_transactions_visible(t);
 }
 
 struct hang_verdict {

@@ -2,6 +2,7 @@
 #include "broker/cli/admin/undelete_groups.h"
 
 #include "broker/cli/admin/topic_lookup.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/group_questions.h"
 #include "common/checked.h"
@@ -14,6 +15,8 @@ static size_t list_groups(struct tool *tool, struct group_listing **groups)
     size_t count = 0;
     if (!group_list(tool->client, groups, &count))
         cli_note(&tool->command, "some groups cannot be checked, and may skip records: %s", client_reason(tool->client));
+    else
+        (void)list_gaps_note_coordinator(&tool->command, tool->client, COORDINATORS_OF_GROUPS);
     return count;
 }
 

@@ -12,6 +12,7 @@
  * 5. The ends again, if there were transactions. Phase 3 notes one end after the other, so a transaction may lie below one of them and
  *    beyond another. Phase 4 has waited for its end. So if no partition has grown, every transaction is whole. */
 #include "broker/cli/backup/backup_internal.h"
+#include "broker/cli/command/list_gaps.h"
 #include "common/assert.h"
 #include "common/version.h"
 
@@ -40,6 +41,15 @@ static void discount_moves(const Skiff__Backup *backup, const struct list_partit
     }
 }
 
+/* A hidden topic that --topic names in full is an error anyway. */
+static void note_hidden_topics(struct job *job)
+{
+    bool has_pattern = job->options->topic_count == 0;
+    for (size_t i = 0; i < job->options->topic_count; i++) has_pattern |= strpbrk(job->options->topics[i], "*?[") != NULL;
+    if (has_pattern && list_gaps_check_rights(job->client, CLIENT_ANY_NODE, ACL_TOPIC) == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        (void)fprintf(stderr, "note: some topics may be left out: %s\n", client_reason(job->client));
+}
+
 static enum attempt step_list_topics(struct job *job, void *context)
 {
     Skiff__Backup *backup = context;
@@ -55,6 +65,7 @@ static enum attempt step_list_topics(struct job *job, void *context)
         if (!topic || !manifest_is_topic_name(topic->name)) return JOB_GIVE_UP(job, "the response to Metadata does not match the request");
         backup->topics[backup->n_topics++] = topic;
     }
+    note_hidden_topics(job);
     if (!manifest_choose(job, backup, "the cluster")) return ATTEMPT_FAILED;
     discount_moves(backup, moves);
     return ATTEMPT_DONE;

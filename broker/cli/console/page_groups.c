@@ -1,4 +1,5 @@
 /* GET /groups and /groups/NAME. */
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/console/page_internal.h"
 #include "broker/client/views/group_lag.h"
 
@@ -118,6 +119,8 @@ void page_groups(struct page_job *job)
     if (!page_connect(job, PAGE_QUESTION_MS)) return;
     bool is_complete = group_list(job->client, &listings, &count) && !job->lacks_brokers;
     while (at < count && !slice_equal(listings[at].group, name)) at++;
+    if (is_complete && (slice_is_null(name) || at == count))
+        is_complete = !list_gaps_lacks_coordinator(job->client, COORDINATORS_OF_GROUPS);
     if (slice_is_null(name))
         answer_all_groups(job, listings, count, is_complete);
     else if (at < count)

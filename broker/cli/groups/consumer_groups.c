@@ -2,6 +2,7 @@
  * reasons for rebalances come from an extension of DescribeGroups, which a Kafka broker does not answer. */
 #include "broker/cli/admin/names.h"
 #include "broker/cli/command/cli.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/groups/group_commands.h"
@@ -44,6 +45,7 @@ static bool list_consumers(struct client *client, const struct group_options *op
     struct progress *progress = progress_begin("asking each broker for its groups");
     bool is_whole = group_list(client, listings, &all);
     progress_end(progress);
+    if (is_whole) (void)list_gaps_note_coordinator(&options->command, client, COORDINATORS_OF_GROUPS);
     *count = 0;
     for (size_t i = 0; i < all; i++)
         if (is_consumers(&(*listings)[i], options->style)) (*listings)[(*count)++] = (*listings)[i];

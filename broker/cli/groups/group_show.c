@@ -1,6 +1,7 @@
 #include "broker/cli/groups/group_show.h"
 
 #include "broker/cli/admin/listing.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/units.h"
 #include "broker/cli/groups/group_options.h"
@@ -105,7 +106,8 @@ bool group_show_list(struct tool *tool)
         is_whole &= list_one_group(&listing, &groups[i], has_lag, &ages_left_us);
     }
     progress_end(progress);
-    listing_end(&listing, is_whole ? "No group matches." : NULL);
+    bool has_gap = !is_whole || list_gaps_note_coordinator(&tool->command, tool->client, COORDINATORS_OF_GROUPS);
+    listing_end(&listing, has_gap ? NULL : "No group matches.");
     if (ages_left_us < 0)
         cli_note(&tool->command, "there was no time for the ages of all groups: `skiff group describe` gives that of one");
     return is_whole;

@@ -2,6 +2,7 @@
  * this view asks for. */
 #include "broker/cli/nodes/node_job.h"
 
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/table.h"
 #include "broker/cli/command/units.h"
 #include "broker/cli/nodes/node_progress.h"
@@ -234,6 +235,15 @@ static enum round_end advance_refill(struct run *run, const struct view_node *no
     return ROUND_DONE;
 }
 
+/* The view lacks the topics that the user may not describe, so a broker that still has their only replicas would look empty. */
+static enum round_end check_all_replicas_visible(struct run *run, const struct view_node *node)
+{
+    if (run->is_checked || run->job->action == NODE_UNDRAIN || (node && node->is_controller && !node->is_broker)) return ROUND_WORKING;
+    int16_t error = list_gaps_check_rights(run->view.client, run->view.source, ACL_TOPIC);
+    if (error != KAFKA_TOPIC_AUTHORIZATION_FAILED) return error ? end_unanswered(run) : ROUND_WORKING;
+    return end_round(run, ROUND_FAILED, "cannot tell which replicas node %d has: %s", run->job->id, client_reason(run->view.client));
+}
+
 static enum round_end advance_job(struct run *run)
 {
     const struct node_job *job = run->job;
@@ -241,6 +251,8 @@ static enum round_end advance_job(struct run *run)
     struct node_work work = {0};
     if (run->view.is_denied) return end_round(run, ROUND_FAILED, VIEW_DENIED_TEXT);
     if (run->view.active_controller == VIEW_UNKNOWN) return end_round(run, ROUND_HINDERED, "no active controller answers");
+    enum round_end end = check_all_replicas_visible(run, node);
+    if (end != ROUND_WORKING) return end;
     if (job->action == NODE_REFILL) work = node_refill_work(&run->view, job->id);
     if (job->action == NODE_DRAIN || job->action == NODE_REMOVE) {
         if (!view_load_min_isr(&run->view)) return end_unanswered(run);

@@ -2,6 +2,7 @@
 #include "broker/cli/admin/feature_survey.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
+#include "broker/cli/command/list_gaps.h"
 #include "broker/cli/command/node_json.h"
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
@@ -150,6 +151,8 @@ static bool check_awaited_cluster(const struct tool *tool, const char *servers, 
     if (!text) text = find_reason_to_wait(tool, client, &is_final);
     (void)snprintf(reason, REASON_BYTES, "%s", text ? text : "");
     if (!text && !tool_has(tool, "--up")) warn_of_offline_deleted_topics(tool, client);
+    if (!text && !tool_has(tool, "--up") && list_gaps_check_rights(client, CLIENT_ANY_NODE, ACL_TOPIC) == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        cli_note(&tool->command, "some partitions may not be checked: %s", client_reason(client));
     client_destroy(client);
     return !text || is_final;
 }

@@ -1,0 +1,87 @@
+#include "broker/cli/command/list_gaps.h"
+
+#include "common/checked.h"
+#include "gen/kmsg.h"
+#include "proto/codec_build.h"
+#include "proto/errors.h"
+
+#define UNUSED_NAME        "0-skiff-any-other-name"
+#define TOPICS_PER_REQUEST 500
+
+/* ---- what the user may not describe ---- */
+
+static int16_t try_topic_names(struct client *client, int32_t node, const struct slice *names, size_t count)
+{
+    for (size_t at = 0; at < count; at += TOPICS_PER_REQUEST) {
+        struct metadata_response *response = NULL;
+        int16_t error = admin_metadata(client, node, names + at, (int32_t)min_size(count - at, TOPICS_PER_REQUEST), &response);
+        if (!response) return error;
+        CODEC_EACH (topic, response, topics)
+            if (topic->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+                return client_judge(client, topic->error_code, SLICE_LITERAL("this user may not Describe all topics"));
+    }
+    return KAFKA_NONE;
+}
+
+/* A broker checks the permission before it checks whether it is the coordinator. */
+static int16_t try_transactional_ids(struct client *client, int32_t node, const struct slice *ids, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct describe_transactions_response_transaction_states *state = NULL;
+        int16_t error = admin_describe_transaction(client, node, ids[i], &state);
+        if (!state) return error;
+        if (error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+            return client_judge(client, error, SLICE_LITERAL("this user may not Describe all transactional ids"));
+    }
+    return KAFKA_NONE;
+}
+
+/* Names that the same ACLs cover get the same answer. So it is enough to try one name that only wildcards cover, and one for each other
+ * pattern. The broker decides, because only it knows the user's principal and the super users. For a user who may not read the ACLs, only
+ * the first name can be tried. */
+int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource)
+{
+    int16_t (*try_names)(struct client *, int32_t, const struct slice *, size_t) =
+        resource == ACL_TOPIC ? try_topic_names : try_transactional_ids;
+    struct acl filter = {.resource = (int8_t)resource, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY}, *acls = NULL;
+    struct slice unused = SLICE_LITERAL(UNUSED_NAME);
+    size_t acl_count = 0, count = 0;
+    int16_t error = try_names(client, node, &unused, 1);
+    if (error) return error;
+    error = admin_describe_acls(client, node, &filter, &acls, &acl_count);
+    if (client_failure(client) && error != KAFKA_UNSUPPORTED_VERSION) return error;
+    struct slice *names = arena_calloc(client_arena(client), acl_count, sizeof *names);
+    for (size_t i = 0; i < acl_count; i++) {
+        const struct acl *acl = &acls[i];
+        if (i > 0 && acl->pattern == acls[i - 1].pattern && slice_equal(acl->name, acls[i - 1].name)) continue;
+        names[count++] =
+            acl->pattern == ACL_PREFIXED ? arena_printf(client_arena(client), "%.*s" UNUSED_NAME, SLICE_ARG(acl->name)) : acl->name;
+    }
+    return try_names(client, node, names, count);
+}
+
+/* ---- coordinators that are down ---- */
+
+/* It asks for all topics, because asking for a hidden one by its name would add a denial to the audit log each time. */
+bool list_gaps_lacks_coordinator(struct client *client, const char *topic)
+{
+    struct arena_mark mark = arena_mark(client_arena(client));
+    struct metadata_response *all = NULL;
+    bool is_lacking = false;
+    (void)admin_metadata(client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &all);
+    for (int32_t t = 0; all && t < all->topics_count; t++) {
+        const struct metadata_response_topics *told = &all->topics[t];
+        if (!slice_equal_str(told->name, topic)) continue;
+        CODEC_EACH (partition, told, partitions) is_lacking |= !client_find_node(client, partition->leader_id);
+    }
+    arena_rewind(client_arena(client), mark);
+    return is_lacking;
+}
+
+bool list_gaps_note_coordinator(const struct cli_command *command, struct client *client, const char *topic)
+{
+    if (!list_gaps_lacks_coordinator(client, topic)) return false;
+    cli_note(command, "some %s may be left out, because a partition of %s has no leader; skiff doctor says why",
+             strcmp(topic, COORDINATORS_OF_GROUPS) == 0 ? "groups" : "transactions", topic);
+    return true;
+}

@@ -1,0 +1,114 @@
+"""See list_gaps.sh."""
+
+import json
+import subprocess
+
+from clusters import Cluster, Transaction, batch
+from rig import AUTHORIZER, SERVER, check, eventually, finish, jaas, matches, properties, same, tool
+
+SETTINGS = {
+    **AUTHORIZER,
+    "super.users": "User:ANONYMOUS",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "sasl.jaas.config": jaas("Plain", user_operator="x"),
+    "group.initial.rebalance.delay.ms": 0,
+    "offsets.topic.replication.factor": 1,
+    "transaction.state.log.replication.factor": 1,
+    "transaction.state.log.min.isr": 1,
+    "offsets.topic.num.partitions": 2,
+    "transaction.state.log.num.partitions": 2,
+}
+LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "operator", "sasl.password": "x"}
+cluster = Cluster("node", 3, SETTINGS, protocols={"SASL": "SASL_PLAINTEXT"}).start()
+ADMIN = ("-b", cluster.nodes[0].address("PLAINTEXT"))
+OPERATOR = ("-b", cluster.nodes[0].address("SASL"), "-c", properties("operator.properties", LOGIN))
+
+
+def skiff(words, user=OPERATOR):
+    status, output = tool(*words.split(), *user)
+    return f"{status} {output}"
+
+
+def must(words):
+    cluster.run(*words.split())
+
+
+def start_reader(words):
+    return subprocess.Popen([SERVER, "consume", *words.split(), *ADMIN], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def end_reader(reader):
+    eventually(lambda: reader.poll() is not None)
+    reader.kill()
+    return f"{reader.wait()} {reader.communicate()[0]}"
+
+
+def start_growing_topics():
+    """The groups b, d and f have their coordinator on node 0."""
+    must("topic create grown new.1 --replica-assignment 0")
+    readers = [start_reader(f"{words} --from-end -n 1") for words in ("grown -g b", "-r new.* -g d")]
+    assert eventually(lambda: cluster.committed("b", "grown")[0] == cluster.committed("d", "new.1")[0] == 0)
+    must("topics --alter --topic grown --partitions 2 --replica-assignment 0,0")
+    must("topic create new.2 --replica-assignment 0")
+    cluster.write("grown", batch("first"), 1)
+    cluster.write("new.2", batch("first"))
+    return readers
+
+
+def test_hidden_transaction():
+    transaction = Transaction(cluster, "pay-1", "orders")
+    must("acl add operator --operation All --cluster --topic orders")
+    hanging, abort = "txn hanging orders --silent-for 0s", "txn abort orders -p 0 --start-offset 0 --yes"
+    for grant, lack in (
+        ("--topic orders", "the topic __transaction_state"),
+        ("--topic __transaction_state", "all transactional ids"),
+    ):
+        must(f"acl add operator --operation Describe {grant}")
+        for words in hanging, abort:
+            matches(f"{words} without {lack}", f"^1 .*cannot tell .* {lack}", skiff(words))
+    must("acl add operator --operation Describe --transactional-id *")
+    matches("with all rights it does not hang", "^1 .*does not hang", skiff(abort))
+    must("acls --add --deny-principal User:operator --operation All --transactional-id pay- --resource-pattern-type prefixed")
+    matches("a denial hides it again", "^1 .*cannot tell", skiff(abort))
+    transaction.end(True)
+    same("its record is committed", "0 pay-1\n", skiff("consume orders -e", ADMIN))
+
+
+def test_hidden_topics():
+    for words in "node drain 2", "node remove 2", "node replace 2":
+        matches(f"{words} does not take hidden replicas for none", "^1 .*cannot tell which replicas", skiff(words + " --dry-run"))
+    for words in "cluster wait", "backup saved --no-offsets":
+        matches(f"{words} says what it cannot see", "^0 .*may not Describe all topics", skiff(words))
+    must("acl add operator --operation Describe --topic *")
+    matches("with all topics the replicas count", "^0 .*to move away", skiff("node drain 2 --dry-run"))
+    check("and there is no warning", "may not" not in skiff("cluster wait"))
+    must("acls --add --deny-principal User:operator --operation All --topic split")
+    matches("a denial hides them again", "^1 .*cannot tell", skiff("node drain 2 --dry-run"))
+
+
+def test_stopped_node():
+    lists = "group list", "consumer-groups --list", "txn list"
+    check("whole lists have no warning", not any("left out" in skiff(words, ADMIN) for words in lists))
+    cluster.write("split", batch("online"))
+    cluster.nodes[2].stop()
+    assert eventually(lambda: "1 offline" in skiff("topic describe split", ADMIN))
+    reader = start_reader("split -g f -e")
+    for words in lists:
+        matches(f"{words} tells of a missing coordinator", "^0 .*may be left out", skiff(words, ADMIN))
+    same("so does the console", False, json.loads(cluster.http("/groups"))["complete"])
+    said = end_reader(reader)
+    matches("a group does not wait for an offline partition", "^1 .*partition 1 of split has no leader", said)
+    matches("and reads the other", "online\n", said)
+
+
+must("topic create __consumer_offsets __transaction_state cleanup.policy=compact --replica-assignment 0,2")
+must("topic create split --replica-assignment 0,2")
+must("topic create orders --replica-assignment 0")
+growing = start_growing_topics()
+matches("a controller that may not be asked is not called inactive", "Only brokers were asked, because", skiff("cluster features"))
+test_hidden_transaction()
+test_hidden_topics()
+for name, each in zip(("partition", "topic"), growing, strict=True):
+    matches(f"a group that began at the end reads all of a new {name}", "^0 .*first\n", end_reader(each))
+test_stopped_node()
+finish()
