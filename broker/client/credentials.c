@@ -157,6 +157,9 @@ static const char *take_bearer_login(const struct client_settings *settings, con
         .scope = setting_or_option(settings, CONFIG_SASL_OAUTHBEARER_SCOPE, entry, "scope"),
         .encodes_header = strcasecmp(find_client_setting(settings, CONFIG_SASL_OAUTHBEARER_HEADER_URLENCODE), "true") == 0};
     tls_options_fill(&identity->token_source.trust, find_issuer_setting, entry);
+    const char **truststore = &identity->token_source.trust.texts[TLS_TRUSTSTORE_LOCATION];
+    const char *authorities = find_client_text(settings, "https.ca.location"); /* librdkafka's name */
+    if (!*truststore && authorities && !check_regular_file(authorities)) *truststore = authorities;
     const char *client_id = identity->token_source.client_id;
     identity->now.login = (struct sasl_login){.mechanism = SASL_OAUTHBEARER, .user = client_id ? client_id : "the token's subject"};
     identity->token_renewal_s = 0;
@@ -197,6 +200,20 @@ static const char *check_kerberos_library(struct arena *arena)
     return IO_KERBEROS_OPS.check(&(struct kerberos_options){0}, reason) ? NULL : ARENA_TEXT(arena, "%s", reason);
 }
 
+/* librdkafka's names for what Java has in a Krb5LoginModule. Without a keytab it uses the ticket from kinit. */
+static const char *take_client_kerberos(const struct client_settings *settings)
+{
+    struct identity *identity = settings->identity;
+    const char *keytab = find_client_text(settings, "sasl.kerberos.keytab");
+    const char *principal = keytab ? find_client_text(settings, "sasl.kerberos.principal") : NULL;
+    const char *service = find_client_setting(settings, CONFIG_SASL_KERBEROS_SERVICE_NAME);
+    if (keytab && !principal) return "sasl.kerberos.keytab needs sasl.kerberos.principal";
+    identity->now.login = (struct sasl_login){SASL_GSSAPI, principal ? principal : "the ticket's owner",
+                                              .kerberos = {principal, keytab, .service = service && *service ? service : "kafka"}};
+    const char *wrong = check_named_file(identity, keytab);
+    return wrong ? wrong : check_kerberos_library(identity->texts);
+}
+
 static const char *take_client_login(const struct client_settings *settings)
 {
     struct identity *identity = settings->identity;
@@ -216,6 +233,8 @@ static const char *take_client_login(const struct client_settings *settings)
     if (wrong) return (const char *)arena_printf(identity->texts, "sasl.jaas.config: %s", wrong).p;
     if (!text) wrong = read_client_jaas_file(identity, sasl_login_module(mechanism), &entries);
     if (!wrong && mechanism == SASL_OAUTHBEARER) return take_bearer_login(settings, entries);
+    bool names_kerberos = name ? mechanism == SASL_GSSAPI : find_client_text(settings, "sasl.kerberos.keytab") != NULL;
+    if (!wrong && !text && !entries && names_kerberos && identity == &own) return take_client_kerberos(settings);
     if (!wrong && !name && (!entries || jaas_option(entries, "username")))
         return "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER, or give GSSAPI a Krb5LoginModule";
     const char *service = find_client_setting(settings, CONFIG_SASL_KERBEROS_SERVICE_NAME);

@@ -1,7 +1,7 @@
 #include "broker/cli/records/java_settings.h"
 
-#include "broker/cli/records/java_login.h"
 #include "broker/cli/offline/value_type.h"
+#include "broker/cli/records/java_login.h"
 #include "broker/client/credentials.h"
 #include "common/array.h"
 #include "common/checked.h"
@@ -52,6 +52,7 @@ static const struct unused_setting {
     {"schema.registry.*", NULL}, /* these three are for registry_client.c */
     {"basic.auth.*", NULL},
     {"bearer.auth.*", NULL},
+    {"https.ca.location", NULL}, /* credentials.c reads it */
     {"zookeeper.*", "there is no ZooKeeper"},
     {"security.protocol", NULL}, /* java_login.c translates it, and with it ssl.* and sasl.* */
     {"ssl.*", "security.protocol is PLAINTEXT"},

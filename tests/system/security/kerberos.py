@@ -173,6 +173,9 @@ def check_logins(node):
 
 def check_mistakes(node):
     os.remove("tickets")
+    of_kcat = {"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.keytab": "Alice.keytab", "sasl.kerberos.principal": "Alice"}
+    listed = tool("topic", "list", "-b", node.address("SASL"), "-c", properties("kcat.properties", of_kcat))
+    matches("a file for kcat names a keytab", "orders", listed[1])
     kdc.change_key("Bob", "newer")
     for name, entry, service, words in (
         ("no ticket", f"{MODULE} useTicketCache=true;", "kafka", "run kinit"),
