@@ -130,6 +130,26 @@ start "Apache's script starts it on the same volume" "${kraft[@]}" /etc/kafka/do
 check "with the same records" has_records 127.0.0.1:9093
 stop_node
 
+fresh_container
+with_users() { # NAME USERS [VARIABLE=VALUE]...
+  start "$1" HOSTNAME=localhost KAFKA_CLIENT_{USERS,PASSWORDS}="$2" KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512 \
+    KAFKA_CFG_{LISTENERS=SASL_PLAINTEXT://localhost:9092,SECURITY_INTER_BROKER_PROTOCOL=SASL_PLAINTEXT} \
+    KAFKA_CLIENT_LISTENER_NAME=SASL_PLAINTEXT "${@:3}" /etc/kafka/docker/run
+}
+user_tool() (enter skiff user "$@" -c /opt/kafka/config/producer.properties)
+with_users "it starts with three users" ann,bob,eve
+must "a fourth is not from a variable" user_tool create joe --password-file /etc/hosts
+must "and one is deleted by hand" user_tool delete --yes eve
+stop_node
+with_users "it starts with one, who may not delete users" ann \
+  KAFKA_CFG_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer KAFKA_CFG_SUPER_USERS=User:ANONYMOUS
+check "and says who can still log in" await 30 grep 'WARNING: bob .* can still log in' "$work/log"
+stop_node
+with_users "it starts with that right" ann
+check "and deletes the removed users" await 30 grep 'eve .* has no SCRAM password now' "$work/log"
+same "but no other" 'ann joe' "$(user_tool list | awk 'NR > 1 { print $1 }' | sort -u | xargs)"
+stop_node
+
 for host in localhost kafka1; do # as Testcontainers, and as a compose file
   fresh_container
   echo '127.0.1.1 kafka1' >>"$work/root/etc/hosts"

@@ -49,8 +49,9 @@ read_users() {
     refuse "KAFKA_CLIENT_USERS has ${#users[@]} names and KAFKA_CLIENT_PASSWORDS ${#passwords[@]} passwords: give one for each"
 }
 
+# Sets `broker` to the name and the password with which brokers log in.
 configure_logins() {
-  local clients='' scram='' broker file listener i
+  local clients='' scram='' file listener i
   file=$(find_bitnami_file kafka_jaas.conf)
   [[ -z $file || ${KAFKA_OPTS:-} == *auth.login.config* ]] || export KAFKA_OPTS="${KAFKA_OPTS:-} -Djava.security.auth.login.config=$file"
   release_controller_listener
@@ -75,12 +76,6 @@ configure_logins() {
   done
   [[ -z ${broker[1]}$file${KAFKA_CONTROLLER_PASSWORD:-} ]] || default sasl.enabled.mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
   [[ -z $scram || $(words_of sasl.enabled.mechanisms) == PLAIN ]] || default initial.scram.credentials "${scram%,}"
-}
-
-note_stored_users() {
-  ((${#users[@]})) && has initial.scram.credentials && has_own_data || return 0
-  note "SCRAM keeps the users and passwords that the cluster has stored, even if KAFKA_CLIENT_USERS or KAFKA_CLIENT_PASSWORDS has" \
-    "changed. To change or delete one, use kafka-configs.sh"
 }
 
 # What Bitnami's producer.properties and consumer.properties have: the first user, on the clients' listener.

@@ -44,18 +44,26 @@ protocol_of() { # LISTENER
   echo "${map%%,*}"
 }
 
+# Prints the HOST:PORT that a listener has in such a list, or fails.
+address_in() { # LISTENERS NAME
+  [[ ,$1 =~ ,"$2"://([^,]*):([0-9]+) ]] || return
+  local host=${BASH_REMATCH[1],,}
+  [[ $host && $host != 0.0.0.0 && $host != '[::]' ]] || host=$HOSTNAME
+  echo "$host:${BASH_REMATCH[2]}"
+}
+
+local_address() { # LISTENER
+  local listeners
+  listeners=$(words_of listeners)
+  address_in "${listeners:-PLAINTEXT://${settings[host.name]:-}:${settings[port]:-9092}}" "$1"
+}
+
 # Prints HOST:PORT of a listener for tools without a login, if there is one. Brokers can reach what the inter-broker listener advertises.
 plain_address() {
-  local name host listeners
-  listeners=$(words_of listeners)
-  listeners=${listeners:-PLAINTEXT://${settings[host.name]:-}:${settings[port]:-9092}}
+  local name
   for name in $(words_of inter.broker.listener.name) PLAINTEXT $(listener_names); do
     [[ $(protocol_of "$name") == PLAINTEXT && ,$(words_of controller.listener.names), != *,"$name",* ]] || continue
-    [[ ,$listeners =~ ,"$name"://([^,]*):([0-9]+) ]] || continue
-    host=${BASH_REMATCH[1],,}
-    [[ $host && $host != 0.0.0.0 && $host != '[::]' ]] || host=$HOSTNAME
-    echo "$host:${BASH_REMATCH[2]}"
-    return
+    if local_address "$name"; then return; fi
   done
 }
 

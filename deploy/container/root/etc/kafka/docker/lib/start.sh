@@ -4,7 +4,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 # Process 1 must reap what health checks leave behind, and would ignore SIGTERM until the node has recovered its logs.
 if ((BASHPID == 1)) && command -v tini >/dev/null; then exec tini -- "$0" "$@"; fi
-for part in settings variables volumes tls logins zookeeper topics; do
+for part in settings variables volumes tls logins users zookeeper topics; do
   # shellcheck source=/dev/null
   . "${BASH_SOURCE[0]%/*}/$part.sh"
 done
