@@ -12,6 +12,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -119,6 +120,28 @@ static bool load_newest_state(struct migration *migration)
 
 /* ---- reporting ---- */
 
+/* A partition may also name a broker that is no longer registered. The Helm chart reads this line. */
+static void print_brokers_with_replicas(const struct image *image)
+{
+    int32_t *ids = NULL;
+    uint32_t count = 0;
+    MAP_FOR_EACH (&image->topics, const struct image_topic, topic)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            struct node_ids replicas = image_replicas(&topic->partitions[i]);
+            for (uint32_t j = 0; j < replicas.count; j++) {
+                if (node_ids_contain((struct node_ids){ids, count}, replicas.ids[j])) continue;
+                ARRAY_GROW_BY_COUNT(ids, count);
+                ids[count++] = replicas.ids[j];
+            }
+        }
+    if (!ids) return;
+    qsort(ids, count, sizeof *ids, compare_i32);
+    (void)printf("  brokers with replicas:");
+    for (uint32_t i = 0; i < count; i++) (void)printf(" %d", ids[i]);
+    (void)printf("\n");
+    mem_free(ids);
+}
+
 static void print_migration_summary(const struct migration *migration)
 {
     const struct image *image = &migration->image;
@@ -133,6 +156,7 @@ static void print_migration_summary(const struct migration *migration)
                  map_count(&image->topics), image->partition_count, map_count(&image->acls.entries),
                  map_count(&image->scram_users[0]) + map_count(&image->scram_users[1]), map_count(&image->quotas));
     (void)printf("  replicas on node %d: %zu\n", migration->raft.node_id, replicas);
+    print_brokers_with_replicas(image);
 }
 
 static void check_majority(struct migration *migration, const struct cli_command *command)

@@ -75,13 +75,13 @@ make_claims() { # STORAGE-CLASS
 }
 
 checksums() { find "$STATE"/volumes/*/data -type f ! -name .lock -exec md5sum {} + | sort; }
-all_wait() { [[ $(kubectl logs -l app.kubernetes.io/instance=skiff | grep -c '^Waiting until Kafka') == "${#ids[@]}" ]]; }
+pods_wait() { [[ $(kubectl logs -l app.kubernetes.io/instance=skiff | grep -c '^Waiting until Kafka') == "$1" ]]; } # COUNT
 convert() { bash <(page_block docs/operate/kubernetes.md 'adopt.sh save'); }
 
 install_chart() {
   ((${#ids[@]} == 1)) || must "the manual's commands rename the broker's claim" manual 'kubectl patch pv'
   must "the manual's values are installed" helm install skiff "$chart" --no-hooks -f <(page_block docs/operate/kubernetes.md adopt:) "$@"
-  must "all pods wait" await 120 all_wait
+  must "all pods wait" await 120 pods_wait "${#ids[@]}"
 }
 
 remove_chart() { uninstall skiff default && kubectl delete pod,pvc --all; }
@@ -109,6 +109,11 @@ checksums >before
 must "the chart is installed on them, without adopt" helm install skiff "$chart" --no-hooks --set fullnameOverride=kafka-controller
 check "a pod says why it does not start" await 60 shows "has Kafka's data" kubectl logs kafka-controller-0
 must "the release is uninstalled" uninstall skiff default
+must "it is installed without the broker" helm install skiff "$chart" --no-hooks --set replicas=3 \
+  -f <(page_block docs/operate/kubernetes.md adopt:)
+must "the controllers wait" await 120 pods_wait 3
+check "and are not converted" refuses 'no pod: 100[.]' convert
+must "that release is uninstalled, too" uninstall skiff default
 install_chart
 mark=$STATE/volumes/plain-4/data/.kafka_cleanshutdown
 mv "$mark" mark

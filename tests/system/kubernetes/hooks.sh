@@ -144,6 +144,15 @@ must "its data becomes Kafka's, with that user and those ACLs" skiff export-kafk
 rm -r claim/data && mv node/skiff claim/data && rm -r node
 check "an adoption does not open such a cluster to everybody" refuses 'let everybody in' save '{"log.retention.ms": -1}'
 check "unless the values say so" save '{"log.retention.ms": -1, "authorizer.class.name": ""}'
+# adoption.sh leaves out a real broker.
+mkdir larger && cat >larger/skiff <<END && chmod +x larger/skiff
+#!/usr/bin/env bash
+"$skiff" "\$@" | sed 's/brokers with replicas: 0$/& 100 101/'
+END
+save_larger() { PATH=$work/larger:$PATH POD_NAME=kafka-skiff-0 bash claim/chart/adopt.sh save "$@"; }
+check "nor does it leave a broker's replicas behind" refuses 'no pod: 100 101[.]' save_larger
+check "each lost broker must be named" refuses 'no pod: 100[.]' save_larger --lost 101
+check "and then it goes on" save_larger --lost 100 101
 
 logins='sasl={"existingSecret": "a", "superUsers": ["admin", "app"]}'
 mkdir sasl && echo old | tee sasl/{admin,app} >/dev/null

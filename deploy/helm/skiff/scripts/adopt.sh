@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `skiff adopt` for this pod's claim. The handover files have credentials, so they travel through `kubectl exec`, and over no open port.
 #   adopt.sh save   checks the claim without changing it, and prints a line: the pod's name and, on a controller, its handover file
+#                   --lost ID... names the brokers whose volumes are gone
 #   adopt.sh take   reads the lines of all pods, and converts the claim
 . "${0%/*}/volume.sh"
 umask 027
@@ -55,7 +56,16 @@ check_security() { # REPORT
       "it with sasl.existingSecret, or with clientAuth of a listener. For an open cluster, put authorizer.class.name: \"\" into config."
 }
 
-save() {
+check_brokers() { # REPORT LOST-ID...
+  local pod missing known=("${@:2}")
+  for ((pod = 0; pod < replicas; pod++)); do known+=("$(node_id "$pod")"); done
+  missing=$(sed -n 's/^  brokers with replicas: //p' "$1" | tr ' ' '\n' | awk -v ids=" ${known[*]} " '!index(ids, " " $1 " ")' | xargs)
+  [[ -z $missing ]] ||
+    fail "these brokers have replicas, but no pod: $missing. Uninstall the release, which keeps the claims. Rename their claims, and" \
+      "install it with them in replicas and nodeIds: see $manual. Only if their volumes are gone, run: adopt.sh save --lost ID..."
+}
+
+save() { # LOST-ID...
   if [[ -d $log_dir/controller || -d $log_dir/adopting-from-kafka ]]; then
     grep -E "^$POD_NAME( |$)" "$kept_lines"
     return
@@ -64,6 +74,7 @@ save() {
   if ((index < VOTERS)); then
     adopt --save "$work/own" 2>&1 | tee "$work/report" >&2
     check_security "$work/report"
+    check_brokers "$work/report" "$@"
     echo "$POD_NAME $(base64 -w 0 "$work/own")"
   else
     adopt --dry-run
@@ -86,9 +97,9 @@ take() {
   touch /run/skiff/adopted
 }
 
-[[ ${1:-} =~ ^(save|take)$ ]] || fail "usage: adopt.sh save|take"
+[[ $* =~ ^(save( --lost( [0-9]+)+)?|take)$ ]] || fail "usage: adopt.sh save [--lost ID...] | take"
 [[ $found_dir && $ADOPT == true ]] || fail "$POD_NAME has nothing to adopt: see $manual"
 echo "$POD_NAME:" >&2
 write_adoption_config
-"$1"
+"$1" "${@:3}"
 rm -r "$work"
