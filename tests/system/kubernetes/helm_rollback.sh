@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # alone
-# A rollback grants nothing, and ends the job of an upgrade that has timed out.
+# A rollback grants nothing, and ends the job of an upgrade that has timed out. Rendered manifests revoke, too.
 . "$(dirname "$0")/lib.sh"
 
 entries() { # USER IS-ABSENT
@@ -23,3 +23,16 @@ check "no job is left that could still grant" await 30 lacks prepare kubectl get
 prints_nothing "and nothing was granted" access
 must "the next upgrade passes" deploy --reuse-values -f <(entries eve false)
 same "and grants" "eve eve-log" "$(access | xargs)"
+
+# The section "Apply rendered manifests" of docs/operate/kubernetes.md.
+export values=$work/values.yaml
+write_values() { entries eve "$1" | sed 's/^{/{replicas: 1, sasl: {existingSecret: admin}, /' >"$values"; } # IS-ABSENT
+must "the release is uninstalled" uninstall kafka default
+write_values false
+must "the manual's commands apply rendered manifests" manual 'helm template'
+check "which kubectl takes a second time" kubectl apply -f <(render --skip-tests -f "$values")
+check "but not with a revocation that no job would carry out" refuses 'field is immutable' \
+  kubectl apply -f <(render --skip-tests -f "$values" --set 'acls[0].absent=true')
+write_values true
+must "the manual's commands run the jobs again" manual 'helm template'
+prints_nothing "which revoke" access

@@ -39,6 +39,9 @@ check "ACLs are enforced" shows '^authorizer.class.name=.*StandardAuthorizer$' s
 same "the hook gets the user and the ACLs" "billing orders billing-" \
   "$(objects '.["ConfigMap/kafka-skiff-apply"].data["access.json"] | fromjson | .users[].name, (.acls[] | .topic // .group)')"
 
+last_job() { render_json -f secure.yaml "$@" | jq -c '.["Job/kafka-skiff-apply"].spec.template'; }
+same "its job changes with what it applies, so kubectl apply cannot take it for done" 3 \
+  "$({ last_job && last_job && last_job --set 'acls[0].absent=true' && last_job --set 'topics[0].name=a'; } | sort -u | wc -l)"
 notes() { helm install kafka "$chart" --dry-run=client -f secure.yaml --set dashboard.enabled=true --set-json "config=$1"; } # JSON
 check "a console that would refuse everybody gets a warning" shows 'WARNING: the console' notes '{"admin.http.login": "required"}'
 check "which its remedy ends" lacks 'WARNING: the console' notes '{"admin.http.login": "required", "admin.http.login.without": ["tls"]}'

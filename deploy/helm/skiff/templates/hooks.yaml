@@ -39,6 +39,8 @@ containers:
 {{- range include "skiff.secrets" . | fromJson }}{{ $has_issuer = or .isIssued $has_issuer }}{{ end }}
 {{- $before_jobs := dict "helm.sh/hook-weight" "-2" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $access_checksum := pick .Values "users" "acls" | toJson | sha256sum }}
+{{- $applied := pick .Values "users" "acls" "quotas" "topics" "replicas" }}
+{{- $applied_checksum := list $applied (get $settings "min.insync.replicas") | toJson | sha256sum }}
 {{- $without_rollback := merge (dict "helm.sh/hook" "post-install,pre-upgrade,post-upgrade") $before_jobs }}
 ---
 # Helm does not tell a job which event has started it, so the job looks for this. A rollback must not have jobs with other names, because
@@ -83,7 +85,10 @@ automountServiceAccountToken: false
 {{- end }}
 {{- /* The weight puts a hook before those of a parent chart, which may need the topics. */}}
 {{- $annotations = merge (dict "helm.sh/hook-weight" "-1" "helm.sh/hook-output-log-policy" "hook-failed") $annotations }}
-{{- $template := include "skiff.podTemplate" (list $ $hook dict (include "skiff.hookSpec" (list $ $hook)) $.Values.hookPodTemplate) }}
+{{- /* `kubectl apply` would leave a finished job alone, and report success without revoking anything. It refuses one that differs. */}}
+{{- $inputs := dict }}
+{{- if eq $hook "apply" }}{{ $_ := set $inputs "checksum/values" $applied_checksum }}{{ end }}
+{{- $template := include "skiff.podTemplate" (list $ $hook $inputs (include "skiff.hookSpec" (list $ $hook)) $.Values.hookPodTemplate) }}
 ---
 {{- if eq $hook "test" }}
 {{- $pod := fromYaml $template }}
