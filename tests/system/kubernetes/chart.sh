@@ -7,6 +7,7 @@ bootstrap=kafka-skiff.$domain:9092
 
 tool() { "$skiff" "$@" --bootstrap-server "$bootstrap"; }
 is_healthy() { shows "^healthy: $1 broker" tool health; } # BROKERS
+new_key() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.crt" "${@:2}"; }
 
 refuses() { # REGEX COMMAND...: the command fails, and says so
   local text

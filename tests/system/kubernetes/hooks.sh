@@ -9,7 +9,7 @@ fi
 use_helm_alone
 PATH=${skiff%/*}:$PATH
 ip link set lo up
-echo 127.0.0.1 localhost kafka-skiff{,-0}."$domain" >hosts
+echo 127.0.0.1 localhost kafka-skiff{,-0,-0-external}."$domain" >hosts
 must "the services have names" mount --bind hosts /etc/hosts
 
 # Writes a ConfigMap's files into FOLDER/chart, with the pod's paths moved below FOLDER.
@@ -84,6 +84,12 @@ check "a topic that needs the nodes' next config does not stop the upgrade" hook
   '{"tiered": {"url": "file://'"$work"'/tier"}, "topics": [{"name": "a", "config": {"remote.storage.enable": true}}]}'
 check "nor does one that needs their warehouse" hook prepare \
   '{"tables": {"warehouse": "file://'"$work"'/lake"}, "topics": [{"name": "a", "config": {"iceberg.mode": "append"}}]}'
+creating='"extraObjects": [{"kind": "Secret", "metadata": {"name": "a"}}]'
+new_secrets='"sasl": {"existingSecret": "a"}, "tls": {"existingSecret": "a"}'
+check "a missing secret stops an upgrade" refuses 'admin has no password' hook prepare "{$new_secrets}"
+check "unless the upgrade may create it" hook prepare "{$new_secrets, $creating}"
+check "the config is checked without it" is_final 'no setting retention.ms' hook prepare \
+  '{"config": {"retention.ms": -1}, '"$new_secrets, $creating}"
 check "a pod keeps its node id" refuses 'begin nodeIds with 0' hook prepare 'nodeIds=[100]'
 check "a config provider is no unknown setting" hook prepare \
   'config={"config.providers": "env", "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider"}'
@@ -156,11 +162,21 @@ check "and then it goes on" save_larger --lost 100 101
 
 logins='sasl={"existingSecret": "a", "superUsers": ["admin", "app"]}'
 mkdir sasl && echo old | tee sasl/{admin,app} >/dev/null
-for name in node apply test; do mkdir -p "$name" && ln -s ../sasl "$name"; done
+for name in node prepare apply test; do mkdir -p "$name" && ln -s ../sasl "$name"; done
+unpack node kafka-skiff --set-json "$logins" --set listeners.client.protocol=PLAINTEXT
+start_pod node >node.log 2>&1 &
+background=($!)
+must "a node has two super users, and clients without a login" await 60 skiff health -c node/client.properties
+check "the upgrade that demands one reaches it" lacks 'does not respond' hook prepare "$logins"
+must "the node stops for that upgrade" stop_pod
 unpack node kafka-skiff --set-json "$logins"
 start_pod node >node.log 2>&1 &
 background=($!)
-must "a node has two super users" hook apply "$logins"
+must "which ends" hook apply "$logins"
+with_third_user() { hook prepare '{"sasl": {"existingSecret": "a", "superUsers": ["admin", "app", "third"]}, '"$creating}"; }
+check "an upgrade may bring the password of a third" with_third_user
+rm sasl/app
+check "but one that the node already uses must be there" refuses 'app has no password' with_third_user
 echo new >sasl/app
 check "the chart's test finds a password that the node has not read" refuses 'old password of app' hook test "$logins"
 run_hook apply >apply.log 2>&1 &
@@ -170,3 +186,21 @@ must "the node stops again" stop_pod
 start_pod node >node.log 2>&1 &
 background[0]=$!
 check "and the upgrade ends after it" wait "${background[1]}"
+
+outside='{"sasl": {"existingSecret": "a"}, "tls": {"existingSecret": "a", "subject": "CN=tls"}, "external": {"type": "LoadBalancer",
+  "host": "localhost"}, "listeners": {"nodes": {"protocol": "SSL"}, "client": {"protocol": "SSL"},
+  "external": {"tls": {"existingSecret": "b"}}}}'
+mkdir tls external-tls && ln -s ../{,external-}tls node && ln -s ../{,external-}tls test
+must "a certificate for the nodes" new_key tls -addext "subjectAltName=DNS:*.$domain"
+cp tls.crt tls/ca.crt && mv tls.{key,crt} tls
+must "another authority" new_key public
+must "its certificate for clients outside" new_key tls -CA public.crt -CAkey public.key -subj /CN=localhost
+mv tls.{key,crt} external-tls
+must "the node stops for them" stop_pod
+unpack node kafka-skiff --set-json "$outside"
+start_pod node >node.log 2>&1 &
+background=($!)
+must "only clients outside have passwords" await 60 hook test "$outside"
+echo new >sasl/admin
+check "an old one is found there, too" refuses 'old password of admin' run_hook test
+check "the node stops at the end" stop_pod

@@ -33,7 +33,6 @@ is_ready() { [[ $(pod_field "$1" '.status.containerStatuses[0].ready') == true ]
 nodes() { tool node list --json | jq -r "[.nodes[] | $1] | join(\" \")"; } # JQ-FILTER
 nodes_are() { [[ $(nodes "$2") == "$1" ]]; } # EXPECTED JQ-FILTER
 put_secret() { kubectl create secret generic "$@" --dry-run=client -o yaml | kubectl apply -f -; }
-new_key() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.crt" "${@:2}"; }
 manual() { page_block docs/operate/kubernetes.md "$1" >block.sh && env -C "$root" bash -e "$work/block.sh"; } # TEXT-IN-THE-BLOCK
 keep_down() { # ID: until the pod is deleted
   kubectl set image "pod/kafka-skiff-$1" skiff=skiff:missing && kubectl wait --for condition=Ready=false "pod/kafka-skiff-$1" --timeout 1m

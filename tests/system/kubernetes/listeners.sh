@@ -44,6 +44,8 @@ check "and not without a login" refuses Disconnected kcat "${partner[@]}" -X sec
 check "the nodes' own port demands one, too" refuses Disconnected kcat -b "kafka-skiff-0.$domain:9091" -L -m 3
 check "the dashboard has the topics" shows orders http "kafka-skiff-dashboard.$domain:9644/topics"
 check "helm test passes" helm test kafka
+must "one upgrade demands logins inside, too" deploy --reuse-values --set listeners.client.protocol=SASL_PLAINTEXT
+check "and a client without one is refused" refuses Disconnected kcat -b "$bootstrap" -L -m 3
 must "a pod is down" keep_down 0
 must "a user is revoked" deploy --reuse-values --wait=hookOnly --set-json 'users=[{"name": "partner", "absent": true}]'
 check "and is locked out" refuses 'Authentication failed' kcat "${partner[@]}" -L -m 3

@@ -24,5 +24,11 @@ same "it knows the address" events.shop.svc.cluster.local:9092 "$bootstrap"
 check "and has its topic" await 30 shows 'PartitionCount: 2.ReplicationFactor: 1' tool topics --describe --topic orders
 start_verify
 finish_verify
+echo '{apiVersion: v1, kind: Secret, metadata: {name: own}, stringData: {admin: a, AWS_ACCESS_KEY_ID: b, AWS_SECRET_ACCESS_KEY: c}}' \
+  >shop/templates/secret.yaml
+check "one upgrade creates a secret and gives it to the node" helm upgrade shop ./shop --namespace shop --wait --timeout 4m \
+  --set bus.sasl.existingSecret=own,bus.tiered.existingSecret=own,bus.tiered.url=s3://old,bus.tiered.endpoint=http://127.0.0.1:9000
+check "which takes its password" kcat -b "$bootstrap" -L -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN \
+  -X sasl.username=admin -X sasl.password=a
 must "it is uninstalled" uninstall shop shop
 same "and leaves nothing" configmap/kube-root-ca.crt "$(kubectl get all,pvc,pdb,configmap --namespace shop -o name)"

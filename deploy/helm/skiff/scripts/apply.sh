@@ -54,6 +54,7 @@ grow_from_one_node() {
   skiff quorum add "$(node_id 1)" "$(node_id 2)"
 }
 
+prefer_nodes_listener
 check_config
 ((${#SUPER_USERS[@]} == 0)) || echo "If logins fail below, see \"Changing security later\" in the chart's README.md."
 await "the cluster responds" responds

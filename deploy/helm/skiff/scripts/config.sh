@@ -6,6 +6,7 @@ shopt -s inherit_errexit
 . /etc/skiff/chart/values.sh
 
 log_dir=/var/lib/kafka/data/skiff # volume.sh may find another
+passwords_dir=/etc/skiff/sasl
 
 fail() { echo "$*" >&2; exit 1; }
 
@@ -24,7 +25,7 @@ read_password() { # FILE USER
 }
 
 # In JAAS quotes. A dollar sign is written in octal, or it could begin a config provider's placeholder.
-jaas_password() { read_password "/etc/skiff/sasl/$1" "$1" | sed 's/[\\"]/\\&/g; s/\$/\\044/g; s/.*/"&"/'; } # USER
+jaas_password() { read_password "$passwords_dir/$1" "$1" | sed 's/[\\"]/\\&/g; s/\$/\\044/g; s/.*/"&"/'; } # USER
 
 print_jaas() { # ACCEPTED-USER...
   local user options

@@ -32,6 +32,16 @@ pod_ids() { # COUNT: the node ids of the first pods
 # Those of the ids on stdin that have no pod in this release.
 without_pod() { awk -v ids=" $(pod_ids "$REPLICAS" | xargs) " 'NF && !index(ids, " " $1 " ")' | xargs; }
 
+# The clients' listener may change its protocol in one upgrade, so the values do not tell what a running node speaks there. The nodes'
+# listener changes only in stages. If no node runs yet, or a network policy closes that port to hooks, the usual addresses stay.
+prefer_nodes_listener() {
+  local index servers=''
+  for ((index = 0; index < VOTERS; index++)); do
+    if timeout 2 bash -c ": </dev/tcp/$NAME-$index.$DOMAIN/9091" 2>/dev/null; then servers+=,$NAME-$index.$DOMAIN:9091; fi
+  done
+  [[ -z $servers ]] || TOOL_SERVERS=${servers#,}
+}
+
 responds() { skiff node list --json >/dev/null; }
 running_brokers() { skiff cluster list-endpoints --json | json_values id | sort -n; }
 has_wanted_brokers() { [[ $(running_brokers) == "$(pod_ids "$REPLICAS" | sort -n)" ]]; }
@@ -40,21 +50,28 @@ refuses_super_user() { # ADDRESS PROTOCOL USER
   local SUPER_USERS=("$3") SASL=required TLS=none file=/run/skiff/super-user.properties
   [[ $2 != *SSL ]] || TLS=required
   print_client_config >"$file"
+  # The certificate for outside need not name this service or come with its authority, so the tool trusts just that certificate.
+  if [[ $1 == *:9094 && $2 == *SSL ]]; then
+    local certificate=/etc/skiff/external-tls/tls.crt
+    [[ -e $certificate ]] || certificate=/etc/skiff/tls/tls.crt
+    sed '/END CERTIFICATE/q' "$certificate" >/run/skiff/external.crt
+    printf '%s\n' ssl.truststore.location=/run/skiff/external.crt ssl.endpoint.identification.algorithm= >>"$file"
+  fi
   [[ $(timeout 10 skiff cluster cluster-id -b "$1" -c "$file" --json 2>&1 | json_values error) == SASL_AUTHENTICATION_FAILED ]]
 }
 
 # A node reads the super users' passwords only when it starts, and a changed secret restarts no pod.
 has_current_passwords() {
-  local protocols ids index user port=9091
+  local protocols ids index user
+  local -A suffixes=([BROKER]=".$DOMAIN:9091" [CLIENT]=".$DOMAIN:9092" [EXTERNAL]="-external.$DOMAIN:9094")
   protocols=$(grep '^listener\.security\.protocol\.map=' /etc/skiff/chart/shared.properties)
-  [[ $protocols =~ (BROKER|CLIENT):(SASL_[A-Z]+) ]] || return 0
-  local protocol=${BASH_REMATCH[2]}
-  [[ ${BASH_REMATCH[1]} == BROKER ]] || port=9092
+  [[ $protocols =~ (BROKER|CLIENT${EXTERNAL_TYPE:+|EXTERNAL}):(SASL_[A-Z]+) ]] || return 0
+  local protocol=${BASH_REMATCH[2]} suffix=${suffixes[${BASH_REMATCH[1]}]}
   ids=$(running_brokers) || return
   for ((index = 0; index < REPLICAS; index++)); do
     grep -qx "$(node_id "$index")" <<<"$ids" || continue
     for user in "${SUPER_USERS[@]}"; do
-      refuses_super_user "$NAME-$index.$DOMAIN:$port" "$protocol" "$user" || continue
+      refuses_super_user "$NAME-$index$suffix" "$protocol" "$user" || continue
       echo "$NAME-$index has an old password of $user, or none. Unless the pods are restarting, run:" \
         "kubectl rollout restart -n ${DOMAIN%%.*} statefulset/$NAME" >&2
       return 1

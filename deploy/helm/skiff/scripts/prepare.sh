@@ -28,6 +28,43 @@ can_apply_topics() {
     (($(voters | wc -l) >= VOTERS))
 }
 
+# Chart 0.2.0 lists the super users also without SASL.
+uses_password() { # USER
+  grep -q '^sasl\.mechanism' "$installed/shared.properties" && [[ $(grep ^SUPER_USERS= "$installed/values.sh") == *"'$1'"* ]]
+}
+uses_certificate() { grep -q "keystore.location=/etc/skiff/$1$" "$installed/shared.properties"; } # FOLDER
+
+# Helm creates a release's secrets only after this hook. What the nodes already use must be there, or a restart would break them.
+# A random password stands in for one that is still to come, so the config is checked, and no running node accepts it.
+allow_new_secrets() {
+  local user file given=$passwords_dir files=("${TLS_FILES[@]}")
+  passwords_dir=$(mktemp -d /run/skiff/passwords.XXXXXX) TLS_FILES=()
+  for user in "${SUPER_USERS[@]}"; do
+    if [[ -e $given/$user ]] || uses_password "$user"; then
+      ln -sf "$given/$user" "$passwords_dir/$user"
+    else
+      echo "The password of $user is not checked, because the upgrade may create it."
+      echo "$SRANDOM$SRANDOM" >"$passwords_dir/$user"
+    fi
+  done
+  for file in "${files[@]}"; do
+    if compgen -G "/etc/skiff/${file%/*}/*" >/dev/null || uses_certificate "${file%/*}"; then
+      TLS_FILES+=("$file")
+    else
+      is_uncertified=true
+    fi
+  done
+}
+
+# With a misspelt retention, a restarted node would delete records. The check would stop at the certificate, so it gets no TLS.
+check_setting_names() {
+  local unknown
+  echo "Only the names in the config are checked, because a certificate does not exist yet."
+  sed -E '/^[^=]*ssl\./d; /^[^=]*security\.protocol/s/SSL/PLAINTEXT/g' /run/skiff/server.properties >/run/skiff/without-tls.properties
+  unknown=$(check_strictly /run/skiff/without-tls.properties | grep 'there is no setting' || true)
+  [[ -z $unknown ]] || refuse "$unknown"
+}
+
 leave_to_second_hook() { echo "The upgrade goes on. Its second hook tries that again."; }
 
 check_shrinking() {
@@ -39,16 +76,18 @@ check_shrinking() {
 }
 
 [[ -e $installed/replicas ]] || exit 0 # Argo CD also runs this hook before the first install
+prefer_nodes_listener
 # The upgrade itself may create a Certificate. The tools can do without it, unless it is the one that they log in with.
 is_uncertified=false
 if $HAS_ISSUER && [[ $(missing_tls_file) ]]; then is_uncertified=true TLS_FILES=(); fi
+if $MAY_CREATE_SECRETS; then allow_new_secrets; fi
 
 # This comes before all checks: a mistake elsewhere in the values must not keep a user in.
 print_client_config >"$SKIFF_COMMAND_CONFIG"
 if grep -q . /etc/skiff/chart/removals.sh; then { responds && revoke; } || leave_to_second_hook; fi
 
 write_configs 0
-if $is_uncertified; then echo "The config is not checked, because cert-manager has not issued a certificate yet."; else check_config; fi
+if $is_uncertified; then check_setting_names; else check_config; fi
 check_transition TLS ssl.transition
 check_transition SASL sasl.transition
 check_node_ids

@@ -54,8 +54,10 @@ volumes:
 {{ eq (last .) "prepare" | ternary (print $name "-prepare") ((first .).Values.serviceAccountName | default $name) }}
 {{- end }}
 
-{{/* What their containers share. It ends with the mounts. */}}
+{{/* What their containers share. Takes (list $ COMPONENT). It ends with the mounts. */}}
 {{- define "skiff.container" -}}
+{{- $is_before_secrets := and (eq (last .) "prepare") (eq (include "skiff.mayCreateSecrets" (first .)) "true") }}
+{{- with first . -}}
 name: skiff
 image: {{ include "skiff.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -73,7 +75,8 @@ env:
   {{- end }}
   {{- with $secret := (.Values.tiered).existingSecret }}
   {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
-  - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}}}
+  - name: {{ . }}
+    valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}{{ if $is_before_secrets }}, optional: true{{ end }}}}
   {{- end }}
   {{- end }}
   {{- range .Values.extraEnv }}
@@ -89,6 +92,7 @@ volumeMounts:
   {{- range .Values.extraVolumeMounts }}
   - {{ toJson . }}
   {{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Merges a patch into a map, much as `kubectl patch` does. Takes (list MAP PATCH). */}}

@@ -20,6 +20,11 @@
   {{- toJson $secrets }}
 {{- end }}
 
+{{/* Whether an upgrade may bring a secret with it. A subchart cannot see its parent's objects. */}}
+{{- define "skiff.mayCreateSecrets" -}}
+{{ or (contains "/charts/" .Template.BasePath) (regexMatch "Secret|Certificate" (toJson .Values.extraObjects)) }}
+{{- end }}
+
 {{/* The common name that the chart asks cert-manager for. X.509 allows 64 characters. */}}
 {{- define "skiff.commonName" -}}
 {{ print (include "skiff.fullname" .) "." .Release.Namespace | trunc 64 }}

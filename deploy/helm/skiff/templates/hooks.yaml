@@ -25,7 +25,7 @@ containers:
     resources:
       requests: {cpu: 10m, memory: 32Mi}
       limits: {{ ($root.Values.resources).limits | toJson }}
-    {{- include "skiff.container" $root | nindent 4 }}
+    {{- include "skiff.container" . | nindent 4 }}
       - {name: installed, mountPath: /etc/skiff/installed}
       - {name: upgrade, mountPath: /etc/skiff/upgrade}
       - {name: users, mountPath: /etc/skiff/users}
@@ -69,6 +69,7 @@ data:
     IS_TIERED={{ get $settings "remote.log.storage.system.enable" | toString | eq "true" }}
     HAS_TABLES={{ or (get $settings "iceberg.warehouse") (get $settings "iceberg.catalog.uri") | empty | not }}
     HAS_ISSUER={{ $has_issuer }}
+    MAY_CREATE_SECRETS={{ include "skiff.mayCreateSecrets" $ }}
     ACCESS_CHECKSUM={{ $access_checksum }}
     DRAIN_THROTTLE={{ $.Values.drainThrottle }}
   {{- if ne $hook "test" }}

@@ -47,7 +47,7 @@ containers:
       httpGet: {path: /health, port: http}
       timeoutSeconds: 5
       failureThreshold: 6
-    {{- include "skiff.container" . | nindent 4 }}
+    {{- include "skiff.container" (list . "node") | nindent 4 }}
 {{- end }}
 
 {{- /* A class from `global` counts only for a new StatefulSet: release 0.2.0 passed it over, and Kubernetes refuses to change it. */}}
