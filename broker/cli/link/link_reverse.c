@@ -58,8 +58,9 @@ static void add_reversed_topic(const struct link_run *run, const struct linked_v
     const Skiff__LinkedTopic *linked = topic->linked;
     if (!theirs) return;
     Skiff__LinkTopicChange *entry = link_change_add_topic(run->arena, change, topic->name, ours ? &ours->topic_id : NULL);
-    entry->settings = linked->settings;
-    entry->n_settings = linked->n_settings;
+    /* --config may have added settings that no link copies. The reversed link would remove those there, and so switch tiering off. */
+    for (size_t i = 0; i < linked->n_settings; i++)
+        if (link_copies_setting(linked->settings[i]->name)) PB_ADD(run->arena, entry, settings, linked->settings[i]);
     for (int32_t i = 0; i < theirs->partitions_count; i++) {
         int64_t offset =
             (size_t)i < linked->n_partitions && linked_has_source(linked, theirs->topic_id) ? linked->partitions[i]->offset : 0;

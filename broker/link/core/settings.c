@@ -81,6 +81,14 @@ static const struct copy_rule {
 
 enum link_setting_rule link_setting_rule(enum topic_config key) { return COPY_RULES[key].rule; }
 
+bool link_copies_setting(const char *name)
+{
+    const struct setting *known = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, slice_str(name));
+    if (!known) return false;
+    enum link_setting_rule rule = COPY_RULES[known - topic_config_table].rule;
+    return rule != LINK_SETTING_OF_CLUSTER && rule != LINK_SETTING_OF_STORAGE;
+}
+
 /* ---- choosing ---- */
 
 static Skiff__LinkSetting *new_copied_setting(struct arena *arena, const char *name, const char *value)
@@ -108,7 +116,7 @@ static bool take_described_setting(struct arena *arena, const struct describe_co
     if (!known) return !is_set || str_begins_with(config->name, "remote.") || str_begins_with(config->name, "local.");
     const struct copy_rule *rule = &COPY_RULES[known - topic_config_table];
     ASSERT(rule->rule != LINK_SETTING_WITHOUT_RULE);
-    bool is_copied = rule->rule != LINK_SETTING_OF_CLUSTER && rule->rule != LINK_SETTING_OF_STORAGE && (is_set || rule->copies_default);
+    bool is_copied = link_copies_setting(known->name) && (is_set || rule->copies_default);
     if (!setting_allows(known, arena_text(arena, config->value))) return !is_copied;
     char *value = arena_text(arena, setting_canonical(known, config->value, arena));
     change->source_settings[known - topic_config_table]->value = value;

@@ -21,6 +21,8 @@ enum link_setting_rule {
     LINK_SETTING_HELD_IF_GAINED,
 };
 enum link_setting_rule link_setting_rule(enum topic_config key);
+/* False for a setting that each cluster chooses for itself. */
+bool link_copies_setting(const char *name);
 
 /* Adds the copy's settings to `change`, and the source's value of each topic setting, by enum topic_config. `described` is a success, or
  * TOPIC_AUTHORIZATION_FAILED, which leaves the source's values out. Returns a remark on what is not copied, or NULL. */

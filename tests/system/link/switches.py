@@ -32,6 +32,12 @@ def linked_pair(name, options="", east=None, west=None):
     return east, west
 
 
+def tiered_cluster(name):
+    bucket = Path(name + "-bucket").absolute()
+    bucket.mkdir()
+    return Cluster(name, settings={"remote.log.storage.system.enable": "true", "remote.log.storage.url": f"file://{bucket}"})
+
+
 class CommitProxy(LossyProxy):
     """Calls a function before it passes an OffsetCommit on."""
 
@@ -371,6 +377,17 @@ def name_of_an_earlier_link():
     matches("reverse refuses a name that is taken", "^1: .*from a third cluster", west.link("reverse dr"))
     matches("before it stops the source", "^0: ", east.refusal("orders"))
     return old, east, west
+
+
+@case
+def tiered_sites():
+    east, west = linked_pair("tiered", "--config remote.storage.enable=true", tiered_cluster("tiered-east"), tiered_cluster("tiered-west"))
+    east.run("configs", "--alter", "--topic", "orders", "--add-config", "remote.storage.enable=true,remote.log.delete.on.disable=true")
+    matches("two tiered sites switch", "^0: .*reversed link", west.link("reverse dr"))
+    west.run("configs", "--alter", "--topic", "orders", "--add-config", "max.message.bytes=54321")
+    assert eventually(lambda: "=54321" in east.run("topics", "--describe", "--topic", "orders"))
+    matches("the old site's topic stays tiered", "remote.storage.enable=true", east.run("topics", "--describe", "--topic", "orders"))
+    return east, west
 
 
 with ThreadPoolExecutor(5) as pool:
