@@ -21,6 +21,7 @@ west.create_link("dr", east, "--topic * --config remote.storage.enable=true --co
 check("copies move to the store", eventually(lambda: all([is_start_only_in_store("kept"), is_start_only_in_store("again")])))
 west.kill_leader("kept", lambda: east.write("kept", batch("later")))
 check("another leader goes on", west.has_copy_of(east, "kept"))
+matches("records in the store do not count as compacted away", "^0: (?!.*may lack records)", west.link("status dr"))
 
 east.ask("DeleteTopics", 3, wire_cases.delete(None, 3, "again"))
 east.create("again")
