@@ -52,7 +52,11 @@ static void begin_offsets_round(struct link_job *job)
 {
     struct offsets_job *offsets = offsets_of(job);
     uint64_t generation = link_ahead_read(job->link->links->options.image, job->link->options->name, &job->arena)->generation;
-    if (generation != offsets->generation) snapshots_clear(&offsets->snapshots);
+    if (generation != offsets->generation) {
+        snapshots_clear(&offsets->snapshots);
+        /* A cut lowers the offsets here, even if the source's have not changed. */
+        MAP_FOR_EACH (&offsets->groups, struct link_group, group) group->compared_us = 0;
+    }
     offsets->generation = generation;
     find_old_offsets(offsets);
     offsets->is_urgent = link_now_us(job->link) < job->hurry_until_us;

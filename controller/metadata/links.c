@@ -2,8 +2,10 @@
 
 #include "common/array.h"
 #include "common/base64.h"
+#include "common/checked.h"
 #include "common/str.h"
 #include "common/wildcard.h"
+#include "controller/metadata/image_losses.h"
 #include "proto/pb_build.h"
 #include "proto/table_status.h"
 
@@ -53,11 +55,40 @@ struct link_gaps link_gaps_of(const Skiff__LinkedPartition *stored)
     return gaps;
 }
 
+/* 0: the topic has had no unclean election. */
+static uint64_t last_loss_ms(const struct image_topic *topic)
+{
+    int64_t last_ms = 0;
+    for (int32_t i = 0; topic->losses && i < topic->partition_count; i++) {
+        const struct log_losses *losses = image_losses_get(topic, i);
+        if (losses) last_ms = max_i64(last_ms, losses->items[losses->count - 1].wall_ms);
+    }
+    return (uint64_t)last_ms;
+}
+
+/* An unclean election cuts a copy without the link's knowledge. Its time serves as the generation of that cut, so the next note that
+ * the controller accepts has taken it into account. */
+static Skiff__LinkAhead *with_shortened_copies(const struct image *image, const char *link, Skiff__LinkAhead *stored, struct arena *arena)
+{
+    Skiff__LinkAhead *ahead = PB_NEW(arena, link_ahead);
+    const struct image_topic *topic = NULL;
+    for (uint32_t at = 0; (topic = image_next_topic(image, &at));) {
+        uint64_t generation = last_loss_ms(topic);
+        const Skiff__LinkedTopic *linked = generation > stored->generation ? linked_topic_read(topic, arena) : NULL;
+        if (!linked || linked->has_ended || strcmp(linked->link, link) != 0) continue;
+        PB_ADD(arena, ahead, topics, arena_text(arena, slice_str(topic->name)));
+        if (generation > ahead->generation) ahead->generation = generation;
+    }
+    if (ahead->n_topics == 0) return stored;
+    link_ahead_add(ahead, stored->topics, stored->n_topics, arena);
+    return ahead;
+}
+
 Skiff__LinkAhead *link_ahead_read(const struct image *image, const char *link, struct arena *arena)
 {
     const char *text = note_of_broker(image, NO_BROKER, ARENA_TEXT(arena, NOTE_LINK_AHEAD "%s", link));
     Skiff__LinkAhead *ahead = read_link_note(text, &skiff__link_ahead__descriptor, arena);
-    return ahead ? ahead : PB_NEW(arena, link_ahead);
+    return with_shortened_copies(image, link, ahead ? ahead : PB_NEW(arena, link_ahead), arena);
 }
 
 void link_ahead_add(Skiff__LinkAhead *ahead, char *const *names, size_t count, struct arena *arena)

@@ -81,7 +81,7 @@ struct link_gaps {
 /* `stored` may be NULL. */
 struct link_gaps link_gaps_of(const Skiff__LinkedPartition *stored);
 
-/* Empty if there is none. */
+/* Empty if there is none. It includes the copies that have had an unclean election since the note was stored. */
 Skiff__LinkAhead *link_ahead_read(const struct image *image, const char *link, struct arena *arena);
 /* Adds the names that it lacks, and borrows them. `ahead` must not come from pb_unpack(). */
 void link_ahead_add(Skiff__LinkAhead *ahead, char *const *names, size_t count, struct arena *arena);

@@ -38,13 +38,12 @@ static bool has_reached_moment(const struct verdict *verdict, const struct verdi
 }
 
 /* The name of a topic that lacks records of the moment, or NULL. */
-static const char *find_short_topic(const struct verdict *verdict, const Skiff__LinkMoment *moment, bool only_deleted)
+static const char *find_short_topic(const struct verdict *verdict, const Skiff__LinkMoment *moment)
 {
     for (size_t t = 0; t < moment->n_topics; t++) {
         const Skiff__LinkMomentTopic *listed = moment->topics[t];
         const struct verdict_topic *topic = find_moment_topic(verdict, listed);
-        if (topic ? !only_deleted && !has_reached_moment(verdict, topic, listed) : is_topic_expected(verdict->link, listed->name))
-            return listed->name;
+        if (topic ? !has_reached_moment(verdict, topic, listed) : is_topic_expected(verdict->link, listed->name)) return listed->name;
     }
     return NULL;
 }
@@ -57,10 +56,10 @@ static const Skiff__LinkMoment *newest_moment(const struct verdict *verdict)
 static void choose_moment(struct verdict *verdict)
 {
     const Skiff__LinkMoment *moments[] = {verdict->is_exact ? NULL : verdict->later_moment, verdict->exact_moment};
-    if (newest_moment(verdict) && find_short_topic(verdict, newest_moment(verdict), true)) verdict->is_ahead = true;
+    if (newest_moment(verdict) && find_short_topic(verdict, newest_moment(verdict))) verdict->is_ahead = true;
     if (!verdict->is_exact && (!verdict->is_ahead || verdict->keeps_offsets)) return;
     for (int i = 0; i < 2 && !verdict->moment; i++)
-        if (moments[i] && (verdict->is_exact || !find_short_topic(verdict, moments[i], false))) verdict->moment = moments[i];
+        if (moments[i] && (verdict->is_exact || !find_short_topic(verdict, moments[i]))) verdict->moment = moments[i];
 }
 
 /* A group that has no offsets here, because they have expired or went with a deleted topic, is known only from the moments. */
@@ -111,7 +110,7 @@ const char *verdict_cut_at_moment(struct verdict *verdict)
     const Skiff__LinkMoment *moment = verdict->exact_moment;
     ASSERT(verdict->step == STEP_FAILOVER && verdict->is_exact);
     if (!moment) return "the link has stored no exact moment. That needs Kafka 3.0 or Skiff, and Describe on all transactional ids";
-    const char *why = find_short_topic(verdict, moment, false);
+    const char *why = find_short_topic(verdict, moment);
     if (why) return ARENA_TEXT(verdict->arena, "topic %s lacks records that it had at the last exact moment", why);
     const Skiff__LinkMomentTopic **listed = arena_calloc(verdict->arena, verdict->topic_count, sizeof(void *));
     for (size_t t = 0; t < moment->n_topics; t++) {

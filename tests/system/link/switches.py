@@ -390,6 +390,47 @@ def tiered_sites():
     return east, west
 
 
+@case
+def unclean_election():
+    west = Cluster("unclean-west", 3, {"unclean.leader.election.enable": "true", "min.insync.replicas": 1})
+    for node in west.nodes:
+        node.settings["controller.quorum.voters"] = "0@" + west.nodes[0].address("CONTROLLER")
+    for node in west.nodes[1:]:
+        node.settings.update({"process.roles": "broker", "listeners": "PLAINTEXT://" + node.address("PLAINTEXT")})
+    east, west = Cluster("unclean-east").start(), west.start()
+    west.run("topics", "--create", "--topic", "invoices", "--replica-assignment", "1:2")
+    west.end("invoices")
+    for topic in ("orders", "invoices"):
+        east.create(topic)
+    west.create_link("dr", east)
+    west.await_copy("dr", east)
+
+    def lose_invoice(keeper, heir, before_election):
+        assert eventually(lambda: len(west.partitions("invoices")[0]["IsrNodes"]) == 2)
+        west.nodes[heir].stop()
+        end = east.write("orders", batch("order")) + 1
+        east.write("invoices", batch("invoice"))
+        east.commit("billing", "orders", end)
+        east.commit("mail", "invoices", end)
+        assert eventually(lambda: west.committed("billing", "orders")[0] == west.committed("mail", "invoices")[0] == end)
+        before_election()
+        west.nodes[keeper].stop()
+        west.nodes[heir].launch()
+        assert eventually(lambda: west.partitions("invoices")[0]["LeaderId"] == heir)
+        west.nodes[keeper].launch()
+        assert eventually(west.is_whole)
+
+    lose_invoice(1, 2, lambda: None)
+    west.await_copy("dr", east, "invoices")
+    check("a copy recovers from an unclean election", eventually(lambda: not west.status("dr")["ahead_of"]))
+    check("and so do the offsets in it", eventually(lambda: west.committed("mail", "invoices")[0] == 1))
+    lose_invoice(2, 1, east.kill)
+    west.reaches("without the source it stays behind the offsets", "dr", "ahead of topic invoices")
+    matches("a failover knows that", "^0: .*output may be missing", west.link("failover dr"))
+    check("and the group repeats the input of the lost output", west.committed("billing", "orders")[0] < 2)
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:

@@ -99,7 +99,7 @@ START_TEST(offsets_that_are_ahead_go_to_the_newest_moment_that_the_logs_reach)
 {
     static const int64_t ends[][2] = {{80, 90}, {80, 101}, {101, 102}}, expected[] = {40, 30, 10};
     begin_step(STEP_FAILOVER);
-    verdict.is_ahead = true;
+    verdict.is_ahead = _i == 0; /* a log that is shorter than a moment shows that by itself */
     verdict.exact_moment = moment_at(ends[_i][0], 30);
     verdict.later_moment = moment_at(ends[_i][1], 40);
     offsets[0].before = offsets[1].before = 60;
