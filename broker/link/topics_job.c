@@ -32,6 +32,7 @@ struct topics_job {
     int32_t described_count;
     int32_t asked_broker;
     int64_t new_partitions;
+    struct uuid empty_schemas; /* the id of this cluster's own `_schemas`, if the link may take that over */
     const char *defaults[TOPIC_CONFIG_COUNT];
     struct setting_difference differences[TOPIC_CONFIG_COUNT];
     const char *notes[TOPIC_NOTES_MAX]; /* apart from the job's, so that they do not crowd those out */
@@ -133,10 +134,40 @@ static bool has_settings_of(const struct link_topic *topic, const Skiff__LinkTop
            link_settings_equal(linked->source_settings, linked->n_source_settings, change->source_settings, change->n_source_settings);
 }
 
-/* The settings of a source that has another history must not delete the copy. */
-static bool is_followed(const struct link *link, const struct metadata_response_topics *source)
+static void on_own_schemas_end(struct link_job *job, void *context, const void *message)
 {
+    const struct list_offsets_response *response = message;
+    const struct uuid *id = context;
+    CODEC_EACH (topic, response, topics)
+        CODEC_EACH (partition, topic, partitions)
+            if (!partition->error_code && partition->offset == 0) CONTAINER_OF(job, struct topics_job, job)->empty_schemas = *id;
+}
+
+/* The first request to the registry here creates its topic, even one that only reads. That may be before the source has one. */
+static void find_empty_schemas(struct link_job *job)
+{
+    struct slice name = SLICE_LITERAL(SCHEMAS_TOPIC);
+    const struct image_topic *own = image_topic_by_name(job->link->links->options.image, name);
+    struct list_offsets_request request = {.replica_id = DEBUGGING_CONSUMER};
+    CONTAINER_OF(job, struct topics_job, job)->empty_schemas = UUID_ZERO;
+    if (!own || !link_may_adopt(job->link->options, own) || !source_topic(link_job_view(job), name)) return;
+    struct uuid *id = arena_alloc(&job->arena, sizeof *id);
+    *id = own->id;
+    list_offsets_add(&job->arena, &request, name, 0, own->partitions[0].leader_epoch, LIST_OFFSETS_LATEST);
+    link_job_call_own(job, own->partitions[0].leader, API_LIST_OFFSETS, LINK_LIST_OFFSETS_VERSION, &request, on_own_schemas_end, id);
+}
+
+static bool is_empty_schemas(const struct topics_job *topics, struct slice name)
+{
+    return !uuid_is_zero(topics->empty_schemas) && slice_equal_str(name, SCHEMAS_TOPIC);
+}
+
+/* The settings of a source that has another history must not delete the copy. */
+static bool is_followed(const struct topics_job *topics, const struct metadata_response_topics *source)
+{
+    const struct link *link = topics->job.link;
     const struct link_topic *topic = map_get(&link->topics, source->name);
+    if (!topic && is_empty_schemas(topics, source->name)) return true;
     if (!topic) return link_wants_topic(link->options, source->name) && !image_topic_by_name(link->links->options.image, source->name);
     for (size_t i = 0; i < topic->linked->n_partitions; i++)
         if (topic->linked->partitions[i]->state == LINK_STUCK) return false;
@@ -197,12 +228,13 @@ static Skiff__LinkTopicChange *change_of_topic(struct topics_job *topics, const 
     struct link_job *job = &topics->job;
     const struct metadata_response_topics *source = source_topic(link_job_view(job), described->resource_name);
     const struct link_topic *topic = map_get(&job->link->topics, described->resource_name);
-    if (!source || !is_followed(job->link, source) || (described->error_code && described->error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED))
+    if (!source || !is_followed(topics, source) || (described->error_code && described->error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED))
         return NULL;
     Skiff__LinkTopicChange *change = PB_NEW(&job->arena, link_topic_change);
     change->name = arena_text(&job->arena, source->name);
     change->source_id = pb_lend_bytes(MAP_KEY(&source->topic_id));
     change->partition_count = source->partitions_count;
+    if (is_empty_schemas(topics, source->name)) change->topic_id = pb_lend_bytes(MAP_KEY(&topics->empty_schemas));
     const char *remark = link_choose_settings(&job->arena, job->link->options, described, change);
     if (remark) link_job_note(job, arena_explain(&job->arena, "topic %s: %s", change->name, remark));
     omit_newer_settings(topics, change);
@@ -266,7 +298,7 @@ static void describe_source_topics(struct link_job *job)
     topics->asked_broker = source_broker(link_job_view(job), topics->describer) ? topics->describer : link_job_any_broker(job);
     topics->describer = NO_BROKER;
     MAP_FOR_EACH (&link_job_view(job)->by_name, const struct metadata_response_topics, source)
-        if (is_followed(job->link, source))
+        if (is_followed(topics, source))
             *CODEC_ADD(&job->arena, &all, resources, describe_configs_request_resources) = (struct describe_configs_request_resources){
                 .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = source->name, .configuration_keys_count = -1};
     for (int32_t at = 0; at < all.resources_count; at += TOPICS_PER_REQUEST) {
@@ -363,6 +395,7 @@ struct topics_job *topics_job_create(struct link *link)
 {
     static link_step_fn *const steps[] = {link_job_narrow_acls,
                                           link_job_await_metadata,
+                                          find_empty_schemas,
                                           describe_source_topics,
                                           link_job_await_metadata,
                                           sync_topics,

@@ -107,6 +107,15 @@ static void follow_linked_topic(struct topic_sync *sync, const struct image_topi
             .name = slice_str(topic->name), .count = change->partition_count, .assignments_count = -1};
 }
 
+/* Nothing is cut. If a record has arrived since the broker found the topic empty, it stays, and the partition gets stuck. */
+static void adopt_empty_topic(const struct topic_sync *sync, const struct image_topic *topic, const Skiff__LinkTopicChange *change)
+{
+    if (!slice_equal(pb_slice(change->topic_id), MAP_KEY(&topic->id))) return;
+    Skiff__LinkedTopic *linked = linked_topic_new(sync->control, sync->link->name, change);
+    linked->n_settings = 0; /* the next round applies them */
+    linked_topic_write(sync->control, topic, linked);
+}
+
 struct refusal link_topics_sync(struct control *control, const Skiff__Link *link, const Skiff__LinkChange *change)
 {
     struct topic_sync sync = {control, link, .notes = arena_calloc(control->arena, change->n_topics, sizeof(char *))};
@@ -115,7 +124,9 @@ struct refusal link_topics_sync(struct control *control, const Skiff__Link *link
     for (size_t i = 0; i < change->n_topics && !link->is_paused; i++) {
         struct slice name = slice_str(change->topics[i]->name);
         const struct image_topic *topic = image_topic_by_name(control->image, name);
-        if (topic)
+        if (topic && link_may_adopt(link, topic))
+            adopt_empty_topic(&sync, topic, change->topics[i]);
+        else if (topic)
             follow_linked_topic(&sync, topic, change->topics[i]);
         else if (link_wants_topic(link, name))
             plan_linked_topic(&sync, change->topics[i]);

@@ -211,6 +211,16 @@ bool link_wants_topic(const Skiff__Link *link, struct slice name)
     return link_selects_topic(link, name) && !link_ended_pattern(link, name);
 }
 
+/* A replica that is out of sync may have a batch that the leader lacks, with the same epoch as the source's first one. */
+bool link_may_adopt(const Skiff__Link *link, const struct image_topic *topic)
+{
+    if (strcmp(topic->name, SCHEMAS_TOPIC) != 0 || topic->partition_count != 1 || !link_wants_topic(link, slice_str(topic->name)))
+        return false;
+    if (image_configs_get(&topic->configs, NOTE_LINKED) || image_configs_get(&topic->configs, NOTE_READ_ONLY)) return false;
+    const struct image_partition *partition = &topic->partitions[0];
+    return partition->leader != NO_LEADER && image_isr(partition).count == image_replicas(partition).count;
+}
+
 bool link_wants_group(const Skiff__Link *link, struct slice name)
 {
     if (str_begins_with(name, TABLE_GROUP_PREFIX)) return false; /* each cluster has its own tables */

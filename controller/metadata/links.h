@@ -120,6 +120,8 @@ bool link_selects_topic(const Skiff__Link *link, struct slice name);
 const char *link_ended_pattern(const Skiff__Link *link, struct slice name);
 /* Whether the link would begin to copy this topic. */
 bool link_wants_topic(const Skiff__Link *link, struct slice name);
+/* Whether this topic of the cluster's own may become a copy without a command, provided that it has never had a record. */
+bool link_may_adopt(const Skiff__Link *link, const struct image_topic *topic);
 /* Whether the link copies the offsets of this group. */
 bool link_wants_group(const Skiff__Link *link, struct slice name);
 /* NULL: the list lacks it. */

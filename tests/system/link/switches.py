@@ -431,6 +431,22 @@ def unclean_election():
     return east, west
 
 
+@case
+def unused_registry():
+    east, west = linked_pair("registry")
+    north = Cluster("registry-north").start()
+    north.create_link("dr", east)
+    for cluster in (west, north):
+        cluster.create("_schemas", "cleanup.policy=compact")
+    north.write("_schemas", batch("own", key=b"k"))
+    east.create("_schemas", "cleanup.policy=compact")
+    east.write("_schemas", batch("schema", key=b"k"))
+    check("an empty _schemas becomes the copy", west.has_copy_of(east, "_schemas"))
+    north.reaches("one with a record does not", "dr", "topic _schemas is not copied")
+    same("and stays writable", 1, north.write("_schemas", batch("more", key=b"k")))
+    return east, west, north
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
