@@ -93,9 +93,8 @@ static struct refusal check_cut(struct control *control, const struct image_topi
 {
     const struct image_tier *tier = image_tier_get(control->image, topic->id, partition);
     if (!tier->is_on || tier->end <= offset) return NOT_REFUSED;
-    return REFUSE(control, POLICY_VIOLATION,
-                  "%s-%d cannot be cut at offset %lld, because the object store has it up to %lld. To copy it anew, delete the topic here",
-                  topic->name, partition, (long long)offset, (long long)tier->end);
+    return REFUSE(control, POLICY_VIOLATION, "%s-%d cannot be cut at offset %lld, because the object store has it up to %lld", topic->name,
+                  partition, (long long)offset, (long long)tier->end);
 }
 
 /* Such an entry cuts nothing. It says that a comparison has found no deleted keys below its unsure_end. */

@@ -106,6 +106,13 @@ static bool has_any_cut(const struct verdict_topic *topic)
     return false;
 }
 
+static const char *advice_on_stored_records(enum verdict_step step)
+{
+    if (step == STEP_FAILOVER) return ""; /* the source is lost, so this may be the only copy */
+    if (step == STEP_REVERSAL) return ". To copy it anew, delete the topic in the other cluster, after saving the records that only it has";
+    return ". To copy it anew, delete the topic here";
+}
+
 void link_facts_check_tiers(struct link_run *run, const struct verdict *verdict, struct link_lines *reasons)
 {
     struct topic_offsets *stored = arena_calloc(run->arena, verdict->topic_count, sizeof *stored);
@@ -118,11 +125,10 @@ void link_facts_check_tiers(struct link_run *run, const struct verdict *verdict,
         const struct verdict_topic *topic = verdict_find_topic(verdict, slice_str(last->name));
         for (int32_t i = 0; i < min_i32(topic->count, last->count); i++)
             if (topic->logs[i].cut != VERDICT_NONE && last->of[i] >= topic->logs[i].cut)
-                link_lines_add(reasons, ARENA_TEXT(run->arena,
-                                                   "%s-%d cannot be cut at offset %lld, because the object store has it up to %lld. To "
-                                                   "copy it anew, delete the topic %s",
-                                                   topic->name, i, (long long)topic->logs[i].cut, (long long)last->of[i] + 1,
-                                                   verdict->step == STEP_REVERSAL ? "in the other cluster" : "here"));
+                link_lines_add(reasons,
+                               ARENA_TEXT(run->arena, "%s-%d cannot be cut at offset %lld, because the object store has it up to %lld%s",
+                                          topic->name, i, (long long)topic->logs[i].cut, (long long)last->of[i] + 1,
+                                          advice_on_stored_records(verdict->step)));
     }
 }
 
