@@ -198,7 +198,7 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
             link_print(run, "%s: what the source took in the last %lld s may be lost", topic->name,
                        (long long)max_i64(lag_ms, LINK_QUIET_MS) / 1000 + 1);
     }
-    if (before->sync && before->sync->offsets_age_ms >= 0)
+    if (before->sync && before->sync->offsets_age_ms >= 0 && (!verdict->is_ahead || verdict->keeps_offsets))
         link_print(run, "groups repeat what they committed in the last %lld s", (long long)before->sync->offsets_age_ms / 1000 + 1);
 }
 

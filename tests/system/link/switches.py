@@ -426,7 +426,7 @@ def unclean_election():
     check("and so do the offsets in it", eventually(lambda: west.committed("mail", "invoices")[0] == 1))
     lose_invoice(2, 1, east.kill)
     west.reaches("without the source it stays behind the offsets", "dr", "ahead of topic invoices")
-    matches("a failover knows that", "^0: .*output may be missing", west.link("failover dr"))
+    matches("a failover knows that", "^0: .*output may be missing(?!.*committed in the last)", west.link("failover dr"))
     check("and the group repeats the input of the lost output", west.committed("billing", "orders")[0] < 2)
     return east, west
 
