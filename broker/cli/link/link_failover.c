@@ -4,6 +4,7 @@
 #include "broker/cli/link/link_verdict_internal.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/str.h"
 
 #define POLL_MS          50
 #define NOT_EXACT        "the link cannot go back to an exact moment. A failover without --exact is possible"
@@ -168,6 +169,17 @@ static void warn_of_missing_output(const struct link_run *run, const struct verd
                         "back with `skiff group reset` before its consumers start");
 }
 
+/* Kafka Streams trusts the stores on its disk, and no broker can make it read them anew. */
+static void warn_of_local_state(const struct link_run *run, const struct verdict *verdict)
+{
+    VERDICT_EACH(topic, verdict)
+    if (topic->is_in_step && str_ends_with(topic->name, "-changelog")) {
+        link_print(run, "warning: a Kafka Streams application may have local state that is ahead of its changelog here, and would then "
+                        "count records twice. Empty its state.dir before it starts, and again after a drill");
+        return;
+    }
+}
+
 static void print_failover_cost(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
 {
     int64_t now_ms = env_wall_ms(client_env(run->client));
@@ -180,6 +192,7 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
                             ? "warning: the groups may skip input whose output is missing"
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
     warn_of_missing_output(run, verdict, before);
+    warn_of_local_state(run, verdict);
     if (verdict->is_source_known) return;
     for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
         const char *name = before->ahead->topics[i];

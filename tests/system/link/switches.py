@@ -447,6 +447,16 @@ def unused_registry():
     return east, west, north
 
 
+@case
+def local_state():
+    east, west = linked_pair("state")
+    matches("a failover without a changelog is silent about local state", "^0: (?!.*state.dir)", west.link("failover dr --dry-run"))
+    east.create("app-counts-changelog", "cleanup.policy=compact")
+    assert west.has_copy_of(east, "app-counts-changelog")
+    matches("with one it warns", "^0: .*Empty its state.dir", west.link("failover dr"))
+    return east, west
+
+
 with ThreadPoolExecutor(5) as pool:
     for clusters in pool.map(lambda function: function(), CASES):
         for cluster in clusters:
