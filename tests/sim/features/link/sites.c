@@ -15,6 +15,9 @@ void sites_run(struct seed_run *run)
     s->standby = sites_add_site(s, "west", SITE_NODES);
     sites_begin(s);
     sites_take_steps(s, prng_range(&s->prng, 2, 3), true);
+    bool shortens = prng_chance(&s->prng, 1, 4) && seed_allows(run, "step", &s->prng);
+    if (shortens) sites_shorten_copy(s);
+    seed_count(run, "shortened copies", shortens, 50);
     sites_report(s, 10);
     seed_count(run, "records acknowledged", (uint64_t)s->acked_count, 1);
     seed_count(run, "virtual seconds", (uint64_t)sim_now_us(sim) / SIM_SECOND, 1);

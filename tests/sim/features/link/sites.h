@@ -169,6 +169,8 @@ void sites_drill(struct sites *s);
 void sites_begin(struct sites *s);
 /* Only with `may_turn` do the clusters change their roles. */
 void sites_take_steps(struct sites *s, int64_t count, bool may_turn);
+/* An unclean election at the standby. Both sites must be of the fixture. */
+void sites_shorten_copy(struct sites *s);
 void sites_settle(struct sites *s);
 void sites_report(const struct sites *s, uint64_t seeds_min);
 

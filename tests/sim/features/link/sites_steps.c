@@ -1,6 +1,7 @@
 /* The steps that a run takes. In many a drill comes before the step has ended. See sites.h. */
 #include "common/array.h"
 #include "common/checked.h"
+#include "controller/control/reassign_control.h"
 #include "tests/sim/features/link/sites.h"
 
 static const char *const LASTING_TOPICS[] = {TOPIC_IN, TOPIC_KEYED, TOPIC_OUT, TOPIC_SLOW, TOPIC_EVENTS, TOPIC_PURGED, TOPIC_LEDGER};
@@ -283,6 +284,47 @@ static void overtake_by_retention(struct sites *s)
     sites_settle(s);
     sites_check_unchanged(s, TOPIC_IN, before);
     mem_free(before);
+}
+
+static bool is_file_of_output(void *context, const char *path)
+{
+    (void)context;
+    return strstr(path, "/" TOPIC_OUT "-0") != NULL;
+}
+
+static bool elect_output_uncleanly(struct sites *s)
+{
+    struct elect_leaders_request_topic_partitions named = {SLICE_LITERAL(TOPIC_OUT), &(int32_t){0}, 1};
+    struct elect_leaders_request request = {
+        .election_type = ELECTION_UNCLEAN, .topic_partitions = &named, .topic_partitions_count = 1, .timeout_ms = 1000};
+    int64_t end = 0;
+    (void)site_request(s->standby, s->standby->nodes, API_ELECT_LEADERS, 2, &request);
+    return site_try_offset(s->standby, TOPIC_OUT, 0, LIST_OFFSETS_LATEST, &end);
+}
+
+/* One replica misses some output, and the other two lose all of it. The source is down, so the link cannot copy it again. */
+void sites_shorten_copy(struct sites *s)
+{
+    struct sim_node *behind = s->standby->nodes[prng_below(&s->prng, SITE_NODES)].host.node;
+    seed_tell(s->run, "a shortened copy at %lld ms", (long long)sim_now_us(s->sim) / SIM_MS);
+    sim_node_crash(behind, SIM_CRASH_PROCESS);
+    let_clients_write(s, 4000, 16000);
+    s->lost = s->active;
+    site_crash(s->active, SIM_CRASH_PROCESS);
+    site_crash(s->standby, SIM_CRASH_PROCESS);
+    SITE_EACH(node, s->standby) if (node->host.node != behind) sim_disk_remove_files(node->host.node, is_file_of_output, NULL);
+    sites_calm(s);
+    sites_pass(s, prng_range(&s->prng, 0, 2000));
+    SITES_AWAIT(s, "N-STUCK", elect_output_uncleanly(s));
+    bool fails_over = prng_chance(&s->prng, 2, 3);
+    if (fails_over) sites_fail_over(s);
+    s->lost = NULL;
+    sites_calm(s);
+    if (fails_over) {
+        sites_check_failover(s);
+        sites_insist(s, "follow link", NULL);
+    }
+    sites_settle(s);
 }
 
 /* ---- the run ---- */
