@@ -20,8 +20,10 @@ void log_scan_init(struct log_scan *scan, struct table_round *round)
 
 void log_scan_aim(struct log_scan *scan, struct log_position from, int64_t end)
 {
-    ASSERT(from.partition >= 0 && (size_t)from.partition < scan->count && from.offset >= 0 && end >= 0);
-    scan->cursors[from.partition] = (struct scan_cursor){.position = from, .end = end, .diverged_at = -1, .diverged_epoch = -1};
+    ASSERT(from.partition >= 0 && (size_t)from.partition < scan->count && from.offset >= 0);
+    struct scan_cursor *cursor = &scan->cursors[from.partition];
+    *cursor = (struct scan_cursor){.position = from, .end = end < 0 ? from.offset : end, .diverged_at = -1, .diverged_epoch = -1};
+    cursor->is_unconfirmed = end >= 0 && from.epoch >= 0 && !MUTANT("table_trusts_same_end");
 }
 
 static void block_cursor(struct log_scan *scan, struct scan_cursor *cursor, const char *why)
@@ -114,6 +116,7 @@ static void take_fetch_response(void *user, struct fetch_response_partitions *re
     if (scan->result != TAKE_MORE || response->partition_index < 0 || (size_t)response->partition_index >= scan->count) return;
     struct scan_cursor *cursor = &scan->cursors[response->partition_index];
     bool is_beyond_end = cursor->position.offset > cursor->end;
+    if (!response->error_code) cursor->is_unconfirmed = false;
     if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE && is_beyond_end)
         cursor->diverged_at = cursor->end;
     else if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE)
@@ -128,15 +131,16 @@ static void take_fetch_response(void *user, struct fetch_response_partitions *re
         scan_fetched_batches(scan, cursor, response);
 }
 
-/* A cursor beyond its end is fetched once, because only the leader can tell whether the log has lost records. */
+/* A cursor at or beyond its end is fetched once, because only the leader can tell whether the log has lost or replaced records. */
 static size_t list_open_cursors(const struct log_scan *scan, size_t first, struct log_position *positions, uint64_t *progress)
 {
     size_t count = 0;
     *progress = 0;
     for (size_t i = 0; i < scan->count; i++) {
         const struct scan_cursor *cursor = &scan->cursors[(first + i) % scan->count];
-        *progress += (uint64_t)cursor->position.offset;
-        if (cursor->position.offset != cursor->end && !cursor->is_blocked && cursor->diverged_at < 0) positions[count++] = cursor->position;
+        bool needs_fetch = cursor->position.offset != cursor->end || cursor->is_unconfirmed;
+        *progress += (uint64_t)cursor->position.offset + !cursor->is_unconfirmed;
+        if (needs_fetch && !cursor->is_blocked && cursor->diverged_at < 0) positions[count++] = cursor->position;
     }
     return count;
 }

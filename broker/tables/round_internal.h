@@ -115,6 +115,7 @@ struct scan_cursor {
     struct log_position position;
     int64_t end;
     bool is_blocked;
+    bool is_unconfirmed;    /* the leader has not said yet that its log leads to the position */
     int64_t diverged_at;    /* where the log stops being the one that the position was in; -1: it does not */
     int32_t diverged_epoch; /* of the batch before that; -1: unknown */
     int64_t stable_end;     /* the last stable offset of the response that is being read */
@@ -135,6 +136,7 @@ struct log_scan {
 
 /* With all cursors at their end. */
 void log_scan_init(struct log_scan *scan, struct table_round *round);
+/* A position with an epoch is checked with the leader, even if there is nothing to read. An `end` of -1 says that there is no leader. */
 void log_scan_aim(struct log_scan *scan, struct log_position from, int64_t end);
 /* Reads until each cursor is at its end, blocked or diverged, or until take() ends it. False if one is blocked or take() has failed. */
 bool log_scan_run(struct log_scan *scan);

@@ -93,8 +93,7 @@ static void begin_append(struct append *append, struct table_round *round)
         int64_t end = round->topic.partitions[p].end;
         table_skip_deleted(round, &append->change.state, p);
         append->range.from[p] = own->next;
-        log_scan_aim(&append->scan, (struct log_position){p, MUTANT("table_ignores_epoch") ? -1 : own->epoch, own->next},
-                     end < 0 ? own->next : end);
+        log_scan_aim(&append->scan, (struct log_position){p, MUTANT("table_ignores_epoch") ? -1 : own->epoch, own->next}, end);
     }
 }
 

@@ -30,6 +30,7 @@ struct latest {
     uint64_t seeds[2];
     struct key_part parts[KEY_PARTS];
     uint32_t key_count;
+    int32_t epoch;   /* of the last batch of the first pass */
     int64_t awaited; /* keys with a value that the second pass has not met yet */
 };
 
@@ -125,6 +126,7 @@ static bool run_pass(struct latest *latest, int32_t partition, bool is_first)
     log_scan_aim(scan, (struct log_position){partition, -1, range.start}, range.end);
     bool is_read = log_scan_run(scan) && (scan->cursors[partition].diverged_at < 0 ||
                                           world_fail(scan->round->world, "partition %d has lost records meanwhile", partition));
+    if (is_first) latest->epoch = scan->cursors[partition].position.epoch;
     log_scan_aim(scan, (struct log_position){partition, -1, 0}, 0);
     return is_read;
 }
@@ -161,9 +163,21 @@ static bool needs_whole_rewrite(const struct table_round *round)
     return round->is_resumed || has_other_value_field(round);
 }
 
-static bool has_partition_changed(const struct table_round *round, const struct table_state *state, int32_t partition)
+/* After an unclean election a log may have the same end as before, but other records. So it is unchanged only if its leader says so. */
+static const bool *find_changed_partitions(struct table_round *round, const struct table_state *state)
 {
-    return round->topic.partitions[partition].end >= 0 && round->topic.partitions[partition].end != state->partitions[partition].next;
+    struct log_scan scan;
+    log_scan_init(&scan, round);
+    bool *is_changed = arena_calloc(round->arena, scan.count, sizeof *is_changed);
+    for (int32_t p = 0; p < round->topic.partition_count; p++) {
+        const struct table_partition *own = &state->partitions[p];
+        int64_t end = round->topic.partitions[p].end;
+        is_changed[p] = end >= 0 && end != own->next;
+        if (!is_changed[p]) log_scan_aim(&scan, (struct log_position){p, own->epoch, own->next}, end);
+    }
+    (void)log_scan_run(&scan);
+    for (size_t p = 0; p < scan.count; p++) is_changed[p] |= scan.cursors[p].is_unconfirmed || scan.cursors[p].diverged_at >= 0;
+    return is_changed;
 }
 
 /* `is_written` is NULL if all are. */
@@ -179,20 +193,21 @@ static bool drop_old_manifests(struct table_round *round, struct table_change *c
     return true;
 }
 
-/* Returns NULL, or why a partition is left as it is. */
-static const char *write_partitions(struct latest *latest, struct table_change *change, bool takes_all, bool *is_written)
+/* Returns NULL, or why a partition is left as it is. `is_changed` is NULL if all must be written. */
+static const char *write_partitions(struct latest *latest, struct table_change *change, const bool *is_changed, bool *is_written)
 {
     struct table_round *round = latest->scan.round;
     const char *reason = NULL;
     for (int32_t p = 0; p < round->topic.partition_count && latest->scan.result == TAKE_MORE && !latest->rows.has_failed; p++) {
         struct new_manifest manifest = {.name = {FILE_PARTITION, .first = p}};
-        if (round->topic.partitions[p].end < 0 && takes_all) return ARENA_TEXT(round->arena, "partition %d has no leader", p);
-        if (!takes_all && !has_partition_changed(round, &change->state, p)) continue;
+        if (round->topic.partitions[p].end < 0 && !is_changed) return ARENA_TEXT(round->arena, "partition %d has no leader", p);
+        if (is_changed && !is_changed[p]) continue;
         is_written[p] = write_partition(latest, p, &manifest.entries);
         if (!is_written[p]) reason = arena_text(round->arena, slice_str(round->world->reason));
         if (!is_written[p]) continue;
         table_skip_deleted(round, &change->state, p);
         change->state.partitions[p].next = round->topic.partitions[p].end;
+        change->state.partitions[p].epoch = latest->epoch;
         change->state.partitions[p].bad_rows = latest->rows.bad_rows[p];
         table_change_add(round, change, manifest);
     }
@@ -203,7 +218,8 @@ enum commit_result table_rewrite_latest(struct table_round *round)
 {
     struct table_change change = table_change_begin(round, "overwrite");
     bool has_changed = round->is_resumed || has_other_value_field(round), takes_all = needs_whole_rewrite(round), has_written = false;
-    for (int32_t p = 0; p < round->topic.partition_count; p++) has_changed |= has_partition_changed(round, &change.state, p);
+    const bool *is_changed = find_changed_partitions(round, &change.state);
+    for (int32_t p = 0; p < round->topic.partition_count; p++) has_changed |= is_changed[p];
     if (!has_changed) return COMMIT_DONE;
     change.state.value_field = round->options->value_field ? round->options->value_field : "";
     struct latest *latest = mem_alloc(sizeof *latest);
@@ -211,7 +227,7 @@ enum commit_result table_rewrite_latest(struct table_round *round)
     for (size_t i = 0; i < 2; i++) latest->seeds[i] = round->world->random(round->world);
     log_scan_init(&latest->scan, round);
     row_writer_init(&latest->rows, round);
-    const char *reason = write_partitions(latest, &change, takes_all, is_written);
+    const char *reason = write_partitions(latest, &change, takes_all ? NULL : is_changed, is_written);
     row_writer_deinit(&latest->rows);
     mem_free(latest);
     for (int32_t p = 0; p < round->topic.partition_count; p++) has_written |= is_written[p];

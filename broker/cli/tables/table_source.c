@@ -119,6 +119,7 @@ static void fetch_topic(struct table_world *world, const struct log_position *po
     struct arena_mark mark = arena_mark(client_arena(client));
     struct admin_fetch fetches[FETCH_PARTITIONS_MAX];
     int32_t leader = source->leaders[positions->partition].id, fetch_count = 0;
+    bool expects_records = positions->offset < source->ranges[positions->partition].end;
     for (const struct log_position *at = positions; at < positions + count && fetch_count < FETCH_PARTITIONS_MAX; at++) {
         if (source->leaders[at->partition].id != leader) continue;
         fetches[fetch_count++] = (struct admin_fetch){.partition = {source->topic, source->topic_id, at->partition},
@@ -126,7 +127,7 @@ static void fetch_topic(struct table_world *world, const struct log_position *po
                                                       .last_fetched_epoch = at->epoch,
                                                       .offset = at->offset,
                                                       .bytes = PARTITION_BYTES,
-                                                      .wait_ms = FETCH_WAIT_MS,
+                                                      .wait_ms = expects_records ? FETCH_WAIT_MS : 0,
                                                       .is_read_committed = true};
     }
     if (leader < 0 || !fetch_from_leader(source, leader, fetches, fetch_count, take, user)) {

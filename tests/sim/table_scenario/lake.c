@@ -275,7 +275,7 @@ static void catch_up_table(struct lake *lake)
     }
 }
 
-/* A log that has diverged shows that only when it grows, so each partition gets a last record. */
+/* Each partition gets a last record, so that the checker compares all of them with the final log. */
 static void end_lake_faults(struct lake *lake)
 {
     lake->kinds = lake->events_percent = 0;
@@ -328,6 +328,18 @@ static void check_copies_are_swept(struct lake *lake)
     for (int i = 0; i < 16; i++, lake->now_ms += 15 * LAKE_MINUTE_MS) change_all_partitions(lake);
     MAP_FOR_EACH (&lake->objects, const struct lake_object, object)
         if (object->is_doomed && object->bytes) lake_fail(lake, "TB-TIDY", "%s was replaced hours ago", object->key);
+}
+
+/* An unclean election takes the last record, which is a batch of its own, and another record gets its offset. */
+static void check_replaced_record(struct lake *lake)
+{
+    struct lake_partition *log = lake->partitions;
+    log->at[--log->end]->is_lost = true;
+    log->epoch++;
+    lake->histories++;
+    lake->may_stop = true;
+    lake_produce_batch(lake, 0, 1);
+    catch_up_table(lake);
 }
 
 static void destroy_lake(struct lake *lake)
@@ -389,6 +401,7 @@ void lake_run(struct seed_run *run)
     if (lake->options.maintains && lake->live_manifests > MANIFESTS_MAX)
         lake_fail(lake, "TB-TIDY", "the table has %zu manifests", lake->live_manifests);
     count_lake_events(lake);
+    check_replaced_record(lake);
     destroy_lake(lake);
 }
 

@@ -179,7 +179,7 @@ static void check_latest_partition(const struct lake *lake, const struct lake_sn
     }
 }
 
-/* A round during which the log has lost records may have read either history. The next record of the partition corrects that. */
+/* A round during which the log has lost records may have read either history. The next round corrects that. */
 static void check_latest_commit(const struct checked_commit *commit)
 {
     const struct lake *lake = commit->lake;
@@ -339,7 +339,10 @@ bool lake_is_caught_up(const struct lake *lake)
     if (!lake->current) return false;
     const struct lake_snapshot *passed = has_ancestor_with_state(lake->metadata) ? lake->current : lake->last_own;
     if (topic_of_state(&passed->state) != lake->topic) return false;
-    for (int32_t p = 0; p < lake->partition_count; p++)
-        if (next_of_state(&passed->state, p) != (int64_t)lake->partitions[p].end) return false;
+    for (int32_t p = 0; p < lake->partition_count; p++) {
+        const struct lake_partition *log = &lake->partitions[p];
+        if (next_of_state(&passed->state, p) != (int64_t)log->end) return false;
+        if (log->end > 0 && !is_passed_by(&passed->state, lake->topic, log->at[log->end - 1])) return false;
+    }
     return true;
 }

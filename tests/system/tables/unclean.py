@@ -3,6 +3,9 @@
 from lake import APPEND, LAKE, Cluster
 from rig import eventually, finish, matches, same
 
+MODES = "append", "latest"  # also the names of topics whose logs grow back to the same end
+UNCLEAN = "--replica-assignment", "0:1", "unclean.leader.election.enable=true", "min.insync.replicas=1"
+
 cluster = Cluster(3)
 first, second, _ = cluster.nodes
 
@@ -11,15 +14,31 @@ def await_leader(leader: int) -> None:
     assert eventually(lambda: f"Leader: {leader}" in cluster.try_to("topics", "--describe", "--topic", "events")[1])
 
 
+def write_quiet_tables() -> list[tuple[int, str]]:
+    return [cluster.try_to("table", "run", mode, "--mode", mode, "--once", "--warehouse", "file://" + LAKE) for mode in MODES]
+
+
+def produce_to_quiet_topics(value: int) -> None:
+    for mode in MODES:
+        cluster.produce(mode, [value], "--key", "only")
+
+
 cluster.run("cluster", "wait")
-cluster.run("topic", "create", "events", "--replica-assignment", "0:1", "unclean.leader.election.enable=true", "min.insync.replicas=1")
+cluster.run("topic", "create", "events", *UNCLEAN)
+for name in MODES:
+    cluster.run("topic", "create", name, *UNCLEAN, "cleanup.policy=compact")
 cluster.produce("events", [1])
 second.stop()
 cluster.produce("events", [2])
+produce_to_quiet_topics(2)
+same("the quiet topics have tables", [0, 0], [status for status, _ in write_quiet_tables()])
 first.stop()
 second.start()
 await_leader(1)
 cluster.produce("events", [3])
+produce_to_quiet_topics(3)
+matches("other records at the same offsets stop a table", "stopped: partition 0 has lost its records", write_quiet_tables()[0][1])
+same("and in mode latest they replace its rows", [3], cluster.numbers("latest"))
 cluster.run("table", "run", "events", "--once", "--warehouse", "file://" + LAKE)
 second.stop()
 first.start()
