@@ -6,9 +6,10 @@
 
 #include <time.h>
 
-#define RETRY_MS             5000  /* after a round in trouble, and between two looks for a request to resume */
-#define MAINTENANCE_RETRY_MS 60000 /* each retry also commits the new records, so a quick one would make many small files */
-#define REST_FACTOR          10    /* mode latest reads whole partitions, so it rests this many times the CPU time of a round */
+#define RETRY_MS             5000   /* after a round in trouble, and between two looks for a request to resume */
+#define MAINTENANCE_RETRY_MS 60000  /* each retry also commits the new records, so a quick one would make many small files */
+#define STOP_REPEAT_MS       600000 /* keeps the offsets of a stopped table's group from expiring */
+#define REST_FACTOR          10     /* mode latest reads whole partitions, so it rests this many times the CPU time of a round */
 
 struct running_table {
     const struct table_settings *settings;
@@ -117,6 +118,16 @@ static void run_table_round(const struct table_runner *runner, struct running_ta
     outcome->status.name = slice_str(warehouse_table_name(&source->warehouse, options.topic, arena));
 }
 
+/* A report would overwrite a request to resume that has come since the group was read. So a stopped table seldom repeats itself. */
+static bool is_stop_reported(struct table_status status, const struct table_status *reported, struct arena *arena)
+{
+    int64_t now_ms = status.reported_ms;
+    bool is_recent = reported->reported_ms <= now_ms && reported->reported_ms > now_ms - STOP_REPEAT_MS;
+    status.reported_ms = reported->reported_ms;
+    return status.condition == TABLE_STOPPED && is_recent &&
+           slice_equal(table_status_encode(&status, arena), table_status_encode(reported, arena));
+}
+
 /* A table that this process knows is written even while its group is not available. */
 static void visit_table(const struct table_runner *runner, struct running_table *table, struct arena *arena)
 {
@@ -132,7 +143,7 @@ static void visit_table(const struct table_runner *runner, struct running_table 
     if (is_round && (has_group || outcome.status.table_id.p)) run_table_round(runner, table, &report, &outcome, arena);
     outcome.status.writer_node = runner->node_id;
     outcome.status.reported_ms = world->now_ms(world);
-    if (has_group && !table->settings->leaves_group &&
+    if (has_group && !table->settings->leaves_group && !is_stop_reported(outcome.status, &report.status, arena) &&
         !table_source_commit(source, choose_offsets(&outcome, &report, topic, arena), table_status_encode(&outcome.status, arena))) {
         has_group = false;
         group_reason = world->reason;

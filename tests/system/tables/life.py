@@ -267,6 +267,12 @@ def a_topic_is_created_again():
 def a_resumption_outlasts_an_outage():
     cluster.run("topic", "create", "moved")
     cluster.run("table", "run", "moved", "--once", "--warehouse", "file://" + LAKE)
+    os.mkdir(LAKE + ".other")
+    reports = []
+    for _ in range(2):
+        cluster.try_to("table", "run", "moved", "--once", "--warehouse", f"file://{LAKE}.other")
+        reports.append(cluster.await_status("moved", state="stopped"))
+    same("a stopped table does not repeat its report, which could overwrite a request to resume", *reports)
     command = [TOOL, "table", "run", "moved", "-b", cluster.bootstrap, "--warehouse", f"file://{LAKE}.new", "--commit", "1s", "--resume"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as runner:
         output = runner.stdout.readline()
