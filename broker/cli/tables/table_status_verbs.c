@@ -85,6 +85,14 @@ static void print_how_to_connect(const struct listed_table *table, const char *c
     terminal_printf(stdout, "  SELECT * FROM skiff.%.*s.\"%.*s\" LIMIT 10;\n", SLICE_ARG(space), SLICE_ARG(name));
 }
 
+/* Only the topic's settings can show that it has no table. Returns false. */
+static bool explain_unlisted_table(struct tool *tool, const char *topic)
+{
+    struct table_settings settings;
+    return table_tool_read_settings(tool, topic, &settings) &&
+           TOOL_FAIL(tool, "no table is written for %s: `skiff topic config %s iceberg.mode=append` begins that", topic, topic);
+}
+
 bool table_verb_status(struct tool *tool)
 {
     const char *topic = tool->command.word_count ? tool->command.words[0] : NULL;
@@ -92,8 +100,7 @@ bool table_verb_status(struct tool *tool)
     size_t count = 0;
     bool are_well = true;
     if (!TOOL_ASK(tool, table_list_load(tool->client, slice_str(topic), true, &tables, &count))) return false;
-    if (count == 0 && topic)
-        return TOOL_FAIL(tool, "no table is written for %s: `skiff topic config %s iceberg.mode=append` begins that", topic, topic);
+    if (count == 0 && topic) return explain_unlisted_table(tool, topic);
     if (count == 0) tool_print(tool, "No topic has a table. `skiff topic config TOPIC iceberg.mode=append` begins one.\n");
     const char *catalog = count > 0 ? find_catalog_url(tool) : NULL;
     for (size_t i = 0; i < count; i++) {

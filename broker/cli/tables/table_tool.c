@@ -20,7 +20,10 @@ bool table_tool_read_settings(struct tool *tool, const char *topic, struct table
     const struct table_tool *own = table_tool_of(tool);
     struct describe_configs_response_results *settings = NULL;
     *out = table_settings_make(topic);
-    if (!TOOL_ASK(tool, admin_topic_configs(tool->client, CLIENT_ANY_NODE, slice_str(topic), &settings))) return false;
+    int16_t error = admin_topic_configs(tool->client, CLIENT_ANY_NODE, slice_str(topic), &settings);
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        return TOOL_FAIL(tool, "the settings of %s cannot be read: this login needs DescribeConfigs on the topic", topic);
+    if (!tool_accept(tool, error)) return false;
     for (int32_t i = 0; i < settings->configs_count; i++)
         table_settings_set(out, settings->configs[i].name, settings->configs[i].value, tool->arena);
     out->leaves_group = out->options.mode != TABLE_OFF;

@@ -106,6 +106,11 @@ def the_export() -> None:
     matches("the table can be turned off", "^0 ", says("config", "wages", "iceberg.mode=off", "--yes"))
     allow("viewer", "Read", "--topic", "wages")
     matches("and with Read, on", "^0 ", says("config", "wages", *APPEND))
+    cluster.skiff("topic", "create", "bonus", *APPEND)
+    allow("viewer", "Read", "--topic", "bonus")
+    for verb, *options in ["status"], ["run", "--once", "--warehouse", "file://" + LAKE]:
+        output = tool("table", verb, "bonus", *options, "-b", cluster.bootstrap, "-c", config)[1]
+        matches(f"`table {verb}` names the permission that it lacks", "needs DescribeConfigs", output)
 
 
 def the_tokens() -> None:
