@@ -22,6 +22,8 @@ bool aws_has_only(struct slice text, const char *signs); /* besides letters and 
 bool aws_is_header_value(const char *text);
 /* For a query or a form. */
 const char *aws_encode(struct arena *arena, const char *text);
+/* The same, but slashes stay. */
+const char *aws_encode_path(struct arena *arena, const char *path);
 /* What stands between the next <name> and its </name>, or null. *rest goes on behind it. */
 struct slice aws_xml_next(struct slice *rest, const char *name);
 /* The text of the first such element. Empty if there is none, or if it is too long. */

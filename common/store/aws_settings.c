@@ -168,6 +168,11 @@ const char *aws_sts_url(struct arena *arena, const char *region)
     return AWS_FORMAT(arena, "https://sts%s.%s.%s/", kind.is_fips && !is_fips_anyway ? "-fips" : "", region, domain);
 }
 
+static bool is_prefix_part(struct slice part)
+{
+    return part.n > 0 && aws_has_only(part, "-_.=") && !slice_equal_str(part, ".") && !slice_equal_str(part, "..");
+}
+
 /* No reason repeats a URL that is refused: it may have a password in it. */
 static enum err parse_s3_url(struct arena *arena, const char *url, struct s3_place *place, char *reason)
 {
@@ -176,10 +181,10 @@ static enum err parse_s3_url(struct arena *arena, const char *url, struct s3_pla
         return store_fail(reason, ERR_INVALID, "in s3://BUCKET/PREFIX, the bucket has 3 or more letters, digits, '-', '_' and '.'");
     while (prefix.n > 0 && prefix.p[prefix.n - 1] == '/') prefix.n--;
     bool is_valid = prefix.n < S3_KEY_MAX - STORE_KEY_MAX;
-    for (struct slice rest = prefix, part; prefix.n > 0 && str_split(&rest, '/', &part);) is_valid = is_valid && store_is_key(part);
+    for (struct slice rest = prefix, part; prefix.n > 0 && str_split(&rest, '/', &part);) is_valid = is_valid && is_prefix_part(part);
     if (!is_valid)
         return store_fail(reason, ERR_INVALID,
-                          "in s3://BUCKET/PREFIX, the prefix has names of letters, digits, '-', '_' and '.', with one "
+                          "in s3://BUCKET/PREFIX, the prefix has names of letters, digits, '-', '_', '=' and '.', with one "
                           "'/' between them");
     place->bucket = AWS_FORMAT(arena, "%.*s", SLICE_ARG(bucket));
     place->prefix = AWS_FORMAT(arena, "%.*s%s", SLICE_ARG(prefix), prefix.n ? "/" : "");

@@ -53,14 +53,6 @@ static const char *sign_canonical_request(struct arena *arena, const char *secre
                          AWS_FORMAT(arena, SIGNING_ALGORITHM "\n%s\n%s\n%s", stamp, scope, sha256_in_hex(arena, canonical)));
 }
 
-/* All services but S3 sign a path that is encoded twice. */
-static const char *encode_path_again(struct arena *arena, const char *path)
-{
-    char *encoded = arena_alloc(arena, (3 * strlen(path)) + 1), *end = encoded;
-    for (; *path; path++) end = stpcpy(end, *path == '/' ? "/" : aws_encode(arena, (const char[]){*path, 0}));
-    return encoded;
-}
-
 /* A PUT's body is not hashed, which would cost more than all the rest. Its checksum is in a header, and so is signed. */
 void aws_sign(struct aws_exchange *exchange, struct arena *arena, const struct aws_credentials *credentials, const char *region,
               const char *service)
@@ -80,7 +72,8 @@ void aws_sign(struct aws_exchange *exchange, struct arena *arena, const struct a
         lines = AWS_FORMAT(arena, "%s%s:%s\n", lines, exchange->headers[i].name, exchange->headers[i].value);
     }
     const char *signed_path = AWS_FORMAT(arena, "%.*s", (int)(mark - path), path);
-    if (strcmp(service, "s3") != 0) signed_path = encode_path_again(arena, signed_path);
+    /* All services but S3 sign a path that is encoded twice. */
+    if (strcmp(service, "s3") != 0) signed_path = aws_encode_path(arena, signed_path);
     const char *canonical =
         AWS_FORMAT(arena, "%s\n%s\n%s\n%s\n%s\n%s", exchange->method, signed_path, *mark ? mark + 1 : "", lines, names, payload);
     aws_add_header(exchange, "authorization",

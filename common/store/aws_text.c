@@ -35,6 +35,13 @@ const char *aws_encode(struct arena *arena, const char *text)
     return encoded;
 }
 
+const char *aws_encode_path(struct arena *arena, const char *path)
+{
+    char *encoded = arena_alloc(arena, (3 * strlen(path)) + 1), *end = encoded;
+    for (; *path; path++) end = stpcpy(end, *path == '/' ? "/" : aws_encode(arena, (const char[]){*path, 0}));
+    return encoded;
+}
+
 /* Returns what stands before the tag, and moves *rest behind it. */
 static struct slice cut_at_tag(struct slice *rest, const char *slash, const char *name)
 {

@@ -93,7 +93,8 @@ enum err s3_send(struct s3_request *request)
     enum err err = aws_keyring_get(request->keyring, &request->arena, &credentials, exchange->reason);
     if (err) return err;
     const char *path = place->bucket_path;
-    if (request->key || !*path) path = AWS_FORMAT(&request->arena, "%s/%s", path, request->key ? request->key : "");
+    if (request->key || !*path)
+        path = AWS_FORMAT(&request->arena, "%s/%s", path, request->key ? aws_encode_path(&request->arena, request->key) : "");
     exchange->url = AWS_FORMAT(&request->arena, "%s%s%s%s", place->origin, path, *request->query ? "?" : "", request->query);
     aws_sign(exchange, &request->arena, &credentials, place->region, "s3");
     err = aws_perform(exchange, &request->arena, request->session);

@@ -26,7 +26,7 @@ def served_operations(node, topic):
 
 
 def start_with_table(name, settings, **environment):
-    node = Cluster(name, {"iceberg.warehouse": f"s3://lake/{name}", **settings}).start(**environment)
+    node = Cluster(name, {"iceberg.warehouse": f"s3://lake/env={name}", **settings}).start(**environment)
     node.create("orders")
     send_some(node.producer(), "orders", name)
     node.begin_table("orders")
@@ -35,8 +35,8 @@ def start_with_table(name, settings, **environment):
 
 def check_sweep(node):
     """A worker sweeps when it starts. The name of one of Skiff's files says when it was written."""
-    folder = "/lake/plain/kafka/orders/data/"
-    prefix = re.search(r"skiff-\w+-", weed.send("GET", "/lake?list-type=2&prefix=plain%2Fkafka%2Forders%2Fdata%2F")[2].decode())[0]
+    folder = "/lake/env%3Dplain/kafka/orders/data/"
+    prefix = re.search(r"skiff-\w+-", weed.send("GET", "/lake?list-type=2&prefix=env%3Dplain%2Fkafka%2Forders%2Fdata%2F")[2].decode())[0]
     orphan, foreign = f"{folder}{prefix}1000-0123456789abcdef.parquet", folder + "of-another-engine.parquet"
     for path in orphan, foreign:
         assert weed.send("PUT", path, b"unused")[0] == 200

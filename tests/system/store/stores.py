@@ -101,7 +101,7 @@ def test_a_file_system_that_hangs_holds_up_neither_readers_nor_the_end(kit):
 
 
 def test_s3_keeps_the_contract(kit):
-    kit.check_contract("s3://skiff/some/prefix/", AWS_ENDPOINT_URL=kit.s3().endpoint, AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
+    kit.check_contract("s3://skiff/env=a/prefix/", AWS_ENDPOINT_URL=kit.s3().endpoint, AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
 
 
 def test_calls_share_a_connection_and_survive_its_end(kit):
