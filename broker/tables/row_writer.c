@@ -49,8 +49,10 @@ static struct schema_match find_watched_schema(void *user, const char *subject, 
 
 static struct schema_match find_watched_format(void *user, const char *subject, bool is_needed)
 {
-    const struct schema_supplier *schemas = &((struct row_writer *)user)->round->world->schemas;
+    const struct row_writer *writer = user;
+    const struct schema_supplier *schemas = &writer->round->world->schemas;
     (void)is_needed;
+    if (writer->older_format) return (struct schema_match){.relation = RELATION_OWN, .schema = writer->older_format};
     return watch_match(user, schemas->latest(schemas->user, subject, true));
 }
 
@@ -237,11 +239,37 @@ static bool lacks_its_schema(const struct record_part *part)
     return part->mark == MARK_UNDECODED && !part->schema_type && part->schema_id > 0 && part->schema_id <= LIKELY_ID_MAX;
 }
 
+/* Returns the newest earlier version that accepts the JSON, or NULL. */
+static const struct record_schema *find_older_format(struct row_writer *writer, struct slice json, int32_t version)
+{
+    struct table_world *world = writer->round->world;
+    const char *subject = ARENA_TEXT(&writer->scratch, "%s-value", writer->round->options->topic);
+    struct value_frame frame = {.id = -1, .data = json};
+    struct value_error error;
+    for (;;) {
+        const struct record_schema *older = watch_match(writer, world->find_older_schema(world, subject, version)).schema;
+        if (!older || (older->type == SCHEMA_JSON && value_check(older->values, &frame, &error))) return older;
+        version = older->version;
+    }
+}
+
+/* Plain JSON does not name its schema, and may have been written before the latest version existed. */
+static const struct record_part *read_row_value(struct row_writer *writer, size_t *arena_bytes)
+{
+    const struct record_part *part = record_reader_typed_value(writer->reader, arena_bytes);
+    bool names_schema = part->data.n != part->bytes.n || plain_record_id_header(record_reader_record(writer->reader), PART_VALUE).p;
+    if (part->mark != MARK_BAD || names_schema || part->version <= 1) return part;
+    writer->older_format = find_older_format(writer, part->bytes, part->version);
+    if (writer->older_format) part = record_reader_typed_value(writer->reader, arena_bytes);
+    writer->older_format = NULL;
+    return part;
+}
+
 static void put_value(struct row_writer *writer, struct row *row)
 {
     const char *path = writer->round->options->value_field;
     size_t arena_bytes = 0;
-    const struct record_part *part = record_reader_typed_value(writer->reader, &arena_bytes);
+    const struct record_part *part = read_row_value(writer, &arena_bytes);
     bool is_bad = is_part_bad(part) || lacks_its_schema(part);
     if (part->schema_id >= 0 && (part->typed.type || is_bad)) row->own[ROW_SCHEMA_ID] = datum_of_integer(part->schema_id);
     if (is_bad) {

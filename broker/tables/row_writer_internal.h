@@ -18,6 +18,7 @@ struct row_writer {
 
     struct record_reader *reader;
     bool lacks_registry;
+    const struct record_schema *older_format; /* stands in for the latest schema while one value is read; otherwise NULL */
     struct map bindings, open_files;
     struct row_binding *last_binding;
     struct open_file *last_file;

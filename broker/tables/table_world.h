@@ -54,6 +54,9 @@ struct table_world {
     void (*fetch)(struct table_world *world, const struct log_position *positions, size_t count, table_fetch_fn *take, void *user);
     struct table_catalog *catalog;
     struct schema_supplier schemas;
+    /* The newest version of the topic's subject for values that is below `version`, or RELATION_MISSING. It is valid for the round. Only
+     * called for plain JSON. */
+    struct schema_match (*find_older_schema)(struct table_world *world, const char *subject, int32_t version);
     char reason[TABLE_REASON_MAX];
 };
 

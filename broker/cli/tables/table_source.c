@@ -164,17 +164,61 @@ static struct schema_match find_source_format(void *source, const char *subject,
     return schemas.latest(schemas.user, subject, is_needed);
 }
 
+static void forget_older_schemas(struct table_source *source)
+{
+    while (source->older_count > 0) loaded_schema_deinit(&source->older_schemas[--source->older_count]);
+    source->has_older_schemas = false;
+}
+
+/* Versions that are deleted or cannot be read are left out. */
+static bool load_older_schemas(struct table_source *source, const char *subject, int32_t latest)
+{
+    struct schema_fetch fetch;
+    forget_older_schemas(source);
+    schema_fetch_init(&fetch, source->registry);
+    const json_t *versions = schema_fetch_document(&fetch, "/subjects/%s/versions", schema_fetch_escape(&fetch, subject));
+    bool is_answered = versions || fetch.failure == FETCH_MISSING;
+    for (size_t i = doc_size(versions); is_answered && source->older_count < OLDER_SCHEMAS_MAX && i > 0; i--) {
+        long long version = jansson()->json_integer_value(doc_at(versions, i - 1));
+        struct loaded_schema loaded = {0};
+        if (version >= latest) continue;
+        if (schema_fetch_version(&fetch, subject, ARENA_TEXT(&fetch.arena, "%lld", version), &loaded)) {
+            source->older_schemas[source->older_count++] = loaded;
+            continue;
+        }
+        loaded_schema_deinit(&loaded);
+        is_answered = fetch.failure == FETCH_MISSING || fetch.failure == FETCH_UNREADABLE;
+    }
+    source->has_older_schemas = is_answered || world_fail(&source->warehouse.world, "%s", fetch.reason);
+    schema_fetch_deinit(&fetch);
+    return is_answered;
+}
+
+static struct schema_match find_older_source_schema(struct table_world *world, const char *subject, int32_t version)
+{
+    struct table_source *source = source_of(world);
+    if (!source->has_older_schemas && !load_older_schemas(source, subject, version))
+        return (struct schema_match){.relation = RELATION_UNKNOWN, .reason = world->reason};
+    for (size_t i = 0; i < source->older_count; i++) {
+        const struct record_schema *schema = &source->older_schemas[i].schema;
+        if (schema->version < version) return (struct schema_match){.relation = RELATION_OWN, .schema = schema};
+    }
+    return (struct schema_match){.relation = RELATION_MISSING, .reason = "there is no older version"};
+}
+
 void table_source_init(struct table_source *source, const struct registry_options *options)
 {
     struct table_world *world = &source->warehouse.world;
     source->registry_options = *options;
     world->describe = describe_source_topic;
     world->fetch = fetch_topic;
+    world->find_older_schema = find_older_source_schema;
     world->schemas = (struct schema_supplier){find_source_schema, find_source_format, source};
 }
 
 void table_source_end_round(struct table_source *source)
 {
+    forget_older_schemas(source);
     record_codec_destroy(source->codec);
     registry_client_destroy(source->registry);
     source->codec = NULL;

@@ -3,14 +3,20 @@
 #define SKIFF_BROKER_CLI_TABLES_TABLE_SOURCE_H
 
 #include "broker/cli/schemas/record_codec.h"
+#include "broker/cli/schemas/schema_fetch.h"
 #include "broker/cli/tables/warehouse.h"
 #include "broker/client/admin.h"
+
+#define OLDER_SCHEMAS_MAX 20 /* each bad row of plain JSON is checked against all of them */
 
 struct table_source {
     struct warehouse warehouse;
     struct registry_options registry_options; /* with the client */
     struct registry_client *registry;
-    struct record_codec *codec; /* of one round */
+    struct record_codec *codec;                            /* of one round */
+    struct loaded_schema older_schemas[OLDER_SCHEMAS_MAX]; /* likewise, and the newest is the first */
+    size_t older_count;
+    bool has_older_schemas; /* they are all loaded */
     /* The topic that was described last. */
     struct slice topic;
     struct uuid topic_id;

@@ -346,6 +346,22 @@ def an_inferred_schema_is_explained() -> None:
     same("and its advice works", '{"page":1}\n', cluster.run("consume", "clicks", "-e", "--decoder", "json"))
 
 
+def plain_json_may_be_of_an_older_version() -> None:
+    cluster.run("topic", "create", "visits", "cleanup.policy=compact")
+    cluster.run("schema", "config", "visits-value", "--compatibility", "NONE")
+    for names in "a", "ab", "abc":
+        schema = {"type": "object", "properties": {name: {"type": "integer"} for name in names}, "required": list(names)}
+        cluster.produce("visits", [json.dumps(dict.fromkeys(names, 1))], "--key", names)
+        cluster.run("schema", "register", "visits-value", write("visit.json", json.dumps(schema)))
+    cluster.produce("visits", ["{}"], "--key", "none")
+    cluster.run("table", "run", "visits", "--mode", "latest", "--once", "--warehouse", "file://" + LAKE)
+    same(
+        "plain JSON is read with the newest version that accepts it",
+        [(1, None, None, False), (1, 1, None, False), (1, 1, 1, False), (None, None, None, True)],
+        [(row["a"], row["b"], row["c"], bool(row["_kafka_error"])) for row in cluster.rows("visits")],
+    )
+
+
 CASES = (
     columns_follow_the_schema,
     other_subjects_are_kept_apart,
@@ -360,6 +376,7 @@ CASES = (
     a_resumption_outlasts_an_outage,
     mistakes_are_explained,
     an_inferred_schema_is_explained,
+    plain_json_may_be_of_an_older_version,
     the_worker_ends_with_its_node,
 )
 for case in CASES:
