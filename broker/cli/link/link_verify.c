@@ -56,9 +56,13 @@ static void take_lone_record(struct comparison *c, const struct record_batch *ba
         if (is_compared) note_difference(c, record->offset, side);
         return;
     }
-    forget_lone_record(c, key);
     bool is_tombstone = slice_is_null(record->value) && !is_needed;
-    if (!is_compared || (is_tombstone && (side != ONLY_IN_COPY || !record_batch_is_transactional(batch)))) return;
+    bool may_have_expired = is_tombstone && (side != ONLY_IN_COPY || !record_batch_is_transactional(batch));
+    /* A tombstone expires only after its key's older values. So a side that has such a value has never had this tombstone. */
+    const struct lone_record *older = map_get(&c->lone, key);
+    if (is_compared && may_have_expired && older && older->side != side) return;
+    forget_lone_record(c, key);
+    if (!is_compared || may_have_expired) return;
     struct lone_record *lone = mem_alloc(sizeof *lone + key.n);
     *lone = (struct lone_record){
         .offset = record->offset, .producer_id = batch->producer_id, .side = side, .is_tombstone = is_tombstone, .key_size = key.n};
