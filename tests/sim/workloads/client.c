@@ -320,6 +320,17 @@ static bool is_all_read(void *context)
     return true;
 }
 
+/* Records with acks=1 may be committed only after their partition was read to its high watermark. */
+static bool resume_final_reads(struct workload *workload)
+{
+    bool is_any = false;
+    for (uint32_t p = 0; p < workload->partition_count && !workload->verdict->id; p++) {
+        const struct workload_topic *topic = workload_topic_of(workload, p);
+        if (!topic->is_deleted && !topic->is_transactional) is_any |= consumer_resume_final(&workload->clients[0]->consumers[p]);
+    }
+    return is_any;
+}
+
 void workload_final_read(struct workload *workload, int64_t timeout_us)
 {
     struct client *client = workload->clients[0];
@@ -328,6 +339,7 @@ void workload_final_read(struct workload *workload, int64_t timeout_us)
     for (uint32_t p = 0; p < workload->partition_count; p++)
         if (!workload_topic_of(workload, p)->is_transactional) consumer_begin_final(&client->consumers[p]);
     (void)sim_wait(workload->sim, is_all_read, workload, timeout_us);
+    while (resume_final_reads(workload)) (void)sim_wait(workload->sim, is_all_read, workload, timeout_us);
     for (uint32_t p = 0; p < workload->partition_count && !workload->verdict->id; p++) {
         const struct workload_topic *topic = workload_topic_of(workload, p);
         struct consumer *read = &client->consumers[p];

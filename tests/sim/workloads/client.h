@@ -58,7 +58,7 @@ struct model_producer {
     struct list batches; /* not acknowledged, oldest first */
     uint32_t batch_count, next_number;
     int32_t next_sequence;
-    bool has_acked; /* ever, and it was not deleted */
+    bool has_acked;        /* ever, and it was not deleted */
     int64_t acked_made_us; /* when the last batch that was acknowledged was made */
     struct env_timer timer;
 };
@@ -103,7 +103,7 @@ struct member {
     uint32_t unanswered;         /* heartbeats since the last answer without an error */
     bool is_ack_due;             /* for a new assignment */
     bool is_resubscribed;
-    bool may_linger;             /* a request under this id had no answer, and may arrive late */
+    bool may_linger; /* a request under this id had no answer, and may arrive late */
 };
 
 struct client {
@@ -168,6 +168,8 @@ void member_begin(struct member *member);
 void consumer_init(struct consumer *consumer, struct client *client, uint32_t partition);
 void consumer_begin(struct consumer *consumer);
 void consumer_begin_final(struct consumer *consumer);
+/* Lets a finished final read go on if another consumer has read further since. Returns whether it does. */
+bool consumer_resume_final(struct consumer *consumer);
 void txn_client_begin(struct client *client);
 void share_client_begin(struct client *client);
 

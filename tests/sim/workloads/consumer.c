@@ -226,6 +226,15 @@ void consumer_init(struct consumer *consumer, struct client *client, uint32_t pa
 
 void consumer_begin(struct consumer *consumer) { schedule(consumer, think_us(consumer)); }
 
+bool consumer_resume_final(struct consumer *consumer)
+{
+    const struct history_partition *known = &consumer->client->workload->history.partitions[consumer->partition];
+    if (!consumer->is_done || consumer->offset >= known->count || has_read_all(consumer)) return false;
+    consumer->is_done = false;
+    schedule(consumer, 0);
+    return true;
+}
+
 void consumer_begin_final(struct consumer *consumer)
 {
     consumer->is_final = true;
