@@ -1,5 +1,6 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
+import shutil
 import struct
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -292,6 +293,35 @@ def missed_marker():
     assert eventually(lambda: west.end("keyed") == east.end("keyed"))
     matches("verify finds a transaction whose marker is gone", "^1: .*missed the end of the transaction", west.link("verify dr"))
     matches("and resync repairs that", "^0: .*resyncing", west.link("resync dr"))
+    return east, west
+
+
+@case
+def lost_tombstone():
+    def has_compacted(cluster, value):
+        east.write("keys", batch("later", key=b"filler"))
+        return not any(value in data for data in cluster.batches("keys"))
+
+    east, west = Cluster("lost-east").start(), Cluster("lost-west").start()
+    east.create("keys", "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0")
+    east.write("keys", batch("wanted", key=b"key"))
+    east.stop()
+    shutil.copytree("lost-east0.data", "lost-east.saved")
+    east.start()
+    west.create_link("dr", east)
+    west.await_copy("dr", east, "keys")
+    east.write("keys", batch(None, key=b"key"))
+    assert eventually(lambda: has_compacted(west, b"wanted"))
+    west.link("pause dr")
+    west.reaches("the link is paused before its source is restored", "dr", "paused")
+    east.stop()
+    shutil.rmtree("lost-east0.data")
+    shutil.move("lost-east.saved", "lost-east0.data")
+    east.start()
+    while east.end("keys") < west.end("keys"):
+        east.write("keys", batch("replaced", key=b"filler"))
+    assert eventually(lambda: has_compacted(east, b"replaced"))
+    matches("verify finds a key whose tombstone the source has lost", "only the source has the record at offset 0", west.link("verify dr"))
     return east, west
 
 
