@@ -58,7 +58,7 @@ struct model_producer {
     struct list batches; /* not acknowledged, oldest first */
     uint32_t batch_count, next_number;
     int32_t next_sequence;
-    bool has_acked;        /* ever, and it was not deleted */
+    bool has_acked; /* ever, and it was not deleted */
     int64_t acked_made_us; /* when the last batch that was acknowledged was made */
     struct env_timer timer;
 };
@@ -103,7 +103,7 @@ struct member {
     uint32_t unanswered;         /* heartbeats since the last answer without an error */
     bool is_ack_due;             /* for a new assignment */
     bool is_resubscribed;
-    bool may_linger; /* a request under this id had no answer, and may arrive late */
+    bool may_linger;             /* a request under this id had no answer, and may arrive late */
 };
 
 struct client {
