@@ -143,10 +143,11 @@ must "and one is deleted by hand" user_tool delete --yes eve
 stop_node
 with_users "it starts with one, who may not delete users" ann \
   KAFKA_CFG_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer KAFKA_CFG_SUPER_USERS=User:ANONYMOUS
-check "and says who can still log in" await 30 grep 'WARNING: bob .* can still log in' "$work/log"
+# In a chroot the script that deletes users outlives its node, and its unfinished attempt would reach the next one.
+for user in bob eve; do check "and warns of $user" await 30 grep "WARNING: $user .* can still log in" "$work/log"; done
 stop_node
 with_users "it starts with that right" ann
-check "and deletes the removed users" await 30 grep 'eve .* has no SCRAM password now' "$work/log"
+for user in bob eve; do check "and deletes $user" await 60 grep "$user .* has no SCRAM password now" "$work/log"; done
 same "but no other" 'ann joe' "$(user_tool list | awk 'NR > 1 { print $1 }' | sort -u | xargs)"
 stop_node
 
