@@ -9,7 +9,7 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-#define SILENT_WAIT_US            2000000
+#define SILENT_WAIT_US 2000000
 
 /* ---- questions ---- */
 
@@ -182,7 +182,7 @@ static void print_txn_listing(struct txn_tool *t, const struct txn_column *colum
         else
             (str_ends_with(column->key, "_ms") ? listing_duration : listing_number)(&listing, number);
     }
-    listing_end(&listing, "There is none that you may see.");
+    listing_end(&listing, "There is none.");
 }
 
 /* ---- the command ---- */
@@ -236,6 +236,14 @@ static const struct txn_verb {
     {"forceTerminateTransaction", run_transactions_terminate, .needs = {"--transactionalId --transactional-id"}},
 };
 
+static void note_hidden_transactions(struct txn_tool *t, const struct txn_verb *verb)
+{
+    bool lists_ids = verb->attempt == run_transactions_list, searches_topics = verb->attempt == txn_tool_find_hanging && !t->topic;
+    if (!lists_ids && !searches_topics) return;
+    if (list_gaps_check_rights(t->tool.client, CLIENT_ANY_NODE, lists_ids ? ACL_TRANSACTIONAL_ID : ACL_TOPIC))
+        cli_note(&t->tool.command, "some transactions may be hidden: %s", client_reason(t->tool.client));
+}
+
 static bool run_txn_verb(struct txn_tool *t, const struct txn_verb *verb)
 {
     size_t count = 0;
@@ -251,6 +259,7 @@ static bool run_txn_verb(struct txn_tool *t, const struct txn_verb *verb)
         if (!t->wants_retry) return false;
         arena_rewind(client_arena(t->tool.client), answers);
     }
+    if (t->cells.count == 0 && txn_tool_is_verb(t)) note_hidden_transactions(t, verb);
     while (verb->columns[count].title) count++;
     if (count > 0 && t->tool.is_json) print_txn_json(t, verb->columns, count);
     if (count > 0 && !t->tool.is_json && txn_tool_is_verb(t)) print_txn_listing(t, verb->columns, count);

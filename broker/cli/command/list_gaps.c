@@ -37,8 +37,7 @@ static int16_t try_transactional_ids(struct client *client, int32_t node, const 
 }
 
 /* Names that the same ACLs cover get the same answer. So it is enough to try one name that only wildcards cover, and one for each other
- * pattern. The broker decides, because only it knows the user's principal and the super users. For a user who may not read the ACLs, only
- * the first name can be tried. */
+ * pattern. The broker decides, because only it knows the user's principal and the super users. */
 int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource)
 {
     int16_t (*try_names)(struct client *, int32_t, const struct slice *, size_t) =
@@ -49,6 +48,9 @@ int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_res
     int16_t error = try_names(client, node, &unused, 1);
     if (error) return error;
     error = admin_describe_acls(client, node, &filter, &acls, &acl_count);
+    if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        return client_judge(client, resource == ACL_TOPIC ? KAFKA_TOPIC_AUTHORIZATION_FAILED : KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                            SLICE_LITERAL("this user may not Describe the cluster, and so cannot check whether an ACL hides something"));
     if (client_failure(client) && error != KAFKA_UNSUPPORTED_VERSION) return error;
     struct slice *names = arena_calloc(client_arena(client), acl_count, sizeof *names);
     for (size_t i = 0; i < acl_count; i++) {

@@ -58,6 +58,9 @@ def start_growing_topics():
 def test_hidden_transaction():
     transaction = Transaction(cluster, "pay-1", "orders")
     must("acl add operator --operation All --cluster --topic orders")
+    for words in "txn list", "txn hanging":
+        matches(f"an empty {words} says what it cannot see", "^0 .*may be hidden: this user may not Describe all", skiff(words))
+    same("but not to a user who sees all", "0 There is none.\n", skiff("txn hanging", ADMIN))
     hanging, abort = "txn hanging orders --silent-for 0s", "txn abort orders -p 0 --start-offset 0 --yes"
     for grant, lack in (
         ("--topic orders", "the topic __transaction_state"),
@@ -70,6 +73,10 @@ def test_hidden_transaction():
     matches("with all rights it does not hang", "^1 .*does not hang", skiff(abort))
     must("acls --add --deny-principal User:operator --operation All --transactional-id pay- --resource-pattern-type prefixed")
     matches("a denial hides it again", "^1 .*cannot tell", skiff(abort))
+    denial = "--deny-principal User:operator --operation Describe --cluster"
+    must(f"acls --add {denial}")
+    matches("also from a user who cannot read the ACLs", "^1 .*cannot tell .* Describe the cluster", skiff(abort))
+    must(f"acls --remove --force {denial}")
     transaction.end(True)
     same("its record is committed", "0 pay-1\n", skiff("consume orders -e", ADMIN))
 

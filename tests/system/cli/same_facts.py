@@ -222,7 +222,6 @@ def lagging():
 def few_rights():
     app = User("--bootstrap-server", cluster.nodes[0].address("SASL"), "--command-config", properties("app.properties", LOGIN))
     app.log_in("app", "x")
-    matches("hidden transactions may exist", "none that you may see", app.skiff("txn list")[1])
     matches("and so may a hidden topic", "old is not deleted", app.skiff("topic delete old --if-exists --yes")[1])
     cluster.run("acl", "add", "app", "--group", "billing", "--operation", "Describe")
     comes_to("without the topic the lag is unknown, not 0", {(None, None, None)}, lambda: app.objects("group list") and app.lags("billing"))
