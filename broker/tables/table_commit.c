@@ -247,6 +247,8 @@ static bool add_snapshot(struct commit_attempt *attempt, json_t *updates)
     add_schema_change(attempt, updates, properties);
     struct slice list = store_manifests(attempt);
     state->rows = manifests_count_rows(attempt->manifests);
+    if (state->appends > round->table.state.appends || state->rows < round->table.state.rows)
+        state->earlier_rows = max_i64(state->earlier_rows, round->table.state.rows);
     state->doubted_ms = round->table.state.doubted_ms; /* the view is newer than the change if this attempt follows a conflict */
     const char *text = table_state_print(state, round->arena);
     doc_put_text(properties, STATE_PROPERTY, text);

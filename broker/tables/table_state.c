@@ -58,6 +58,7 @@ bool table_state_parse(const char *text, struct arena *arena, struct table_state
     STATE_TEXTS(PARSE_TEXT)
     out->snapshot_id = table_json_number(json, "snapshot_id", 0);
     out->rows = table_json_number(json, "rows", -1);
+    out->earlier_rows = table_json_number(json, "earlier_rows", 0);
     out->doubted_ms = table_json_number(json, "doubted_ms", 0);
     doc_unref(json);
     return is_valid;
@@ -72,6 +73,7 @@ const char *table_state_print(const struct table_state *state, struct arena *are
     STATE_NUMBERS(PRINT_NUMBER)
     PRINT_NUMBER(snapshot_id)
     PRINT_NUMBER(rows)
+    PRINT_NUMBER(earlier_rows)
     PRINT_NUMBER(doubted_ms)
     json_t *partitions = table_json_ensure(json, "partitions", JSON_ARRAY), *gaps = table_json_ensure(json, "gaps", JSON_ARRAY);
     for (const struct table_partition *each = state->partitions; each < state->partitions + state->partition_count; each++)

@@ -20,12 +20,14 @@ void table_view_deinit(struct table_view *view)
     *view = (struct table_view){0};
 }
 
-/* A rollback removes all manifests of Skiff's last commit. A rewrite of files does so too, but it keeps the number of rows. */
+/* A rollback removes all manifests of Skiff's last commit. A rewrite of files does so too, but it keeps the number of rows. That number
+ * proves nothing if an earlier snapshot has had as many. */
 static bool shows_last_commit(const struct table_view *view)
 {
     for (size_t i = 0; i < view->manifests.count; i++)
         if (view->manifests.at[i].snapshot_id == view->state.snapshot_id) return true;
-    return manifests_count_rows(view->manifests) == view->state.rows || MUTANT("table_assumes_no_rollback");
+    int64_t rows = manifests_count_rows(view->manifests);
+    return (rows == view->state.rows && rows > view->state.earlier_rows) || MUTANT("table_assumes_no_rollback");
 }
 
 /* No ancestor of the current snapshot has a state. The property is right only if the oldest one descends from Skiff's last commit.

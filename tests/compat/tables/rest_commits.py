@@ -156,9 +156,12 @@ def test_rollback_without_history():
 
 def test_history_that_shows_nothing():
     """Another engine rewrites all files, commits again, and keeps only its last snapshot."""
-    for topic, rolls_back in ("rewritten", False), ("hidden", True):
+    for topic, rolls_back in ("rewritten", False), ("hidden", True), ("same_count", True):
         node.create(topic)
-        first = add_commit(topic, "kept").current_snapshot().snapshot_id
+        table = add_commit(topic, "kept")
+        first = table.current_snapshot().snapshot_id
+        if topic == "same_count":
+            table.delete()
         table = add_commit(topic, "last")
         if rolls_back:
             table.manage_snapshots().rollback_to_snapshot(first).commit()

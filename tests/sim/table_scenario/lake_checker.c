@@ -239,10 +239,12 @@ static struct lake_snapshot *create_lake_snapshot(struct lake *lake, int64_t id)
     return snapshot;
 }
 
-/* A rollback that an expiry hides must not pass in silence, unless it has left the number of rows as it was. */
+/* A rollback that an expiry hides must not pass in silence, unless it has undone neither an append nor a deletion. */
 static void check_hidden_rollback(const struct checked_commit *commit)
 {
-    bool is_rolled_back = commit->before->own != commit->passed->own && commit->before->stored_rows != commit->passed->stored_rows;
+    const struct lake_snapshot *own = commit->before->own, *passed = commit->passed->own;
+    bool is_rolled_back =
+        own != passed && (commit->before->stored_rows != commit->passed->stored_rows || own->state.appends != passed->state.appends);
     bool is_told = commit->author->resumes || commit->after->state.doubted_ms >= commit->author->clock_ms;
     if (is_rolled_back && !is_told) lake_fail(commit->lake, "TB-GAP", "a commit goes on behind a rollback, and records no doubt");
 }
