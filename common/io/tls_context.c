@@ -286,11 +286,44 @@ static void tell_certificate(const struct env_tls *tls, const char *remark)
     mem_free(subject);
 }
 
+static struct tls_store copy_trusted_certificates(const SSL_CTX *context)
+{
+    const struct openssl *ssl = openssl();
+    return (struct tls_store){.certificates = (OPENSSL_STACK *)ssl->X509_STORE_get1_all_certs(ssl->SSL_CTX_get_cert_store(context))};
+}
+
+static bool has_certificate(const struct tls_store *store, const X509 *wanted)
+{
+    const struct openssl *ssl = openssl();
+    for (int i = 0; i < ssl->OPENSSL_sk_num(store->certificates); i++)
+        if (ssl->X509_cmp(ssl->OPENSSL_sk_value(store->certificates, i), wanted) == 0) return true;
+    return false;
+}
+
+/* As in Kafka, a client's certificate is checked only in the handshake. Whoever removes a CA to lock its clients out must know that. */
+static void warn_of_removed_certificates(const struct env_tls *tls, const SSL_CTX *context)
+{
+    const struct openssl *ssl = openssl();
+    if (!tls->has_accepted || tls->options.client_auth == TLS_CLIENT_AUTH_NONE) return;
+    struct tls_store before = copy_trusted_certificates(tls->context), after = copy_trusted_certificates(context);
+    int removed = 0;
+    for (int i = 0; i < ssl->OPENSSL_sk_num(before.certificates); i++)
+        removed += !has_certificate(&after, ssl->OPENSSL_sk_value(before.certificates, i));
+    if (removed > 0)
+        log_line(tls->io->env.logger, LOG_WARN, "tls",
+                 "%s no longer trusts %d certificate(s), but its open connections stay: restart the node to end them. Other "
+                 "listeners and the schema registry go by their own truststore settings",
+                 tls->options.name, removed);
+    tls_store_deinit(&before);
+    tls_store_deinit(&after);
+}
+
 static void replace_tls_context(struct env_tls *tls, SSL_CTX *context)
 {
     char reason[TLS_REASON_MAX];
     /* It is taken all the same: a CA that the operator has removed from a file must not stay trusted. */
     if (!keeps_nodes_connected(tls, context, reason)) log_line(tls->io->env.logger, LOG_ERROR, "tls", "%s: %s", tls->options.name, reason);
+    warn_of_removed_certificates(tls, context);
     openssl()->SSL_CTX_free(tls->context);
     tls->context = context;
     tls->lacks_truststore = false;

@@ -132,6 +132,7 @@ static void begin_accepting(struct tls_link *link)
     link->began_us = link->stream->io->env.now_us;
     list_push_back(&link->tls->shaking, &link->node);
     link->tls->shaking_count++;
+    link->tls->has_accepted = true;
     submit_handshake_step(link);
 }
 

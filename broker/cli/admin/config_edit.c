@@ -92,9 +92,10 @@ bool config_edit_apply(struct tool *tool, enum config_resource owner, const char
     bool sets_truststore = false;
     if (!send_config_edit(tool, owner, name, edit, false)) return false;
     for (size_t i = 0; i < edit->keys.count; i++) sets_truststore |= edit->values.at[i] && strstr(edit->keys.at[i], ".ssl.truststore.");
-    if (sets_truststore)
-        cli_note(&tool->command, "put this truststore into the node's config file too: on an empty disk, the node trusts the one in that "
-                                 "file until it has loaded this one");
+    if (!sets_truststore) return true;
+    cli_note(&tool->command, "put this truststore into the node's config file too: on an empty disk, the node trusts the one in that "
+                             "file until it has loaded this one");
+    cli_note(&tool->command, "it applies only to new connections of the named listeners; the schema registry is the listener `registry`");
     return true;
 }
 

@@ -380,6 +380,7 @@ def removed_ca_after_restart():
         assert all(eventually(lambda n=node, s=step: change(n, *s)[0] == 0) for node in nodes)
     said = change(first, "truststore", write("narrow.crt", read("ca.crt")), ("ssl", "registry"))[1]
     matches("a dynamic truststore belongs into the config file, too", "config file too", said)
+    matches("and the command says what it does not reach", "only to new connections.*registry", said)
     for node in nodes:
         node.abandon()
     os.remove("narrow.crt")
@@ -394,9 +395,12 @@ def removed_ca_after_restart():
     matches("which the node reports", "narrow.crt cannot be read.*refuses all client certificates", first.log())
     write("narrow.crt", read(wide))
     check("the file is loaded when it is back", eventually(lambda: open_to("node.pem") == list(ports), 20))
+    removal = "listener SSL no longer trusts 1 certificate(s), but its open connections stay"
+    check("an added CA gets no warning", removal not in first.log()[first.log_start:])
     write("later.pem", "half a file")
     write("narrow.crt", read("ca.crt"))
     check("a broken keystore does not keep a CA trusted", eventually(lambda: not open_to("former.pem"), 20))
+    check("the node warns that its connections stay", eventually(lambda: removal in first.log()[first.log_start:], 20))
     same("and the other clients go on", list(ports), open_to("node.pem"))
     for node in nodes:
         node.abandon()
