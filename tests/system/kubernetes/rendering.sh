@@ -47,6 +47,8 @@ check "a console that would refuse everybody gets a warning" shows 'WARNING: the
 check "which its remedy ends" lacks 'WARNING: the console' notes '{"admin.http.login": "required", "admin.http.login.without": ["tls"]}'
 check "an adoption without logins gets a warning" shows "WARNING: Bitnami's chart demands logins" \
   helm install kafka "$chart" --dry-run=client --set 'adopt=true,config.log\.retention\.ms=-1'
+check "values that have lost their logins say so" shows 'Clients need no login' helm install kafka "$chart" --dry-run=client --set replicas=1
+check "and others do not" lacks 'Clients need no login' notes '{}'
 check "a revocation says what would undo it" shows 'WARNING: revoked access comes back' \
   helm install kafka "$chart" --dry-run=client -f secure.yaml --set 'users[0].absent=true'
 

@@ -170,6 +170,14 @@ def restart():
     check("a full audit log is renamed", eventually(lambda: os.path.exists("audit.log.1")) and os.path.getsize("audit.log") < 5000)
 
 
+def lost_authorizer():
+    check("a node that enforces ACLs does not warn of them", "this node ignores them" not in node.log())
+    del node.settings["authorizer.class.name"]
+    node.start()
+    matches("one that has lost its authorizer does", r"WARN.* has \d+ ACL.s., but this node ignores them", node.log())
+    node.stop()
+
+
 def undeleting():
     for verb in ("--create", "--delete"):
         tool_of("admin", "topics", verb, "--topic", "mistake")
@@ -200,5 +208,6 @@ def controller_without_authorizer() -> None:
 for part in (patterns, undeleting, consuming, subscribing_by_regex, streaming, controllers, without_controller_listener, auditing, restart):
     part()
 node.stop()
+lost_authorizer()
 controller_without_authorizer()
 finish()
