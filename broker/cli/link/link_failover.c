@@ -180,6 +180,17 @@ static void warn_of_local_state(const struct link_run *run, const struct verdict
     }
 }
 
+/* Connect has no fixed name for the topic of its positions. Its examples and the operators for Kubernetes all put this word into it. */
+static void warn_of_source_connectors(const struct link_run *run, const struct verdict *verdict)
+{
+    VERDICT_EACH(topic, verdict)
+    if (!verdict->is_exact && topic->is_in_step && strstr(topic->name, "offset"))
+        link_print(run,
+                   "warning: if Kafka Connect keeps its positions in %s, a source connector may skip the records that are lost here. "
+                   "Set the connector back before it starts, or fail over with --exact",
+                   topic->name);
+}
+
 static void print_failover_cost(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
 {
     int64_t now_ms = env_wall_ms(client_env(run->client));
@@ -193,6 +204,7 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
                             : "output may be missing, and no earlier offsets are known, so the groups go back to the log starts");
     warn_of_missing_output(run, verdict, before);
     warn_of_local_state(run, verdict);
+    warn_of_source_connectors(run, verdict);
     if (verdict->is_source_known) return;
     for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
         const char *name = before->ahead->topics[i];

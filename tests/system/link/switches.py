@@ -480,10 +480,15 @@ def unused_registry():
 @case
 def local_state():
     east, west = linked_pair("state")
-    matches("a failover without a changelog is silent about local state", "^0: (?!.*state.dir)", west.link("failover dr --dry-run"))
-    east.create("app-counts-changelog", "cleanup.policy=compact")
-    assert west.has_copy_of(east, "app-counts-changelog")
-    matches("with one it warns", "^0: .*Empty its state.dir", west.link("failover dr"))
+    matches(
+        "a failover without a changelog is silent about local state", "^0: (?!.*(state.dir|Connect))", west.link("failover dr --dry-run")
+    )
+    for name in "app-counts-changelog", "connect-offsets":
+        east.create(name, "cleanup.policy=compact")
+        assert west.has_copy_of(east, name)
+    said = west.link("failover dr")
+    matches("with one it warns", "^0: .*Empty its state.dir", said)
+    matches("and likewise of the positions of connectors", "in connect-offsets, a source connector may skip", said)
     return east, west
 
 
