@@ -17,7 +17,6 @@ B      := build/$(MODE)
 GEN    := build/gen
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
-.SECONDARY:
 # Trying make's built-in rules on every source and header would take a second.
 MAKEFLAGS += --no-builtin-rules
 SHELL  := /bin/bash
@@ -246,7 +245,8 @@ $(GEN)/gen/%.pb-c.h: proto/%.proto
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  PB $@")
 	$(Q)protoc-c -Iproto --c_out=$(@D) $<
-$(GEN)/gen/%.pb-c.c: $(GEN)/gen/%.pb-c.h ;
+# Make deletes a file that no rule names. A bare .SECONDARY would keep it too, but then planning `make image` takes minutes.
+$(PB_H:.h=.c): %.c: %.h ;
 $(B)/gen/%.o: $(GEN)/gen/%.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_GEN) -Ibuild/inc/proto -I$(GEN) -I$(GEN)/gen -MMD -MP -c -o $@ $<
