@@ -70,9 +70,12 @@ static const char *why_directories_fail(const struct image_broker *before, const
 {
     if (!cluster_has_directories(before, request)) return "one of its log directories is missing or new";
     if (MUTANT("old_copy_keeps_claim")) return NULL;
-    for (uint32_t i = 0; i < before->directory_count; i++)
-        if (directory_of(request, before->directories[i])->written_epoch < before->unfenced_epoch)
-            return "one of its log directories is an older copy";
+    for (uint32_t i = 0; i < before->directory_count; i++) {
+        int64_t epoch = directory_of(request, before->directories[i])->written_epoch;
+        if (epoch >= before->unfenced_epoch) continue;
+        return epoch < 0 ? "one of its log directories has no broker epoch, as after damage"
+                         : "one of its log directories is an older copy";
+    }
     return NULL;
 }
 
