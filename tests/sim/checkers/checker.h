@@ -73,6 +73,7 @@ struct checker_node {
     bool is_seen, is_known;
     bool is_replaced; /* has another disk, and so is another voter */
     bool has_rot;     /* a bit has flipped on its disk */
+    bool lost_claims; /* after that, a process has found a log directory without its broker epoch */
     int64_t lost;     /* entries that its wiped disk held: their acknowledgements may still be on their way */
     int64_t term, commit, last_term;
     int64_t durable;      /* was once, and was not seen cut: enough to have been counted */

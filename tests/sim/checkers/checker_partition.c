@@ -406,9 +406,12 @@ static void excuse_rotten_log(struct checker *checker, const struct topic_id_par
 /* L-TORN. */
 static void check_recovery(struct checker *checker, const struct replica_manager *replicas)
 {
+    struct checker_node *node = &checker->nodes[checker->current_node];
     size_t count = replicas->disks->damaged_count;
+    for (size_t i = 0; node->has_rot && i < replicas->disks->dir_count; i++)
+        node->lost_claims |= replicas->disks->dirs[i]->meta.broker_epoch < 0 && replicas->disks->dirs[i]->meta.has_inventory;
     for (size_t i = 0; i < count; i++) excuse_rotten_log(checker, &replicas->disks->damaged[i]);
-    if (count > 0 && !checker->nodes[checker->current_node].has_rot)
+    if (count > 0 && !node->has_rot)
         verdict_fail(checker->verdict, "L-TORN", "node %u calls %zu logs damaged that only a power cut has seen", checker->current_node,
                      count);
 }

@@ -98,6 +98,7 @@ static void on_tick(void *context)
 {
     struct cluster *cluster = context;
     faults_tick(cluster);
+    rot_tick(cluster);
     FEATURE_FOR_EACH (cluster, feature, tick) feature->tick(cluster);
     sim_at(cluster->sim, sim_now_us(cluster->sim) + TICK_US, on_tick, cluster);
 }

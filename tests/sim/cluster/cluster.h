@@ -227,6 +227,7 @@ void liveness_check(struct cluster *cluster);
 #define TICK_MS 10 /* between two faults_tick() */
 
 /* faults_rot.c */
+void rot_tick(struct cluster *cluster);
 bool rot_inject(struct cluster_node *node);
 bool rot_is_in(const struct cluster *cluster, uint32_t node, uint32_t partition);
 /* No flipped bit is left, except among deleted records. */

@@ -39,6 +39,28 @@ bool rot_is_healed(const struct cluster *cluster)
     return true;
 }
 
+/* A process that cuts a damaged log and ends before it registers gives up all replicas of that log directory. Together with a flip on
+ * another node, a partition can thus lose both replicas that count. It then waits for the operator, whose election may lose nothing. */
+static bool needs_operators_election(struct cluster *cluster, uint32_t partition)
+{
+    const struct checker_partition *known = &cluster->checker.partitions[partition];
+    const struct image *image = cluster_newest_image(cluster);
+    bool has_second_loss = false;
+    if (!image || known->leader != NO_LEADER || known->counted_on) return false;
+    for (uint32_t i = cluster->workload.first_broker; i < cluster->node_count; i++) {
+        const struct image_broker *broker = image_broker_get(image, (int32_t)i);
+        if (broker && broker->fenced) return false;
+        has_second_loss |= cluster->checker.nodes[i].lost_claims && cluster->nodes[i].node != cluster->rots[partition].node;
+    }
+    return has_second_loss;
+}
+
+void rot_tick(struct cluster *cluster)
+{
+    for (uint32_t p = 0; !cluster->injects && p < cluster->workload.partition_count; p++)
+        if (cluster->rots[p].node && needs_operators_election(cluster, p)) cluster->workload.wants_election = true;
+}
+
 /* The base offset of a segment that ends at or below `end`; -1: there is none. */
 static int64_t draw_closed_segment(struct prng *prng, const struct inode *directory, int64_t end)
 {
