@@ -2,6 +2,7 @@
  * transactions that has aborted. So a second run finishes an interrupted one. Only a dry run asks the source. */
 #include "broker/cli/link/batch_reader_internal.h"
 #include "broker/cli/link/link_verdict_internal.h"
+#include "broker/link/core/shell_word.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
@@ -187,8 +188,30 @@ static void warn_of_source_connectors(const struct link_run *run, const struct v
     if (!verdict->is_exact && topic->is_in_step && strstr(topic->name, "offset"))
         link_print(run,
                    "warning: if Kafka Connect keeps its positions in %s, a source connector may skip the records that are lost here. "
-                   "Set the connector back before it starts, or fail over with --exact",
-                   topic->name);
+                   "Set the connector back before it starts%s",
+                   topic->name, cli_has(run->command, "--dry-run") ? ", or fail over with --exact" : "");
+}
+
+static bool has_unseen_offset(const struct verdict_reader *reader)
+{
+    for (int32_t i = 0; i < reader->key.topic->count; i++) {
+        const struct verdict_offset *offset = &reader->offsets[i];
+        if (offset->is_copied && offset->last_seen == VERDICT_NONE && offset->after > reader->key.topic->logs[i].start) return true;
+    }
+    return false;
+}
+
+/* The link deletes no offsets. Without the source, only the newest moment can show that one is gone there. */
+static void warn_of_deleted_offsets(const struct link_run *run, const struct verdict *verdict)
+{
+    if (!verdict->later_moment && !verdict->exact_moment) return;
+    MAP_FOR_EACH (&verdict->readers, const struct verdict_reader, reader)
+        if (reader->key.topic->is_in_step && !reader->key.topic->ended_earlier &&
+            link_wants_group(verdict->link, reader->key.group->name) && has_unseen_offset(reader))
+            link_print(run,
+                       "warning: group %s has offsets in %s that are either very new, or were deleted at the source. If it was meant to "
+                       "start over, reset it with `skiff group reset`",
+                       link_shell_word(run->arena, reader->key.group->name), reader->key.topic->name);
 }
 
 static void print_failover_cost(const struct link_run *run, const struct verdict *verdict, const struct link_view *before)
@@ -206,6 +229,7 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
     warn_of_local_state(run, verdict);
     warn_of_source_connectors(run, verdict);
     if (verdict->is_source_known) return;
+    warn_of_deleted_offsets(run, verdict);
     for (size_t i = 0; before->ahead && i < before->ahead->n_topics; i++) {
         const char *name = before->ahead->topics[i];
         if (!link_view_find(before, name) && link_selects(&run->selection, slice_str(name)) &&

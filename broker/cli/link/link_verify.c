@@ -17,7 +17,7 @@ struct lone_record {
     struct list_node in_txn;
     int64_t offset, producer_id;
     const char *side;
-    bool is_tombstone; /* of a transaction, in the copy */
+    bool is_tombstone;
     size_t key_size;
     uint8_t key[];
 };
@@ -57,12 +57,8 @@ static void take_lone_record(struct comparison *c, const struct record_batch *ba
         return;
     }
     bool is_tombstone = slice_is_null(record->value) && !is_needed;
-    bool may_have_expired = is_tombstone && (side != ONLY_IN_COPY || !record_batch_is_transactional(batch));
-    /* A tombstone expires only after its key's older values. So a side that has such a value has never had this tombstone. */
-    const struct lone_record *older = map_get(&c->lone, key);
-    if (is_compared && may_have_expired && older && older->side != side) return;
     forget_lone_record(c, key);
-    if (!is_compared || may_have_expired) return;
+    if (!is_compared) return;
     struct lone_record *lone = mem_alloc(sizeof *lone + key.n);
     *lone = (struct lone_record){
         .offset = record->offset, .producer_id = batch->producer_id, .side = side, .is_tombstone = is_tombstone, .key_size = key.n};
@@ -159,25 +155,29 @@ static void compare_logs(struct comparison *c, struct batch_reader *ours, struct
     }
 }
 
-/* If the copy has missed an abort marker, the producer's next commit applies to the aborted tombstones too. The source removes a committed
- * tombstone only after the key's older values, so such a value shows an aborted one. */
-static void find_aborted_tombstones(struct comparison *c, struct batch_reader *theirs)
+/* A cluster removes a committed tombstone only after the key's older values. So if `other` still has such a value, it has lost the
+ * tombstone, has never had it, or has aborted it. The log is read again, because it may have been compacted during the comparison.
+ * Returns false if that read fails. */
+static bool check_lone_tombstones(struct comparison *c, const char *side, struct link_cluster *other, struct log_place place)
 {
+    struct batch_reader reader = {other, place, .end = place.offset};
     MAP_FOR_EACH (&c->lone, const struct lone_record, lone)
-        if (lone->is_tombstone) theirs->end = max_i64(theirs->end, lone->offset);
-    while (c->differs_at < 0 && batch_reader_next(theirs)) {
+        if (lone->is_tombstone && lone->side == side) reader.end = max_i64(reader.end, lone->offset);
+    while (c->differs_at < 0 && batch_reader_next(&reader)) {
         struct record_iterator iterator = {0};
         struct record record;
-        if (theirs->batch.count == 0 || record_batch_is_control(&theirs->batch)) continue;
-        bool is_open = record_iterator_init(&iterator, &theirs->batch, OPENED_BYTES_MAX) == ERR_OK;
+        if (reader.batch.count == 0 || record_batch_is_control(&reader.batch)) continue;
+        bool is_open = record_iterator_init(&iterator, &reader.batch, OPENED_BYTES_MAX) == ERR_OK;
         while (is_open && record_iterator_next(&iterator, &record)) {
             const struct lone_record *lone =
                 slice_is_null(record.key) || slice_is_null(record.value) ? NULL : map_get(&c->lone, record.key);
-            if (lone && lone->is_tombstone && record.offset >= c->start && record.offset < lone->offset)
-                note_difference(c, lone->offset, "only the copy deletes a key");
+            if (lone && lone->is_tombstone && lone->side == side && record.offset >= c->start && record.offset < lone->offset)
+                note_difference(c, lone->offset, side == ONLY_IN_COPY ? "only the copy deletes a key" : "only the source deletes a key");
         }
         record_iterator_deinit(&iterator);
     }
+    batch_reader_deinit(&reader);
+    return !reader.has_failed;
 }
 
 static void judge_lone_records(struct comparison *c)
@@ -201,16 +201,15 @@ bool link_compare(struct link_run *run, struct log_place place, int64_t end, boo
     map_init(&c.unended, c.lone.seed);
     list_init(&c.in_txns);
     if (c.start < c.end) compare_logs(&c, &ours, &theirs);
-    struct batch_reader again = {&run->source, place, .end = place.offset};
-    if (!ours.has_failed && !theirs.has_failed) find_aborted_tombstones(&c, &again);
+    bool is_read = !ours.has_failed && !theirs.has_failed && check_lone_tombstones(&c, ONLY_IN_COPY, &run->source, place) &&
+                   check_lone_tombstones(&c, ONLY_IN_SOURCE, &run->own, place);
     judge_lone_records(&c);
-    batch_reader_deinit(&again);
     map_deinit(&c.lone);
     map_deinit(&c.unended);
     batch_reader_deinit(&ours);
     batch_reader_deinit(&theirs);
     *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;
-    return !ours.has_failed && !theirs.has_failed && !again.has_failed;
+    return is_read;
 }
 
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition)
@@ -291,6 +290,8 @@ static bool verify_topic_list(struct link_run *run, struct link_lines *findings)
         if (!topic && link_selects(&run->selection, source->name) && link_wants_topic(run->view.link, source->name))
             text = ARENA_TEXT(run->arena, "the source's topic %s is not copied%s", name,
                               is_lag ? " yet" : ", because this cluster has a topic of that name");
+        else if (!topic && is_lag && link_selects(&run->selection, source->name) && link_selects_topic(run->view.link, source->name))
+            text = ARENA_TEXT(run->arena, "only the source has topic %s, and the link has ended, so it will not copy it", name);
         if (topic && !topic->linked->has_ended && topic->count != source->partitions_count)
             text = ARENA_TEXT(run->arena, "topic %s has %d partitions here and %d at the source", name, topic->count,
                               source->partitions_count);

@@ -1,8 +1,10 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
+import re
 import shutil
 import struct
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -296,33 +298,44 @@ def missed_marker():
     return east, west
 
 
-@case
-def lost_tombstone():
+def lose_tombstone(name, compacts_copy):
     def has_compacted(cluster, value):
         east.write("keys", batch("later", key=b"filler"))
         return not any(value in data for data in cluster.batches("keys"))
 
-    east, west = Cluster("lost-east").start(), Cluster("lost-west").start()
+    east, west = Cluster(f"{name}-east").start(), Cluster(f"{name}-west", 1, {"log.cleaner.enable": str(compacts_copy).lower()}).start()
     east.create("keys", "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0")
     east.write("keys", batch("wanted", key=b"key"))
     east.stop()
-    shutil.copytree("lost-east0.data", "lost-east.saved")
+    shutil.copytree(f"{name}-east0.data", f"{name}-east.saved")
     east.start()
     west.create_link("dr", east)
     west.await_copy("dr", east, "keys")
     east.write("keys", batch(None, key=b"key"))
-    assert eventually(lambda: has_compacted(west, b"wanted"))
+    assert eventually(lambda: has_compacted(west, b"wanted") if compacts_copy else west.end("keys") == 2)
     west.link("pause dr")
     west.reaches("the link is paused before its source is restored", "dr", "paused")
     east.stop()
-    shutil.rmtree("lost-east0.data")
-    shutil.move("lost-east.saved", "lost-east0.data")
+    shutil.rmtree(f"{name}-east0.data")
+    shutil.move(f"{name}-east.saved", f"{name}-east0.data")
     east.start()
     while east.end("keys") < west.end("keys"):
         east.write("keys", batch("replaced", key=b"filler"))
     assert eventually(lambda: has_compacted(east, b"replaced"))
-    matches("verify finds a key whose tombstone the source has lost", "only the source has the record at offset 0", west.link("verify dr"))
+    matches(
+        f"{name}: verify finds a key whose tombstone the source has lost", "only the copy deletes a key at offset 1", west.link("verify dr")
+    )
     return east, west
+
+
+@case
+def lost_tombstone():
+    return lose_tombstone("lost", True)
+
+
+@case
+def lost_tombstone_beside_its_value():
+    return lose_tombstone("uncompacted", False)
 
 
 @case
@@ -489,6 +502,29 @@ def local_state():
     said = west.link("failover dr")
     matches("with one it warns", "^0: .*Empty its state.dir", said)
     matches("and likewise of the positions of connectors", "in connect-offsets, a source connector may skip", said)
+    east.create("late")
+    matches("verify names a topic that the source has got since", "only the source has topic late", west.link("verify dr"))
+    return east, west
+
+
+@case
+def deleted_group():
+    east, west = linked_pair("deleted")
+    for group in "kept", "gone":
+        east.commit(group, "orders", 6)
+    assert eventually(lambda: west.committed("gone", "orders")[0] == west.committed("kept", "orders")[0] == 6)
+    east.ask("DeleteGroups", 1, {"GroupsNames": ["gone"]})
+    deleted_at = time.monotonic()
+
+    def has_newer_moment():
+        elapsed = time.monotonic() - deleted_at
+        age = re.search(r"would go back ([\d.]+) s", west.link("status dr"))
+        return age and float(age[1]) + 5 < elapsed
+
+    assert eventually(has_newer_moment)
+    matches(
+        "a failover names a group that the source has deleted", "^0: (?!.*group kept has).*group gone has offsets", west.link("failover dr")
+    )
     return east, west
 
 
