@@ -230,8 +230,12 @@ static void hand_over_acls(struct link_run *run, const struct link_view *view, c
     for (size_t i = 0; is_known && i < scope.copied_count; i++) {
         const struct acl *acl = &scope.copied[i];
         bool is_shared = run->selection.pattern_count > 0 && acl->resource != ACL_TOPIC; /* with topics that are not reversed */
-        if (is_shared || !acl_set_has(&theirs, acl)) continue;
-        if (acl_set_has(&ours, acl))
+        if (is_shared) continue;
+        if (!acl_set_has(&theirs, acl))
+            link_print(run,
+                       "warning: the other cluster has the ACL %s as a part of a wider one, so if you remove it here, change it there too",
+                       link_acl_text(run->arena, acl));
+        else if (acl_set_has(&ours, acl))
             PB_ADD(run->arena, change, acls, link_acl_message(acl, run->arena));
         else
             link_print(run, "warning: only the other cluster has the ACL %s, and the link will not remove it",
