@@ -292,11 +292,16 @@ static struct tls_store copy_trusted_certificates(const SSL_CTX *context)
     return (struct tls_store){.certificates = (OPENSSL_STACK *)ssl->X509_STORE_get1_all_certs(ssl->SSL_CTX_get_cert_store(context))};
 }
 
+/* A certificate that was renewed with its subject and key still counts. */
 static bool has_certificate(const struct tls_store *store, const X509 *wanted)
 {
     const struct openssl *ssl = openssl();
-    for (int i = 0; i < ssl->OPENSSL_sk_num(store->certificates); i++)
-        if (ssl->X509_cmp(ssl->OPENSSL_sk_value(store->certificates, i), wanted) == 0) return true;
+    for (int i = 0; i < ssl->OPENSSL_sk_num(store->certificates); i++) {
+        const X509 *one = ssl->OPENSSL_sk_value(store->certificates, i);
+        if (ssl->X509_NAME_cmp(ssl->X509_get_subject_name(one), ssl->X509_get_subject_name(wanted)) == 0 &&
+            ssl->EVP_PKEY_eq(ssl->X509_get0_pubkey(one), ssl->X509_get0_pubkey(wanted)) == 1)
+            return true;
+    }
     return false;
 }
 

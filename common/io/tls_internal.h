@@ -46,7 +46,7 @@
     F(PKCS12_mac_present) F(PKCS12_verify_mac) F(PKCS8_PRIV_KEY_INFO_free) \
     F(SSL_CTX_set_session_ticket_cb) F(SSL_SESSION_get0_peer) F(ASN1_TIME_cmp_time_t) \
     F(X509_STORE_CTX_new) F(X509_STORE_CTX_init) F(X509_STORE_CTX_set_purpose) F(X509_STORE_CTX_set_flags) F(X509_STORE_CTX_free) \
-    F(X509_STORE_CTX_set_verify_cb) F(X509_verify_cert) F(X509_STORE_get1_all_certs) F(X509_cmp) \
+    F(X509_STORE_CTX_set_verify_cb) F(X509_verify_cert) F(X509_STORE_get1_all_certs) F(EVP_PKEY_eq) \
     F(X509_STORE_CTX_get1_certs) F(X509_STORE_CTX_get1_issuer) F(X509_STORE_set_get_issuer) F(X509_get_issuer_name) F(X509_verify) \
     F(X509_get_extended_key_usage) F(X509_get_key_usage) F(ERR_set_mark) F(ERR_pop_to_mark)
 /* clang-format on */
