@@ -7,6 +7,7 @@
 #include "common/str.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/cordon.h"
+#include "controller/security/node_security.h"
 #include "gen/metadata.pb-c.h"
 
 #include <stdio.h>
@@ -131,17 +132,6 @@ static void check_min_insync(struct broker_node *node)
     arena_deinit(&arena);
 }
 
-/* A config that has lost its security settings, as by an upgrade with other values, still starts on the old data. */
-static void warn_of_ignored_acls(const struct broker_node *node)
-{
-    size_t count = map_count(&broker_node_image(node)->acls.entries);
-    if (count == 0 || node->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0) return;
-    log_line(broker_logger_of(node), LOG_WARN, "config",
-             "the cluster has %zu ACL(s), but this node ignores them, so its clients may do everything. To enforce them, set "
-             "authorizer.class.name",
-             count);
-}
-
 /* Test fixtures wait for Kafka's line about the user that they have given to `kafka-storage format`. */
 static void log_scram_users(const struct broker_node *node)
 {
@@ -158,7 +148,7 @@ void broker_node_on_active(struct broker_node *node, int64_t now_us)
 {
     int32_t id = config_node_id(node->options.config);
     check_min_insync(node);
-    warn_of_ignored_acls(node);
+    authorizer_warn_if_off(node_security_authorizer(node->shards[0]->security), "broker");
     log_scram_users(node);
     node->health = health_check_create(node);
     open_listeners(node);

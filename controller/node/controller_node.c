@@ -74,6 +74,7 @@ void controller_check_caught_up(struct controller_node *node)
     node->authorizer->is_loaded =
         node->image.index >= raft_leader_commit(raft_node_raft(node->raft)) || MUTANT("controller_trusts_old_acls");
     if (!node->authorizer->is_loaded) return;
+    authorizer_warn_if_off(node->authorizer, "controller");
     recall_end(node);
     node_security_on_caught_up(node->security);
     node_security_on_cluster(node->security);

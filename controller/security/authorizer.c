@@ -29,6 +29,16 @@ bool authorizer_init(struct authorizer *authorizer, struct env *env, const struc
 
 void authorizer_deinit(struct authorizer *authorizer) { map_deinit(&authorizer->super_users); }
 
+void authorizer_warn_if_off(const struct authorizer *authorizer, const char *role)
+{
+    size_t count = map_count(&authorizer->image->acls.entries);
+    if (count == 0 || authorizer->is_on) return;
+    log_line(env_logger(authorizer->audit.env), LOG_WARN, "config",
+             "the cluster has %zu ACL(s), but this %s ignores them, so whoever connects to it may do everything. To enforce them, set "
+             "authorizer.class.name",
+             count, role);
+}
+
 static void on_access_decided(const struct access *access, const struct acl_question *question, bool is_allowed)
 {
     struct authorizer *authorizer = access->user;

@@ -29,6 +29,8 @@ struct authorizer {
 NODISCARD bool authorizer_init(struct authorizer *authorizer, struct env *env, const struct config *config, const struct image *image,
                                struct audit_sink sink, char reason[static CONFIG_LINE_MAX]);
 void authorizer_deinit(struct authorizer *authorizer);
+/* A config that has lost its security settings still starts on the old data. Call this once the image is current. */
+void authorizer_warn_if_off(const struct authorizer *authorizer, const char *role);
 /* The result borrows the texts, or the request and its connection. */
 struct access authorizer_access(struct authorizer *authorizer, const char *principal, const char *address);
 struct access authorizer_access_of_request(struct authorizer *authorizer, const struct request *request);

@@ -171,10 +171,11 @@ def restart():
 
 
 def lost_authorizer():
-    check("a node that enforces ACLs does not warn of them", "this node ignores them" not in node.log())
+    check("a node that enforces ACLs does not warn of them", "ignores them" not in node.log())
     del node.settings["authorizer.class.name"]
     node.start()
-    matches("one that has lost its authorizer does", r"WARN.* has \d+ ACL.s., but this node ignores them", node.log())
+    for role in "broker", "controller":
+        matches(f"a {role} that has lost its authorizer does", rf"WARN.* has \d+ ACL.s., but this {role} ignores them", node.log())
     node.stop()
 
 
