@@ -234,6 +234,20 @@ static void add_schema_change(struct commit_attempt *attempt, json_t *updates, j
     doc_append(updates, table_json_make("{s:s,s:i}", "action", "set-current-schema", "schema-id", -1));
 }
 
+/* Only a snapshot that still exists can be the target of a rollback. Engines need not state its number of rows. */
+static int64_t find_most_rows(const struct table_view *table)
+{
+    const json_t *snapshots = doc_get(table->loaded.metadata, "snapshots");
+    int64_t most = 0;
+    for (size_t i = 0; i < doc_size(snapshots); i++) {
+        int64_t rows = 0;
+        if (!str_parse_i64(slice_str(doc_text(doc_get(doc_at(snapshots, i), "summary"), "total-records")), &rows))
+            rows = max_i64(table->state.earlier_rows, table->state.rows);
+        most = max_i64(most, rows);
+    }
+    return most;
+}
+
 static bool add_snapshot(struct commit_attempt *attempt, json_t *updates)
 {
     struct table_round *round = attempt->round;
@@ -248,7 +262,7 @@ static bool add_snapshot(struct commit_attempt *attempt, json_t *updates)
     struct slice list = store_manifests(attempt);
     state->rows = manifests_count_rows(attempt->manifests);
     if (state->appends > round->table.state.appends || state->rows < round->table.state.rows)
-        state->earlier_rows = max_i64(state->earlier_rows, round->table.state.rows);
+        state->earlier_rows = find_most_rows(&round->table);
     state->doubted_ms = round->table.state.doubted_ms; /* the view is newer than the change if this attempt follows a conflict */
     const char *text = table_state_print(state, round->arena);
     doc_put_text(properties, STATE_PROPERTY, text);

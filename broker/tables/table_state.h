@@ -38,7 +38,7 @@ struct table_state {
     int64_t resumed; /* the appends up to this one have read another log than the topic's present one */
     int64_t missed_offsets;
     int64_t rows;         /* in the snapshot's data files */
-    int64_t earlier_rows; /* the most that the table has had before an append or a deletion */
+    int64_t earlier_rows; /* the most in a snapshot that existed before the last append or deletion */
     int64_t doubted_ms;   /* when a writer last found a change that may have been a rollback; 0: never */
     struct table_partition *partitions;
     int32_t partition_count;
