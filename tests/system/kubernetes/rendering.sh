@@ -49,6 +49,9 @@ check "an adoption without logins gets a warning" shows "WARNING: Bitnami's char
   helm install kafka "$chart" --dry-run=client --set 'adopt=true,config.log\.retention\.ms=-1'
 check "values that have lost their logins say so" shows 'Clients need no login' helm install kafka "$chart" --dry-run=client --set replicas=1
 check "and others do not" lacks 'Clients need no login' notes '{}'
+check "they say how a user is revoked" shows 'only take out of the values stays' notes '{}'
+check "a pod without a volume says what that costs" shows 'all records are lost' \
+  helm install kafka "$chart" --dry-run=client --set replicas=1,persistence.enabled=false
 check "a revocation says what would undo it" shows 'WARNING: revoked access comes back' \
   helm install kafka "$chart" --dry-run=client -f secure.yaml --set 'users[0].absent=true'
 
