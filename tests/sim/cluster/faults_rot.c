@@ -55,10 +55,16 @@ static bool needs_operators_election(struct cluster *cluster, uint32_t partition
     return has_second_loss;
 }
 
+/* The election is for all partitions, so it waits while any other lacks a leader. It would hide why that one is stuck. */
 void rot_tick(struct cluster *cluster)
 {
+    int excused = 0, leaderless = 0;
     for (uint32_t p = 0; !cluster->injects && p < cluster->workload.partition_count; p++)
-        if (cluster->rots[p].node && needs_operators_election(cluster, p)) cluster->workload.wants_election = true;
+        excused += cluster->rots[p].node && needs_operators_election(cluster, p);
+    if (excused == 0) return;
+    MAP_FOR_EACH (&cluster_newest_image(cluster)->topics, const struct image_topic, topic)
+        for (int32_t i = 0; i < topic->partition_count; i++) leaderless += topic->partitions[i].leader == NO_LEADER;
+    cluster->workload.wants_election |= leaderless == excused;
 }
 
 /* The base offset of a segment that ends at or below `end`; -1: there is none. */
