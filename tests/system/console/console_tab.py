@@ -16,8 +16,8 @@ SCOPE = "(document.querySelector('dialog') ?? document.body)"
 
 
 class ConsoleTab(Chromium):
-    def until(self, condition, what):
-        deadline = time.monotonic() + PATIENCE_S
+    def until(self, condition, what, seconds=PATIENCE_S):
+        deadline = time.monotonic() + seconds
         while not (result := condition()):
             assert time.monotonic() < deadline, f"waited in vain for {what} in:\n{self.text()[:3000]}"
             time.sleep(0.1)
@@ -26,8 +26,8 @@ class ConsoleTab(Chromium):
     def text(self):
         return (self.js("document.body?.innerText") or "").replace("\u00a0", " ")
 
-    def sees(self, *texts):
-        self.until(lambda: all(map(self.text().__contains__, texts)), texts)
+    def sees(self, *texts, seconds=PATIENCE_S):
+        self.until(lambda: all(map(self.text().__contains__, texts)), texts, seconds)
 
     def misses(self, text):
         self.until(lambda: not self.js("Boolean(document.querySelector('[aria-busy]'))") and text not in self.text(), f"no {text!r}")

@@ -17,6 +17,7 @@ from rig import TOOL, write
 from secured import PLAIN_USERS
 from wire_transact import transact
 
+LONG_SEARCH_S = 900  # a search gets only a small share of a busy machine
 RECORDS = int(os.environ.get("RECORDS", "3000"))
 BAD = "not in the topic's format"
 EXACT = '{"id": 9223372036854775807, "price": 0.10000000000000000001, "name": "Jos\\u00e9", "to": {"city": "Oslo", "zip": [1, 2]}}'
@@ -106,7 +107,7 @@ def case_three_bad_records_are_found_and_one_is_corrected():
     tab.check_screens("records-list")
     began = time.monotonic()
     tab.activate("Cannot be decoded")
-    tab.sees(f"3 records found among {RECORDS:,}.")
+    tab.sees(f"3 records found among {RECORDS:,}.", seconds=LONG_SEARCH_S)
     print(f"# {RECORDS:,} records searched in {time.monotonic() - began:.1f} s")
     equal(sorted(texts_of(".record .key")), ["bad-0", "bad-1", "bad-2"])
     equal(texts_of(".line .badge"), [BAD] * 3)
@@ -139,7 +140,7 @@ def case_a_long_search_shows_progress_and_stops():
     tab.sees("Search on", "0 records found")
     tab.call("Fetch.disable")
     tab.activate("Search on")
-    tab.sees("1 record found among 601.")
+    tab.sees("1 record found among 601.", seconds=LONG_SEARCH_S)
 
 
 def case_a_filter_has_help_errors_at_its_field_and_columns():

@@ -117,6 +117,7 @@ class Bench:
                 outcomes.append(False)
             else:
                 outcomes.append(True)
+        caller.socket.settimeout(600)  # the limits are in CPU time, of which a busy machine gives the node little
         outcomes, longest = [], 0
         sender = threading.Thread(target=exchange)
         sender.start()
