@@ -9,7 +9,7 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-#define SILENT_WAIT_US 2000000
+#define SILENT_WAIT_US            2000000
 
 /* ---- questions ---- */
 

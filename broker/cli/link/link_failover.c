@@ -181,7 +181,7 @@ static void warn_of_local_state(const struct link_run *run, const struct verdict
     }
 }
 
-/* Connect has no fixed name for the topic of its positions. Its examples and the operators for Kubernetes all put this word into it. */
+/* Connect has no fixed name for the topic of its positions. The usual names have this word in them. */
 static void warn_of_source_connectors(const struct link_run *run, const struct verdict *verdict)
 {
     VERDICT_EACH(topic, verdict)
