@@ -453,9 +453,6 @@ static bool end_restore(struct job *job, bool ok, const char *success)
     if (ok && job->incomplete_count > 0)
         ok = job_fail(job, "the store has lost records of %d partitions, as noted above. All other records were taken",
                       job->incomplete_count);
-    if (ok && job->store)
-        (void)fprintf(stderr, "note: the store lacks the newest records of each partition, which were not uploaded yet. So a group may be "
-                              "past input whose output is missing: set it back with `skiff group reset` before its consumers start\n");
     if (ok && may_have_split_transactions(job))
         success = ARENA_TEXT(&job->arena, "%s The partitions were saved up to different times, so a transaction may be there only in part.",
                              success);
@@ -487,5 +484,8 @@ bool backup_restore(const struct backup_options *options)
         (void)fprintf(stderr, "note: " BACKUP_LACKS "\n");
     else
         job_fail(&job, "%s\nNothing was restored.", job.reason);
+    if (is_fit && job.store)
+        (void)fprintf(stderr, "note: the store lacks the newest records of each partition, which were not uploaded yet. So a group may be "
+                              "past input whose output is missing: set it back with `skiff group reset` before its consumers start\n");
     return end_restore(&job, is_fit && restore_topics(&job, backup, topics), "The restore is complete. Every record has its old offset.");
 }

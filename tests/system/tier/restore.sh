@@ -115,8 +115,10 @@ after_the_loss
 # ---- a new cluster, on the same store --------------------------------------------------------------------------------
 tiered_cluster
 refuses "records that would expire" "--let-expire.*Nothing was restored" from_store --config retention.ms=1 --topic ledger
-check "a check says that groups may be ahead" shows 'past input whose output is missing' from_store --cluster-id "$old_id" --topic ledger --verify
-must "it is restored, with a warning about transactions" shows 'a transaction may be there only in part' from_store --cluster-id "$old_id" --topic '[c-i]*' --topic ledger --topic 't*'
+said=$(from_store --cluster-id "$old_id" --topic '[c-i]*' --topic ledger --topic 't*' 2>&1)
+must "it is restored" test $? = 0
+matches "with a warning about transactions" 'a transaction may be there only in part' "$said"
+matches "and one about groups" 'past input whose output is missing' "$said"
 same "with the tiered topics that existed" "codecs idle ledger table trimmed twin" "$(topics | xargs)"
 
 raw throttle 500000
