@@ -25,7 +25,8 @@
 #define NEWS_WAIT_MS          100
 #define FETCH_BYTES           (1 << 20)
 #define FRAME_BYTES_MAX       (100 << 20)
-#define CATALOG_LIFE_US       600000000 /* compaction may remove a tombstone that a catalog has not seen for longer */
+#define REFUSALS_MAX          (3000000 / RETRY_US) /* more than a change of the leader causes */
+#define CATALOG_LIFE_US       600000000            /* compaction may remove a tombstone that a catalog has not seen for longer */
 
 static const struct image_topic *find_schemas_topic(const struct schemas_topic *topic)
 {
@@ -37,7 +38,21 @@ bool schemas_topic_exists(const struct schemas_topic *topic) { return find_schem
 static int32_t find_schemas_leader(const struct schemas_topic *topic)
 {
     const struct image_topic *known = find_schemas_topic(topic);
-    return known ? known->partitions[0].leader : NO_LEADER;
+    if (!known) return NO_LEADER;
+    const struct image_partition *partition = &known->partitions[0];
+    if (topic->refusals < REFUSALS_MAX || topic->refused_epoch != partition->leader_epoch) return partition->leader;
+    return image_replicas(partition).ids[topic->refusals % image_replicas(partition).count];
+}
+
+/* A node whose metadata log hangs hears of no new leader, but keeps leading its partitions with acks=1. So after many refusals in one
+ * leader epoch it asks the replicas in turn. Only the true leader tells the log's end. */
+static void count_failed_lookup(struct schemas_topic *topic, bool is_refused)
+{
+    const struct image_topic *known = find_schemas_topic(topic);
+    if (!known) return;
+    if (topic->refused_epoch != known->partitions[0].leader_epoch) topic->refusals = 0;
+    topic->refused_epoch = known->partitions[0].leader_epoch;
+    if (is_refused || topic->refusals >= REFUSALS_MAX) topic->refusals++;
 }
 
 PRINTF_LIKE(2, 3) static void note_topic_trouble(struct schemas_topic *topic, const char *format, ...)
@@ -275,6 +290,7 @@ static void on_schemas_offset(struct schemas_topic *topic, const void *message)
         response && response->topics_count == 1 && response->topics->partitions_count == 1 ? response->topics->partitions : NULL;
     bool is_good = answer && !answer->error_code && answer->offset >= 0;
     if (answer && answer->error_code) note_broker_error(topic, answer->error_code, SLICE_NULL);
+    if (!is_good) count_failed_lookup(topic, answer && answer->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER);
     if (is_good && topic->knows_start) {
         take_log_end(topic, answer->offset);
     } else if (is_good) {

@@ -68,6 +68,8 @@ struct schemas_topic {
     bool wants_round, knows_start, has_waited;
     int64_t end; /* of this round; -1: not known yet */
     int32_t last_epoch;
+    uint32_t refusals; /* of ListOffsets, while the image has had the leader epoch `refused_epoch` */
+    int32_t refused_epoch;
     struct buf *batch; /* that is being appended */
     int64_t batch_offset;
     bool is_batch_stored;
