@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import random
-import shutil
 import signal
 import subprocess
 import sys
@@ -168,9 +167,9 @@ def an_empty_mount_point_gets_no_table():
         cluster.produce("mounted", [2])
         matches("a table that is missing stops", "Mount the warehouse", cluster.await_status("mounted", state="stopped")["reason"])
         await_retention("witness3")
-        shutil.rmtree(LAKE)
+        os.rename(LAKE, LAKE + ".mount-point")  # at once, because the writers make empty folders in it
     check("and goes on when it is back", cluster.reaches("mounted", rows=2, missed_offsets=0), cluster.status("mounted"))
-    shutil.rmtree(LAKE + "/kafka/mounted")
+    os.rename(LAKE + "/kafka/mounted", LAKE + ".dropped")
     assert eventually(lambda: "not there" in (cluster.status("mounted")["reason"] or ""))
     cluster.run("table", "resume", "mounted")
     check("a resumption begins a new one", cluster.reaches("mounted", state="running", rows=0), cluster.status("mounted"))
