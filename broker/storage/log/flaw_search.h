@@ -23,6 +23,7 @@ struct flaw_search {
     struct found_flaw *found;
     uint32_t found_count;
     bool is_index_wrong;
+    int64_t aborted_end; /* the end of the last batch that is known to be aborted within the segment; 0: none */
     struct segment good; /* only the index and the timestamps of the good batches */
     /* Between two steps. */
     uint32_t next_known, next_time;
@@ -30,7 +31,8 @@ struct flaw_search {
     int64_t probe;             /* then: where the search for the next good batch goes on */
     enum plog_dispute dispute; /* and these two for its flaw */
     int32_t bad_epoch;
-    int32_t good_epoch; /* of the last good batch */
+    int32_t good_epoch;               /* of the last good batch */
+    int64_t txn_producer_id, txn_end; /* of the last transactional batch; txn_end is 0 once its marker may have come */
 };
 
 /* Reads about CARE_STEP_BYTES, and waits for the disk. Sets walk.epochs to NULL if these turn out wrong. */

@@ -159,6 +159,20 @@ static void conclude_unreadable(struct inspection *in)
     end_inspection(&in->job);
 }
 
+/* A start notices a lost .txnindex, unless its seal and ABORT_LIST_FILE went with it. Then any other segment may have lost its own, too. */
+static void doubt_missing_aborts(struct care_job *job)
+{
+    struct plog *log = job->log;
+    log_line(env_logger(job->env), LOG_ERROR, "log",
+             "%s/%020lld.log has an aborted transaction, but no " ABORTS_SUFFIX ". The missing indexes of this log are rebuilt. Until now, "
+             "read_committed consumers of this replica may have received aborted records",
+             log->directory, (long long)job->segment->base_offset);
+    for (uint32_t i = 0; i < log->segment_count; i++)
+        if (log->segments[i]->size > 0 && !log->segments[i]->aborts) plog_doubt_aborts(log, log->segments[i]);
+    plog_update_abort_list(log);
+    plog_tell_damage(log);
+}
+
 static void conclude_inspection(struct care_job *job)
 {
     struct inspection *in = inspection_of(job);
@@ -168,6 +182,7 @@ static void conclude_inspection(struct care_job *job)
     if (in->bytes_per_second == 0) job->segment->health.is_suspect = job->segment->health.is_patched = false;
     if (in->search.found_count == 0) job->segment->is_time_unconfirmed = false;
     take_found_flaws(in);
+    if (in->search.aborted_end > job->log->start && !job->segment->aborts) doubt_missing_aborts(job);
     if (needs_index) install_new_index(in);
     if (needs_index && !in->search.believes_offsets) {
         job->care->rebuilt_indexes++;

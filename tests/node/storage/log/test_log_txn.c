@@ -223,6 +223,34 @@ START_TEST(t_g1a_files_are_lost)
 }
 END_TEST
 
+/* The third segment has only the marker of its aborted transaction. */
+START_TEST(t_g1a_the_scrubber_finds_that_all_files_of_aborts_are_lost)
+{
+    static const char *const files[] = {FILE_OF("04", ".txnindex"), FILE_OF("04", ".seal"), FILE_OF("11", ".txnindex"),
+                                        FILE_OF("11", ".seal"), BENCH_DIR "/" BENCH_NAME "/segments-with-aborts"};
+    begin_three_segments();
+    for (size_t i = 0; i < COUNT_OF(files); i++) CHECK_EQ(env_unlink(k->bench.host.env, files[i]), ERR_OK);
+    restart_txn_log(SIM_CRASH_PROCESS);
+    CHECK_EQ(plog_next_doubted(k->bench.log, 0), -1);
+    CHECK_EQ(await_txn_care(plog_scrub(k->bench.log, 4, INT32_MAX, &care)), ERR_OK);
+    restart_txn_log(SIM_CRASH_PROCESS);
+    check_committed_view();
+    check_second_index();
+    check_no_rebuild_after(SIM_CRASH_PROCESS);
+    keyed_destroy(k);
+}
+END_TEST
+
+START_TEST(the_scrubber_expects_no_index_for_an_abort_without_records)
+{
+    begin_txn_log(1, false);
+    play_txns("3a 4- 3+ 3- | 0b |");
+    CHECK_EQ(await_txn_care(plog_scrub(k->bench.log, 0, INT32_MAX, &care)), ERR_OK);
+    CHECK_EQ(plog_next_doubted(k->bench.log, 0), -1);
+    keyed_destroy(k);
+}
+END_TEST
+
 START_TEST(t_g1a_aborts_come_while_the_active_index_is_made_again)
 {
     begin_txn_log((uint64_t)_i, false);
@@ -538,6 +566,8 @@ int main(void)
     const struct test tests[] = {
         TEST(t_g1a_a_bit_flips_in_every_byte_of_the_index_and_its_seal),
         TEST_LOOP(t_g1a_files_are_lost, 0, COUNT_OF(lost_files)),
+        TEST(t_g1a_the_scrubber_finds_that_all_files_of_aborts_are_lost),
+        TEST(the_scrubber_expects_no_index_for_an_abort_without_records),
         TEST_LOOP(t_g1a_aborts_come_while_the_active_index_is_made_again, 0, 5),
         TEST_LOOP(t_g1a_the_segment_with_the_marker_is_lost_and_repaired, 0, 2),
         TEST(t_g1a_a_patch_brings_back_aborted_records_that_were_cleaned),
