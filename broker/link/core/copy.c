@@ -113,13 +113,25 @@ void copy_take_range(struct copy *copy, struct source_range range)
     copy_invariants(copy);
 }
 
+/* A restored source uses its epochs again. So once it has written on and compacted our last records away, only a comparison of the keys can
+ * tell whether it ever had them. */
+static void doubt_compacted_history(struct copy *copy, const struct record_batch *first)
+{
+    bool is_gone = copy->last.count > 0 && (first->base_offset >= copy->end || first->count == 0) && copy->source_end > copy->end;
+    if (!is_gone || copy->fault || !copy->stores_losses || copy->end <= copy->unsure_end) return;
+    copy->wanted_unsure_end = copy->end;
+}
+
 /* Takes the first batch of the fetch that begins with our last offset. */
 static void verify_by_batch(struct copy *copy, const struct record_batch *first)
 {
     enum batch_match match = first->base_offset < copy->end ? copy_match_batches(&copy->last, first) : BATCHES_COMPACTED;
     switch (match) {
     case BATCHES_EQUAL: copy->is_verified = true; break;
-    case BATCHES_COMPACTED: verify_by_epoch(copy); break;
+    case BATCHES_COMPACTED:
+        verify_by_epoch(copy);
+        doubt_compacted_history(copy, first);
+        break;
     case BATCHES_DIFFER: find_copy_fault(copy, LINK_DIVERGED, copy->last.base_offset); break;
     }
 }

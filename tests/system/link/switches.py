@@ -335,7 +335,12 @@ def lost_tombstone():
 
 @case
 def lost_tombstone_beside_its_value():
-    return lose_tombstone("uncompacted", False)
+    east, west = lose_tombstone("uncompacted", False)
+    west.link("resume dr")
+    assert eventually(lambda: west.end("keys") == east.end("keys"))
+    matches("the status asks for a comparison", "run `skiff link verify dr --topic keys`", west.link("status dr"))
+    matches("a promotion compares the keys, and refuses", "(?s)^1: .*only the copy deletes a key", west.link("promote dr"))
+    return east, west
 
 
 @case

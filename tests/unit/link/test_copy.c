@@ -188,6 +188,19 @@ START_TEST(missed_tombstones_are_stored_before_the_copy_goes_on)
 }
 END_TEST
 
+START_TEST(a_last_batch_that_is_compacted_away_asks_for_a_comparison)
+{
+    for (int64_t stored = 0; stored < 2; stored++) {
+        store(0, 0, stored);
+        copy.source_end = 9;
+        copy_take_range(&copy, (struct source_range){.log_end = 9, .epoch_end = 9});
+        (void)add_batch(8, 5, "x");
+        ck_assert_int_eq(take_fetch().size > 0, stored);
+        ck_assert_int_eq(copy.wanted_unsure_end, stored ? 0 : 1);
+    }
+}
+END_TEST
+
 START_TEST(a_time_in_the_future_does_not_hide_missed_tombstones)
 {
     copy_take_stored(&copy, NULL, true);
@@ -215,6 +228,7 @@ int main(void)
                                  TEST(a_gap_is_filled_once_it_is_stored),
                                  TEST_LOOP(a_gap_needs_the_same_history_and_room_for_markers, 0, 2),
                                  TEST_LOOP(missed_tombstones_are_stored_before_the_copy_goes_on, 0, 2),
+                                 TEST(a_last_batch_that_is_compacted_away_asks_for_a_comparison),
                                  TEST_LOOP(a_time_in_the_future_does_not_hide_missed_tombstones, 0, 2)};
     return check_main("copy", tests, COUNT_OF(tests), copy_first_batch, NULL);
 }
