@@ -55,6 +55,12 @@ static void count_failed_lookup(struct schemas_topic *topic, bool is_refused)
     if (is_refused || topic->refusals >= REFUSALS_MAX) topic->refusals++;
 }
 
+static void count_good_lookup(struct schemas_topic *topic)
+{
+    const struct image_topic *known = find_schemas_topic(topic);
+    if (known && find_schemas_leader(topic) == known->partitions[0].leader) topic->refusals = 0;
+}
+
 PRINTF_LIKE(2, 3) static void note_topic_trouble(struct schemas_topic *topic, const char *format, ...)
 {
     va_list arguments;
@@ -291,6 +297,7 @@ static void on_schemas_offset(struct schemas_topic *topic, const void *message)
     bool is_good = answer && !answer->error_code && answer->offset >= 0;
     if (answer && answer->error_code) note_broker_error(topic, answer->error_code, SLICE_NULL);
     if (!is_good) count_failed_lookup(topic, answer && answer->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (is_good) count_good_lookup(topic);
     if (is_good && topic->knows_start) {
         take_log_end(topic, answer->offset);
     } else if (is_good) {
