@@ -5,8 +5,8 @@
  *   node        probes it, and reports in its next WATCH
  *
  * A node that misses the active controller probes the kernel of that machine. For Raft a silent kernel counts as a broken connection, and
- * the node tells the next controller. A controller that does not know the request closes the connection: it is not asked again in its
- * term.
+ * the node tells the next controller. A controller that does not know the request closes the connection. So does one that refuses this
+ * node's certificate for a while, so it is asked again after longer and longer pauses.
  *
  * A controller whose kernel answers is replaced after broker.demotion.timeout.ms. If the others do not hear it, they campaign. If it gets
  * no watches while Raft's own connections still work, it hands over.
@@ -27,7 +27,7 @@
 #define CONNECT_TIMEOUT_US 1000000
 #define REQUEST_TIMEOUT_US 5000000
 #define RETRY_US           50000
-#define REFUSALS_MAX       3 /* connections closed without an answer: the controller does not know the request */
+#define REFUSAL_PAUSE_US   ((struct backoff){RETRY_US, 60000000}) /* after a connection that was closed without an answer */
 #define PATIENCE_US        ((struct backoff){REACH_SILENCE_US, 4000000})
 #define REPORTS_MAX        16 /* brokers that a node probes at a time */
 #define FRAME_BYTES_MAX    65536
@@ -303,8 +303,8 @@ static void on_watch_closed(void *user, struct channel *channel, enum err err, i
     struct watch *watch = node->watch;
     (void)channel;
     watch->channel = NULL;
-    if (err == ERR_RESET && !watch->has_answered) watch->refusals++;
-    watch->next_us = now_us + RETRY_US;
+    bool is_refused = err == ERR_RESET && !watch->has_answered;
+    watch->next_us = now_us + (is_refused ? backoff_after(REFUSAL_PAUSE_US, watch->refusals++) : RETRY_US);
     watch_schedule(node);
 }
 
@@ -421,7 +421,7 @@ static void check_controller_stall(struct controller_node *node, int64_t now_us)
 
 static bool may_send(const struct watch *watch)
 {
-    return watch->leader && watch->refusals < REFUSALS_MAX && !channel_call_is_pending(&watch->call) && !has_open_probes(watch);
+    return watch->leader && !channel_call_is_pending(&watch->call) && !has_open_probes(watch);
 }
 
 /* When the active controller has not heard from a majority for so long that the other voters may replace it. */
