@@ -39,7 +39,8 @@ static bool has_unclean_election_since(const struct replica_manager *m, struct t
     const struct image_partition *now = image_partition_get(m->image, target.topic_id, target.partition);
     if (!now) return false;
     const struct replica *replica = replica_find(m, target.topic_id, target.partition);
-    if (replica && replica_is_linked(replica)) return now->recovering;
+    bool ends_in_cut = replica && replica_link_state(replica) == LINK_ENDING && now->unclean_epoch >= replica_link_note(replica)->own_epoch;
+    if (replica && replica_is_linked(replica) && !ends_in_cut) return now->recovering;
     int32_t first_epoch = max_i32(MUTANT("unclean_election_is_forgotten") ? 0 : now->unclean_epoch, salvage_first_epoch(now->leader_epoch));
     return now->recovering || (first_epoch > 0 && epoch < first_epoch);
 }

@@ -50,12 +50,13 @@ static Skiff__LinkedTopic *open_linked_topic(const struct link_edit *edit, const
     return linked;
 }
 
-static void raise_leader_epoch(struct control *control, const struct image_topic *topic, int32_t partition, int32_t by)
+static void raise_leader_epoch(struct control *control, const struct image_topic *topic, int32_t partition, int32_t by, bool is_unclean)
 {
     struct partition_state state;
     partition_state_of(control->image, topic, partition, &state);
     state.leader_epoch += by;
     state.partition_epoch += by;
+    if (is_unclean) state.unclean_epoch = state.leader_epoch;
     records_add_partition_change(control->records, topic->id, partition, &state);
 }
 
@@ -71,13 +72,16 @@ static void forget_losses_above(Skiff__LinkedPartition *stored, int64_t offset)
     if (offset == 0) stored->unsure_end = 0;
 }
 
-/* A cut has leader epochs of its own. So a follower that fetches in one has made the cut, and will not make it again later. */
+/* A cut has leader epochs of its own. So a follower that fetches in one has made the cut, and will not make it again later.
+ *
+ * A failover does not wait for all replicas to make the cut, so it counts as an unclean election. Otherwise a replica that has missed the
+ * cut would defend its records as committed, and replace those that were written since (E8 in partition_edit.h). */
 static void enter_link_state(struct control *control, const struct image_topic *topic, Skiff__LinkedTopic *linked, int32_t partition,
                              enum link_state state, int64_t offset)
 {
     Skiff__LinkedPartition *stored = linked->partitions[partition];
     bool was_cutting = stored->state == LINK_CUTTING;
-    if (was_cutting || state == LINK_CUTTING) raise_leader_epoch(control, topic, partition, 1);
+    if (was_cutting || state == LINK_CUTTING) raise_leader_epoch(control, topic, partition, 1, state == LINK_ENDING);
     if (was_cutting && stored->offset == 0) stored->began_ms = control->wall_ms;
     if (was_cutting) stored->was_empty = false;
     if (state == LINK_CUTTING || state == LINK_OWN) forget_losses_above(stored, offset);
@@ -342,7 +346,7 @@ static void take_partition_report(struct link_edit *edit, const struct image_top
     if (!to) {
         int64_t by = (int64_t)report->source_epoch + LINK_EPOCH_JUMP - report->leader_epoch;
         if (by > 0 && topic->partitions[report->index].partition_epoch + by < INT32_MAX - EPOCH_RESERVE)
-            raise_leader_epoch(edit->control, topic, report->index, (int32_t)by);
+            raise_leader_epoch(edit->control, topic, report->index, (int32_t)by, false);
     } else if (from == LINK_COPYING && to->state == LINK_STUCK) {
         enter_link_state(edit->control, topic, linked, report->index, LINK_STUCK, to->offset);
         stored->fault = to->fault;

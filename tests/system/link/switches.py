@@ -106,6 +106,25 @@ def cut_that_empties_only_the_leader():
 
 
 @case
+def replica_that_misses_a_cut():
+    east, west = linked_pair("uncut", west=Cluster("uncut-west", 3))
+    west.link("failover dr")
+    end = west.write("orders", batch(*["drill"] * 20)) + 20
+    absent = west.nodes[west.partitions("orders")[0]["ReplicaNodes"][-1]]
+    assert eventually(lambda: f"orders 0 {end}" in Path(absent.settings["log.dirs"], "replication-offset-checkpoint").read_text())
+    absent.stop()
+    west.link("follow dr --timeout 5")
+    assert eventually(lambda: all("They are set aside" in node.log() for node in west.nodes if node is not absent))
+    matches("a failover does not wait for a replica that has missed a cut", "^0: ", west.link("failover dr"))
+    west.write("orders", batch("acknowledged"))
+    written = west.batches("orders")
+    absent.launch()
+    assert eventually(lambda: len(west.partitions("orders")[0]["IsrNodes"]) == 3)
+    check("and that replica's longer log does not replace the new records", west.batches("orders") == written, absent.log())
+    return east, west
+
+
+@case
 def open_transaction_at_the_old_site():
     east, west = linked_pair("open")
     unfinished = Transaction(east, "unfinished", "orders")
