@@ -1,6 +1,7 @@
 #include "controller/control/link_control.h"
 
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "controller/control/link_acl_control.h"
 #include "controller/control/link_offsets_control.h"
 #include "controller/control/link_topics.h"
@@ -56,7 +57,7 @@ static void raise_leader_epoch(struct control *control, const struct image_topic
     partition_state_of(control->image, topic, partition, &state);
     state.leader_epoch += by;
     state.partition_epoch += by;
-    if (is_unclean) state.unclean_epoch = state.leader_epoch;
+    if (is_unclean && !MUTANT("link_forgets_missed_cut")) state.unclean_epoch = state.leader_epoch;
     records_add_partition_change(control->records, topic->id, partition, &state);
 }
 

@@ -18,6 +18,9 @@ void sites_run(struct seed_run *run)
     bool shortens = prng_chance(&s->prng, 1, 4) && seed_allows(run, "step", &s->prng);
     if (shortens) sites_shorten_copy(s);
     seed_count(run, "shortened copies", shortens, 50);
+    bool misses_cut = prng_chance(&s->prng, 1, 3) && seed_allows(run, "step", &s->prng);
+    if (misses_cut) sites_miss_cut(s);
+    seed_count(run, "missed cuts", misses_cut, 50);
     sites_report(s, 10);
     seed_count(run, "records acknowledged", (uint64_t)s->acked_count, 1);
     seed_count(run, "virtual seconds", (uint64_t)sim_now_us(sim) / SIM_SECOND, 1);

@@ -163,6 +163,8 @@ void sites_promote(struct sites *s);
 void sites_fail_over(struct sites *s);
 /* Fails over while the source lives, lets a client write and commit here, and follows the source again. */
 void sites_drill(struct sites *s);
+/* A node of the standby, which must be of the fixture, is down from before the end of a drill until after the next failover. */
+void sites_miss_cut(struct sites *s);
 
 /* ---- sites_steps.c: each begins and ends without faults ---- */
 

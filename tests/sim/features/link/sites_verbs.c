@@ -105,12 +105,12 @@ void sites_fail_over(struct sites *s)
 /* ---- drills ---- */
 
 /* The drill's consumer reads all that is here. A later failover must not count that as done. */
-static void play_at_standby(struct sites *s)
+static void play_at_standby(struct sites *s, const char *value)
 {
     struct offset_commit_request_partitions offset = {.committed_leader_epoch = -1};
     struct offset_commit_request_topics topic = {.name = SLICE_LITERAL(TOPIC_IN), .partitions = &offset, .partitions_count = 1};
     struct offset_commit_request commit;
-    struct buf *batch = fixture_batch("drill");
+    struct buf *batch = fixture_batch(value);
     struct produce_request_partition_data partition = {.records = buf_slice(batch)};
     struct produce_request_topic_data written = {.name = SLICE_LITERAL(TOPIC_IN), .partition_data = &partition, .partition_data_count = 1};
     struct produce_request produce = {.acks = -1, .timeout_ms = 1000, .topic_data = &written, .topic_data_count = 1};
@@ -132,7 +132,33 @@ void sites_drill(struct sites *s)
     sites_fail_over(s);
     if (!s->has_two_histories && site_topic(s->standby, TOPIC_IN)) sites_check_acked(s, true);
     sites_check_failover(s);
-    if (prng_chance(&s->prng, 2, 3)) play_at_standby(s);
+    if (prng_chance(&s->prng, 2, 3)) play_at_standby(s, "drill");
     s->injects = injects;
     sites_insist(s, "follow link", NULL);
+}
+
+static bool has_input_in_sync(const struct sites *s)
+{
+    const struct image_topic *topic = site_topic(s->standby, TOPIC_IN);
+    return topic && topic->partitions[0].isr_count == SITE_NODES;
+}
+
+void sites_miss_cut(struct sites *s)
+{
+    seed_tell(s->run, "a missed cut at %lld ms", (long long)sim_now_us(s->sim) / SIM_MS);
+    sites_fail_over(s);
+    for (int64_t count = prng_range(&s->prng, 1, 10); count > 0; count--) play_at_standby(s, "drill");
+    sites_pass(s, prng_range(&s->prng, 1000, 10000));
+    sim_node_crash(s->standby->nodes[prng_below(&s->prng, SITE_NODES)].host.node, SIM_CRASH_PROCESS);
+    SITES_AWAIT(s, "N-STUCK", sites_command(s, "follow link"));
+    sites_pass(s, prng_range(&s->prng, 0, 2000));
+    SITES_AWAIT(s, "N-STUCK", sites_command(s, "failover link"));
+    play_at_standby(s, "after the cut");
+    struct site_records *written = sites_read(s, s->standby, TOPIC_IN, 0);
+    sites_calm(s);
+    SITES_AWAIT(s, "N-STUCK", has_input_in_sync(s));
+    sites_check_unchanged(s, TOPIC_IN, written);
+    mem_free(written);
+    sites_insist(s, "follow link", NULL);
+    sites_settle(s);
 }
