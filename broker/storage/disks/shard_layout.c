@@ -190,6 +190,27 @@ static bool has_whole_lists(const struct layout_dir *dir, const char *path, int6
     return err == ERR_OK;
 }
 
+struct earlier_folders {
+    const struct layout_dir *dir;
+    uint32_t count;
+};
+
+/* Only the file system knows which names it takes for equal. */
+NOT_INLINED static enum err stop_at_taken_name(void *context, const char *path, const char *name)
+{
+    const struct earlier_folders *earlier = context;
+    char folder[PATH_BYTES_MAX], other[PATH_BYTES_MAX];
+    int64_t free_bytes = 0, total_bytes = 0;
+    int32_t partition = 0;
+    for (uint32_t shard = 0; shard < earlier->count && parse_log_entry(name, &partition); shard++) {
+        if (!log_dir_join(shard_folder(earlier->dir->path, shard, folder), name, other)) continue;
+        if (env_space(earlier->dir->env, other, &free_bytes, &total_bytes) != ERR_OK) continue;
+        log_line(env_logger(earlier->dir->env), LOG_WARN, "log", "%s/%s has the same name as a log in %s", path, name, folder);
+        return ERR_EXISTS;
+    }
+    return ERR_OK;
+}
+
 static const char *find_obstacle(const struct layout_dir *dir, uint32_t wanted)
 {
     char path[PATH_BYTES_MAX];
@@ -204,6 +225,8 @@ static const char *find_obstacle(const struct layout_dir *dir, uint32_t wanted)
             return "has not seen skiff.version 4: upgrade all nodes, run `skiff features upgrade`, and restart this node once more";
         if (!meta.has_inventory || meta.broker_epoch != dir->meta.broker_epoch || !has_whole_lists(dir, path, &list_bytes))
             return "has missing or damaged checkpoints, which this start writes anew: restart the node once more";
+        if (shard > 0 && walk_folder(dir->env, path, true, stop_at_taken_name, &(struct earlier_folders){dir, shard}) == ERR_EXISTS)
+            return "has two logs that one folder cannot hold: if two topics differ only in case, delete one. Then restart the node";
     }
     if (env_space(dir->env, dir->path, &free_bytes, &total_bytes) == ERR_OK && free_bytes < SPARE_BYTES_MIN + list_bytes * (wanted + 1))
         return "is too full for the change: free some space, and restart the node";
