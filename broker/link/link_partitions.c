@@ -142,7 +142,7 @@ static Skiff__LinkedPartition *report_unsure_end(const struct link_partition *pa
     struct link *link = part->topic->link;
     Skiff__LinkedPartition *to = new_link_state(arena, LINK_COPYING, 0);
     to->unsure_end = part->copy.wanted_unsure_end;
-    const char *doubt = to->unsure_end > part->copy.end
+    const char *doubt = !part->copy.doubts_history
                             ? "was behind for longer than delete.retention.ms, so it may keep keys that the source has deleted"
                             : "ends with a batch that the source has compacted away. If the source was restored meanwhile, they may differ";
     log_line_limited(env_logger(link->links->env), &link->log_limit, link_now_us(link), "partitions that may have missed tombstones",

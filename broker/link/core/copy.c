@@ -39,6 +39,7 @@ void copy_take_stored(struct copy *copy, const Skiff__LinkedPartition *stored, b
     copy->unsure_end = stored ? stored->unsure_end : 0;
     if (copy_is_in_gap(copy)) copy->wanted_gap_end = copy->overtaken_at = 0;
     if (copy->unsure_end >= copy->wanted_unsure_end) copy->wanted_unsure_end = 0;
+    copy->doubts_history &= copy->wanted_unsure_end > 0;
     copy_invariants(copy);
 }
 
@@ -118,8 +119,9 @@ void copy_take_range(struct copy *copy, struct source_range range)
 static void doubt_compacted_history(struct copy *copy, const struct record_batch *first)
 {
     bool is_gone = copy->last.count > 0 && (first->base_offset >= copy->end || first->count == 0) && copy->source_end > copy->end;
-    if (!is_gone || copy->fault || !copy->stores_losses || copy->end <= copy->unsure_end) return;
-    copy->wanted_unsure_end = copy->end;
+    if (!is_gone || copy->fault || !copy->stores_losses || copy->end < copy->unsure_end) return;
+    copy->wanted_unsure_end = copy->end + 1; /* so no comparison clears it while that batch is the last one, which would raise it again */
+    copy->doubts_history = true;
 }
 
 /* Takes the first batch of the fetch that begins with our last offset. */

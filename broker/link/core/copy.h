@@ -32,6 +32,7 @@ struct copy {
     int64_t fault_offset;
     int32_t outgrown_by;                       /* an epoch of the source that leader_epoch must be raised above; otherwise -1 */
     int64_t wanted_gap_end, wanted_unsure_end; /* the controller must store them first; otherwise 0 */
+    bool doubts_history;                       /* wanted_unsure_end is for the last batch, and not for missed tombstones */
 };
 
 static inline bool copy_is_halted(const struct copy *copy)

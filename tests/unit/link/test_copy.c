@@ -191,12 +191,12 @@ END_TEST
 START_TEST(a_last_batch_that_is_compacted_away_asks_for_a_comparison)
 {
     for (int64_t stored = 0; stored < 2; stored++) {
-        store(0, 0, stored);
+        store(0, 0, 2 * stored);
         copy.source_end = 9;
         copy_take_range(&copy, (struct source_range){.log_end = 9, .epoch_end = 9});
         (void)add_batch(8, 5, "x");
         ck_assert_int_eq(take_fetch().size > 0, stored);
-        ck_assert_int_eq(copy.wanted_unsure_end, stored ? 0 : 1);
+        ck_assert_int_eq(copy.wanted_unsure_end, stored ? 0 : 2);
     }
 }
 END_TEST
