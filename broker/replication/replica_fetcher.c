@@ -589,6 +589,16 @@ static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_st
            !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
 }
 
+/* An empty log has no epoch by which the leader could see that its start belongs to the history before an unclean election. The leader's
+ * records below that start were never deleted, and must not be missing here. */
+static bool has_start_of_other_history(const struct replica *replica, int64_t leader_start)
+{
+    const struct partition *p = &replica->partition;
+    if (p->log_start < p->log_end || leader_start < 0 || p->log_start <= leader_start || partition_is_vouched_for(p)) return false;
+    return p->log_start > replica_tier_state(replica)->end && replica_follows_unclean_election(replica) &&
+           !disk_log_is_truncating(replica->disk);
+}
+
 static bool is_recreated_for_missing_segments(const struct replica *replica, const struct fetch_response_partitions *part)
 {
     enum start_answer answer = replica_on_leader_start(replica, part->skiff_missing_from, part->log_start_offset);
@@ -613,6 +623,8 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
         on_divergence(replica, part);
     else if (is_recreated_for_missing_segments(replica, part))
         return;
+    else if (has_start_of_other_history(replica, part->log_start_offset))
+        replica_begin_anew(replica);
     else if (has_unconfirmed_end(replica, part->log_start_offset))
         start_over(replica, part->log_start_offset);
     else if (takes_no_records(replica))
