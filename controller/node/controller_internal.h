@@ -251,6 +251,7 @@ void sessions_on_balance(struct env_timer *timer, int64_t now_us);
 
 /* Takes leaderships from replicas that cannot take records now, at once (replication_set_aside()). */
 void sessions_set_aside(struct controller_node *node);
+void sessions_on_committed(struct controller_node *node);
 /* A broker that was cut off sends heartbeats again. It comes back when it has applied the records that moved its leaderships. */
 void sessions_on_returning(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat);
 /* Whether the broker is between the two batches that fence and unfence it for that. */

@@ -98,6 +98,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     VERIFY_ASSERT((image_check(&node->image), true));
     note_applied_term(node, term);
     controller_count_elections(node);
+    sessions_on_committed(node);
     demoter_on_committed(node);
     mover_on_committed(node, now_us);
     deletions_on_committed(node, now_us);

@@ -251,6 +251,18 @@ static const struct operation_kind SET_ASIDE = {"set replicas aside", operation_
 
 void sessions_set_aside(struct controller_node *node) { operation_submit(operation_create(node, &SET_ASIDE, NULL, SIZE_MAX)); }
 
+/* A demotion or an election may take a broker's leaderships before it counts as cut off. It must know of those too before it is fenced on
+ * its return, because its successors then stop waiting for its lease (broker/cluster/lease.h). */
+void sessions_on_committed(struct controller_node *node)
+{
+    for (uint32_t i = 0; i < node->delta.partition_count; i++) {
+        const struct partition_change *change = &node->delta.partitions[i];
+        if (change->is_new || change->old_leader == NO_LEADER || change->old_leader == partition_change_now(change)->leader) continue;
+        node->set_aside_index = node->image.index;
+        return;
+    }
+}
+
 static void decide_replace_stuck(struct operation *operation)
 {
     struct control control = operation_control(operation);
