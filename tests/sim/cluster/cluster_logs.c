@@ -185,6 +185,8 @@ static void check_member(struct cluster *cluster, uint32_t partition, uint32_t n
     /* The winner of an unclean election gives up what contradicts the store only as it takes office. */
     bool has_its_role = info.role != PARTITION_IDLE && info.leader_epoch == cluster->checker.partitions[partition].leader_epoch;
     if (topic->is_tiered && topic->is_unclean && !has_its_role) return;
+    /* Its log is then empty, but the old files stay until the disk has removed them. */
+    if (topic->is_tiered && topic->is_unclean && info.role == PARTITION_LEADER && info.local_start == info.log_end) return;
     int64_t start = max_i64(cluster->workload.history.partitions[partition].trim_asked, topic->is_tiered ? info.local_start : 0);
     bool is_known = read_log(&cluster->nodes[node], topic, index, start, &log);
     struct slice left = slice_make(log.bytes.p, is_known ? log.bytes.size : 0);
