@@ -241,7 +241,10 @@ void sites_check_exact(struct sites *s)
         int64_t last = 0;
         for (int64_t offset = 0; offset < output->end; offset++)
             if (output->at[offset].is_committed) last = output->at[offset].serial;
-        if (last / SERIALS_PER_START == s->start_count && max_i64(last % SERIALS_PER_START, start) != done)
+        /* If the source had deleted all its input at that moment, the cut leaves a new log that begins at 0. */
+        bool is_emptied =
+            start == 0 && last % SERIALS_PER_START <= s->active->deleted_input && site_link_state(s->standby, TOPIC_IN, 0).offset == 0;
+        if (last / SERIALS_PER_START == s->start_count && (is_emptied ? 0 : max_i64(last % SERIALS_PER_START, start)) != done)
             sites_fail(s, "X-EXACT", "the group is at %lld, and out-%d has the output up to %lld", (long long)done, i,
                        (long long)last % SERIALS_PER_START);
         mem_free(output);
