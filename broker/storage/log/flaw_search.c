@@ -34,7 +34,7 @@ static void close_flaw(struct flaw_search *search, int64_t position, int64_t off
                                                search->dispute, search->bad_epoch});
     search->dispute = PLOG_UNDISPUTED;
     search->reason = NULL;
-    search->txn_end = 0;
+    memset(search->txns, 0, sizeof search->txns);
     search->good.size = position;
     batch_walk_jump(walk, position, offset);
     while (pass_time_entry(search)) continue;
@@ -122,21 +122,22 @@ static bool is_epoch_in_order(struct flaw_search *search)
     return epoch >= search->good_epoch && epoch <= (has_next ? next.partition_leader_epoch : epoch_cache_last(walk->epochs));
 }
 
-/* Follows one transaction at a time, because one abort is enough to show that the segment needs a .txnindex. */
+/* This may miss transactions, because one abort is enough to show that the segment needs a .txnindex. */
 static void pass_txn_batch(struct flaw_search *search)
 {
     struct batch_walk *walk = &search->walk;
     struct record_batch batch = walk->head;
+    struct followed_txn *txn = &search->txns[(uint64_t)batch.producer_id % FOLLOWED_TXNS];
     struct txn_marker marker;
     if (!record_batch_is_control(&batch) && batch.count > 0) {
-        search->txn_producer_id = batch.producer_id;
-        search->txn_end = record_batch_next_offset(&batch);
+        txn->producer_id = batch.producer_id;
+        txn->end = record_batch_next_offset(&batch);
     }
-    if (!record_batch_is_control(&batch) || batch.producer_id != search->txn_producer_id || search->txn_end == 0) return;
+    if (!record_batch_is_control(&batch) || batch.producer_id != txn->producer_id || txn->end == 0) return;
     const uint8_t *bytes = batch_walk_bytes(walk, walk->position, walk->batch_size);
     bool is_read = bytes && record_batch_parse(slice_make(bytes, (size_t)walk->batch_size), &batch) == ERR_OK;
-    if (is_read && record_batch_read_marker(&batch, &marker) && marker.is_abort) search->aborted_end = search->txn_end;
-    search->txn_end = 0;
+    if (is_read && record_batch_read_marker(&batch, &marker) && marker.is_abort) search->aborted_end = txn->end;
+    txn->end = 0;
 }
 
 static void pass_good_batch(struct flaw_search *search)

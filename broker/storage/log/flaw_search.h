@@ -11,6 +11,13 @@ struct found_flaw {
     const char *reason;
 };
 
+#define FOLLOWED_TXNS 64 /* producers share these places, by their ids */
+
+struct followed_txn {
+    int64_t producer_id;
+    int64_t end; /* of its last batch; 0 once its marker may have come */
+};
+
 struct flaw_search {
     /* In. */
     struct batch_walk walk;
@@ -31,8 +38,8 @@ struct flaw_search {
     int64_t probe;             /* then: where the search for the next good batch goes on */
     enum plog_dispute dispute; /* and these two for its flaw */
     int32_t bad_epoch;
-    int32_t good_epoch;               /* of the last good batch */
-    int64_t txn_producer_id, txn_end; /* of the last transactional batch; txn_end is 0 once its marker may have come */
+    int32_t good_epoch; /* of the last good batch */
+    struct followed_txn txns[FOLLOWED_TXNS];
 };
 
 /* Reads about CARE_STEP_BYTES, and waits for the disk. Sets walk.epochs to NULL if these turn out wrong. */
