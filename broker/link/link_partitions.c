@@ -144,7 +144,7 @@ static Skiff__LinkedPartition *report_unsure_end(const struct link_partition *pa
     to->unsure_end = part->copy.wanted_unsure_end;
     const char *doubt = !part->copy.doubts_history
                             ? "was behind for longer than delete.retention.ms, so it may keep keys that the source has deleted"
-                            : "ends with a batch that the source has compacted away. If the source was restored meanwhile, they may differ";
+                            : "ends with a batch that the source has compacted. If the source was restored meanwhile, they may differ";
     log_line_limited(env_logger(link->links->env), &link->log_limit, link_now_us(link), "partitions that may have missed tombstones",
                      "link", "%s: %s-%d %s below offset %lld. Copying goes on. `skiff link verify %s --topic %s` compares the keys",
                      link->options->name, part->topic->name, part->leader.target.partition, doubt, (long long)to->unsure_end,

@@ -111,7 +111,10 @@ static const char *describe_difference(const struct link_run *run, const struct 
                           cost_of_gap(d));
     case DIFFERENCE_DELETED_KEYS:
         if (!d->topic->logs[d->partition].key_difference)
-            return ARENA_TEXT(arena, "%s may have keys that the source has deleted, because the link may have missed tombstones", place);
+            return ARENA_TEXT(
+                arena,
+                "%s may have keys that the source has deleted, because the link may have missed tombstones, or a restore of the source",
+                place);
         return ARENA_TEXT(arena, "%s has other keys than the source: %s. `skiff link resync %s --topic %s` copies it anew", place,
                           d->topic->logs[d->partition].key_difference, verdict->link->name, topic);
     case DIFFERENCE_COMPACTED_RECORDS:

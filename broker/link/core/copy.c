@@ -118,8 +118,10 @@ void copy_take_range(struct copy *copy, struct source_range range)
  * tell whether it ever had them. */
 static void doubt_compacted_history(struct copy *copy, const struct record_batch *first)
 {
-    bool is_gone = copy->last.count > 0 && (first->base_offset >= copy->end || first->count == 0) && copy->source_end > copy->end;
-    if (!is_gone || copy->fault || !copy->stores_losses || copy->end < copy->unsure_end) return;
+    bool is_gone = first->base_offset >= copy->end || first->count == 0;
+    bool is_unrecognizable = first->count < copy->last.count && first->producer_id < 0; /* it has no sequence number to go by */
+    bool is_doubtful = copy->last.count > 0 && (is_gone || is_unrecognizable) && copy->source_end > copy->end;
+    if (!is_doubtful || copy->fault || !copy->stores_losses || copy->end < copy->unsure_end) return;
     copy->wanted_unsure_end = copy->end + 1; /* so no comparison clears it while that batch is the last one, which would raise it again */
     copy->doubts_history = true;
 }

@@ -363,6 +363,35 @@ def lost_tombstone_beside_its_value():
 
 
 @case
+def thinned_batch_of_a_restored_source():
+    def has_thinned_it():
+        east.write("keys", batch("later", key=b"filler"))
+        return not any(b"replaced" in data for data in east.batches("keys"))
+
+    east, west = Cluster("thinned-east").start(), Cluster("thinned-west", 1, {"log.cleaner.enable": "false"}).start()
+    east.create("keys", "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0")
+    east.write("keys", batch("first", key=b"key"))
+    east.stop()
+    shutil.copytree("thinned-east0.data", "thinned-east.saved")
+    east.start()
+    east.write("keys", batch("lost", "too", key=b"lost"))
+    west.create_link("dr", east)
+    west.await_copy("dr", east, "keys")
+    west.link("pause dr")
+    west.reaches("the link is paused behind a batch of two records", "dr", "paused")
+    east.stop()
+    shutil.rmtree("thinned-east0.data")
+    shutil.move("thinned-east.saved", "thinned-east0.data")
+    east.start()
+    east.write("keys", batch("replaced", "kept", key=b"other"))
+    assert eventually(has_thinned_it)
+    west.link("resume dr")
+    assert eventually(lambda: west.end("keys") == east.end("keys"))
+    matches("a promotion finds another batch in its place", "^1: .*the records differ", west.link("promote dr"))
+    return east, west
+
+
+@case
 def missed_abort():
     def has_only_the_next_transaction(topic):
         east.write(topic, batch("later", key=b"filler"))
