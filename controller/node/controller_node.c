@@ -70,7 +70,9 @@ static void note_changes(struct controller_node *node, int64_t now_us)
 /* Before a leader has committed an entry of its own term, its commit index may be behind that of its predecessor. */
 void controller_check_caught_up(struct controller_node *node)
 {
-    if (node->authorizer->is_loaded || node->leader.id == RAFT_NOBODY || node->applied_term < node->leader.term || !node->raft) return;
+    if (node->authorizer->is_loaded || node->leader.id == RAFT_NOBODY || !node->raft) return;
+    /* node->leader may still have the old term while the entries of a new leader's first message are applied. */
+    if (node->applied_term < raft_term(raft_node_raft(node->raft))) return;
     node->authorizer->is_loaded =
         node->image.index >= raft_leader_commit(raft_node_raft(node->raft)) || MUTANT("controller_trusts_old_acls");
     if (!node->authorizer->is_loaded) return;
