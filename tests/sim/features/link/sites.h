@@ -158,6 +158,8 @@ void sites_check_kept(const struct sites *s, const struct site_records *records)
 
 /* ---- sites_verbs.c: what the operator does, with its checks ---- */
 
+/* As sites_command(). If the refusal asks for the deletion of TOPIC_SCRATCH, the operator does that. */
+bool sites_try_command(struct sites *s, const char *words);
 void sites_promote(struct sites *s);
 /* Returns when the link has ended, and the faults with it. */
 void sites_fail_over(struct sites *s);

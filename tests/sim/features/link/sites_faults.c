@@ -186,5 +186,5 @@ void sites_insist(struct sites *s, const char *words, const char *done)
         sites_pass(s, 1000);
     }
     sites_calm(s);
-    SITES_AWAIT(s, "N-STUCK", sites_command(s, "%s", words) || (done && strstr(s->complaint, done)));
+    SITES_AWAIT(s, "N-STUCK", sites_try_command(s, words) || (done && strstr(s->complaint, done)));
 }

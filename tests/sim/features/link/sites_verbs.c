@@ -11,17 +11,29 @@ static bool is_refused_for_losses(const struct sites *s)
     return strstr(s->output, "\"is_loss\":true") && strstr(s->output, "\"blockers\":[]");
 }
 
+static void delete_scratch_copy(struct sites *s)
+{
+    struct delete_topics_request deletion = {.topic_names = &SLICE_LITERAL(TOPIC_SCRATCH), .topic_names_count = 1, .timeout_ms = 1000};
+    (void)site_request(s->standby, site_leader(s->standby, TOPIC_IN, 0), API_DELETE_TOPICS, 5, &deletion);
+}
+
+bool sites_try_command(struct sites *s, const char *words)
+{
+    if (sites_command(s, "%s", words)) return true;
+    if (strstr(s->complaint, "run `skiff topic delete " TOPIC_SCRATCH "` first")) delete_scratch_copy(s);
+    return false;
+}
+
 /* The operator does what the refusal advises. A copy with more partitions than the source's topic has to be deleted. */
 static void repair_for_promotion(struct sites *s)
 {
-    struct delete_topics_request deletion = {.topic_names = &SLICE_LITERAL(TOPIC_SCRATCH), .topic_names_count = 1, .timeout_ms = 1000};
     char complaint[sizeof s->complaint];
     memcpy(complaint, s->complaint, sizeof complaint);
     bool must_go = strstr(s->output, "After `skiff topic delete " TOPIC_SCRATCH "`") != NULL;
     if (strstr(s->output, "`skiff link follow link --topic " TOPIC_SCRATCH "`") && !sites_command(s, "follow link --topic " TOPIC_SCRATCH))
         must_go |= strstr(s->complaint, "`skiff topic delete " TOPIC_SCRATCH "`") != NULL;
     if (!sites_command(s, "resync link")) must_go |= site_topic(s->active, TOPIC_SCRATCH) && strstr(s->complaint, TOPIC_SCRATCH);
-    if (must_go) (void)site_request(s->standby, site_leader(s->standby, TOPIC_IN, 0), API_DELETE_TOPICS, 5, &deletion);
+    if (must_go) delete_scratch_copy(s);
     sites_pass(s, 3000);
     memcpy(s->complaint, complaint, sizeof complaint);
 }
@@ -150,7 +162,7 @@ void sites_miss_cut(struct sites *s)
     for (int64_t count = prng_range(&s->prng, 1, 10); count > 0; count--) play_at_standby(s, "drill");
     sites_pass(s, prng_range(&s->prng, 1000, 10000));
     sim_node_crash(s->standby->nodes[prng_below(&s->prng, SITE_NODES)].host.node, SIM_CRASH_PROCESS);
-    SITES_AWAIT(s, "N-STUCK", sites_command(s, "follow link"));
+    SITES_AWAIT(s, "N-STUCK", sites_try_command(s, "follow link"));
     sites_pass(s, prng_range(&s->prng, 0, 2000));
     SITES_AWAIT(s, "N-STUCK", sites_command(s, "failover link"));
     play_at_standby(s, "after the cut");
