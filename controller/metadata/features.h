@@ -27,6 +27,7 @@
 #define SKIFF_LEVEL_STANDBY       9 /* links store moments and gaps, and group offsets say whether a link has copied them */
 #define SKIFF_LEVEL_ACT_AS        9 /* nodes act for the users of their console (proto/act_as.proto) */
 #define SKIFF_LEVEL_TABLES        9 /* topics have tables, for which their replicas keep records */
+#define SKIFF_LEVEL_ORDER_STAMPS  9 /* requests that make or delete the state of a share group say when they were sent */
 #define SKIFF_LEVEL_MAX           9
 
 /* Names for image_feature_level(). The last four are 0 below their level of skiff.version, and can be lowered at any time. */

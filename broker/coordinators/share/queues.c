@@ -95,7 +95,7 @@ void queues_destroy(struct queues *queues)
     map_deinit(&queues->connections);
     peers_destroy(queues->peers);
     state_caller_deinit(&queues->states);
-    shell_deinit(&queues->coordinator.shell);
+    state_coordinator_deinit(&queues->coordinator);
     mem_free(queues);
 }
 

@@ -1,8 +1,10 @@
 /* See share_order.h. */
 #include "broker/coordinators/share/share_order.h"
 
+#include "broker/coordinators/groups/core/share/share_group.h"
 #include "broker/coordinators/share/state_batch.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 struct running_order {
     struct state_batch batch;
@@ -37,6 +39,19 @@ static void on_order_done(struct state_batch *batch, int64_t now_us)
     group_coordinator_send(running->groups, &running->report, now_us);
 }
 
+/* This needs no lease: a coordinator that has not heard of its successor stamps its tries with older metadata. */
+static bool is_order_current(struct state_batch *batch)
+{
+    const struct running_order *running = CONTAINER_OF(batch, struct running_order, batch);
+    struct slice group_id = running->report.request.group_id;
+    int32_t partition = 0;
+    if (MUTANT("share_old_order_goes_on")) return true;
+    if (group_coordinator_partition(running->groups, group_id, &partition) != KAFKA_NONE) return false;
+    const struct group_shard *shard = group_coordinator_shard_at(running->groups, partition);
+    const struct group *group = shard ? group_shard_find(shard, group_id) : NULL;
+    return group_is_of_kind(group, GROUP_KIND_SHARE) && share_of(group)->order_token == running->order.token;
+}
+
 void share_order_run(struct state_caller *caller, struct group_coordinator *groups, struct group_call *call, bool is_awaited)
 {
     const struct share_order *order = &call->request.order;
@@ -50,6 +65,7 @@ void share_order_run(struct state_caller *caller, struct group_coordinator *grou
     running->batch = (struct state_batch){.requests = arena_calloc(&report->arena, order->count, sizeof *running->batch.requests),
                                           .count = order->count,
                                           .timeout_ms = SHARE_ORDER_MS * 2 / 3,
+                                          .is_current = is_order_current,
                                           .done = on_order_done};
     for (uint32_t i = 0; i < order->count; i++) {
         const struct order_partition *part = &order->partitions[i];

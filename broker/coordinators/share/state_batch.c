@@ -15,6 +15,12 @@ struct state_lane {
 
 static void on_state_lane_done(struct state_call *call, int64_t now_us);
 
+static bool is_state_lane_current(struct state_call *call)
+{
+    struct state_batch *batch = CONTAINER_OF(call, struct state_lane, call)->batch;
+    return batch->is_current(batch);
+}
+
 static void feed_state_lane(struct state_batch *batch, struct state_lane *lane, int64_t now_us)
 {
     lane->batch = batch;
@@ -22,6 +28,7 @@ static void feed_state_lane(struct state_batch *batch, struct state_lane *lane, 
     lane->call = (struct state_call){.request = *lane->request,
                                      .timeout_ms = (batch->deadline_us - now_us) / 1000,
                                      .is_relayed = batch->is_relayed,
+                                     .is_current = batch->is_current ? is_state_lane_current : NULL,
                                      .done = on_state_lane_done};
     state_call_start(batch->caller, &lane->call);
 }

@@ -11,6 +11,7 @@ struct state_batch {
     size_t count;
     int64_t timeout_ms; /* for all together */
     bool is_relayed;
+    bool (*is_current)(struct state_batch *batch);           /* as in struct state_call */
     void (*done)(struct state_batch *batch, int64_t now_us); /* never inside state_batch_start() */
     /* Only for the batch: */
     struct state_caller *caller;

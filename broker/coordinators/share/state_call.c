@@ -101,6 +101,7 @@ static void try_state_call(struct state_call *call)
     struct state_caller *caller = state_caller_of(call);
     struct coordinator_shell *shell = shell_of_call(call);
     enum kafka_error error = check_state_key(shell, &call->request.key, call->request.op);
+    if (!error && call->is_current && !call->is_current(call)) error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     end_state_try(call);
     if (error) {
         finish_state_call(call, error);
@@ -112,6 +113,8 @@ static void try_state_call(struct state_call *call)
     if (!has_topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
     bool is_here = is_leader || (has_topic && call->is_relayed);
     if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
+    if (call->is_current && image_feature_level(shell->image, FEATURE_SKIFF) >= SKIFF_LEVEL_ORDER_STAMPS)
+        call->request.stamp = (struct order_stamp){shell->image->index, env_now_us(shell->env), shell->node_id};
     if (is_here)
         state_coordinator_send(caller->coordinator, call->route.partition, &call->here);
     else if (!state_wire_send(caller->calls.peers, &call->route.remote, call->route.broker_id, &call->request))

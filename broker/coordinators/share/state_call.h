@@ -20,6 +20,8 @@ struct state_call {
     struct state_request request;
     int64_t timeout_ms;
     bool is_relayed; /* another broker has asked this one: it gets one try, here */
+    /* For a group coordinator's order: whether it is still the last one of its group (core/order_fence.h). Otherwise it is NULL. */
+    bool (*is_current)(struct state_call *call);
     /* Never called inside state_call_start(). With COORDINATOR_NOT_AVAILABLE the request may have had its effect. */
     void (*done)(struct state_call *call, int64_t now_us);
     /* Only for the calls: */

@@ -220,7 +220,9 @@ static void open_states(struct office *office)
     struct state_core *core = states_in(office);
     uint64_t seed = env_random64(office->shell->env);
     state_table_init(&core->table, seed);
-    core->table.pool = &CONTAINER_OF(office->shell, struct state_coordinator, shell)->pool;
+    struct state_coordinator *c = CONTAINER_OF(office->shell, struct state_coordinator, shell);
+    core->table.pool = &c->pool;
+    if (!MUTANT("share_successor_takes_late_order")) order_fence_raise(&c->fence, office->shell->image->index);
     map_init(&core->lines, seed);
     map_init(&core->by_token, seed);
 }
@@ -278,6 +280,12 @@ void state_coordinator_init(struct state_coordinator *c)
     shell_init(&c->shell);
 }
 
+void state_coordinator_deinit(struct state_coordinator *c)
+{
+    shell_deinit(&c->shell);
+    order_fence_deinit(&c->fence);
+}
+
 void state_coordinator_apply(struct state_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
     uint32_t at = 0;
@@ -293,7 +301,7 @@ void state_coordinator_send(struct state_coordinator *c, int32_t partition, stru
 {
     struct state_request *request = visit->request;
     struct office *office = shell_office_at(&c->shell, partition, &request->error);
-    if (office && may_lack_loss(office, request)) {
+    if (office && (may_lack_loss(office, request) || !order_fence_admit(&c->fence, request->stamp))) {
         request->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         office = NULL;
     }

@@ -11,6 +11,7 @@
 struct state_coordinator {
     struct coordinator_shell shell;
     struct pool pool;
+    struct order_fence fence;
     int64_t rewrite_bytes_min; /* a log is written again when it has grown by this, and by four times its states */
 };
 
@@ -22,8 +23,9 @@ struct state_visit {
     struct state_job *job; /* NULL: not under way */
 };
 
-/* The caller has set the shell's fields, but for the binding. shell_stop() and shell_deinit() end it. */
+/* The caller has set the shell's fields, but for the binding. shell_stop() and state_coordinator_deinit() end it. */
 void state_coordinator_init(struct state_coordinator *coordinator);
+void state_coordinator_deinit(struct state_coordinator *coordinator);
 void state_coordinator_apply(struct state_coordinator *coordinator, const struct image_delta *delta, int64_t now_us);
 /* `partition` is the one that has the key. It has no time limit of its own. */
 void state_coordinator_send(struct state_coordinator *coordinator, int32_t partition, struct state_visit *visit);

@@ -12,6 +12,11 @@
     struct name##_request_topics topic = {(key).topic_id, &part, 1};                                                                       \
     const struct name##_request message = {(key).group, &topic, 1}
 
+#define PUT_STAMP(part, stamp)                                                                                                             \
+    ((part).skiff_metadata_index = (stamp).metadata_index, (part).skiff_sent_us = (stamp).sent_us,                                         \
+     (part).skiff_broker_id = (stamp).broker_id)
+#define STAMP_OF(part) ((struct order_stamp){(part)->skiff_metadata_index, (part)->skiff_sent_us, (part)->skiff_broker_id})
+
 static bool send_state_message(struct peers *peers, struct peer_call *call, int32_t broker_id, int16_t api_key, const void *message)
 {
     call->api_key = api_key;
@@ -41,6 +46,7 @@ bool state_wire_send(struct peers *peers, struct peer_call *call, int32_t broker
         ONE_PARTITION(initialize_share_group_state, request->key);
         part.state_epoch = request->state_epoch;
         part.start_offset = request->progress.start;
+        PUT_STAMP(part, request->stamp);
         return send_state_message(peers, call, broker_id, API_INITIALIZE_SHARE_GROUP_STATE, &message);
     }
     if (request->op == STATE_READ) {
@@ -50,6 +56,7 @@ bool state_wire_send(struct peers *peers, struct peer_call *call, int32_t broker
     }
     if (request->op == STATE_DELETE) {
         ONE_PARTITION(delete_share_group_state, request->key);
+        PUT_STAMP(part, request->stamp);
         return send_state_message(peers, call, broker_id, API_DELETE_SHARE_GROUP_STATE, &message);
     }
     if (request->op == STATE_SUMMARY) {
@@ -129,13 +136,13 @@ void state_wire_each(int16_t api_key, const void *message, void (*take)(void *co
 {
     if (api_key == API_INITIALIZE_SHARE_GROUP_STATE)
         TAKE_EACH(initialize_share_group_state, STATE_INITIALIZE, request.state_epoch = part->state_epoch;
-                  request.progress.start = part->start_offset);
+                  request.progress.start = part->start_offset; request.stamp = STAMP_OF(part));
     else if (api_key == API_READ_SHARE_GROUP_STATE)
         TAKE_EACH(read_share_group_state, STATE_READ, request.leader_epoch = part->leader_epoch);
     else if (api_key == API_WRITE_SHARE_GROUP_STATE)
         TAKE_EACH(write_share_group_state, STATE_WRITE, take_written(part, &request));
     else if (api_key == API_DELETE_SHARE_GROUP_STATE)
-        TAKE_EACH(delete_share_group_state, STATE_DELETE, (void)0);
+        TAKE_EACH(delete_share_group_state, STATE_DELETE, request.stamp = STAMP_OF(part));
     else
         TAKE_EACH(read_share_group_state_summary, STATE_SUMMARY, (void)0);
 }

@@ -12,6 +12,7 @@
 #ifndef SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
 #define SKIFF_BROKER_COORDINATORS_SHARE_CORE_STATE_TABLE_H
 
+#include "broker/coordinators/share/core/order_fence.h"
 #include "broker/coordinators/share/core/share_progress.h"
 #include "common/list.h"
 #include "common/map.h"
@@ -47,6 +48,7 @@ struct state_request {
     int32_t leader_epoch;           /* in: READ, WRITE, where -1 is not checked; out: SUMMARY */
     int64_t created_ms;             /* in: WRITE, where 0 is not checked; out: READ */
     struct share_progress progress; /* owned. In: WRITE, and the start of INITIALIZE; out: READ, SUMMARY */
+    struct order_stamp stamp;       /* in: INITIALIZE, DELETE */
     enum kafka_error error;
 };
 

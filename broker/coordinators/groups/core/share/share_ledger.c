@@ -4,8 +4,8 @@
  *
  *  1. The ledger notes what is about to happen. So it names every state that may exist, and the group's deletion finds them all.
  *
- *  2. When that is committed, the order leaves with the answer to the request. It has the group epoch, so a state refuses an older order
- *     that comes late. A group has one order at a time.
+ *  2. When that is committed, the order leaves with the answer to the request. A group has one order at a time, and the share coordinator
+ *     refuses an older one that comes late (broker/coordinators/share/core/order_fence.h).
  *
  *  3. Its report makes partitions ready, or takes topics out of the ledger. Without a report, the next such request tries again. */
 #include "broker/coordinators/groups/core/share/share_internal.h"
