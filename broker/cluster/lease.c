@@ -25,6 +25,7 @@ void lease_on_promise(struct lease *lease, const struct lease_promise *promise, 
     if (lease->pending_until.now_us != INT64_MIN || lasts_us <= 0) return;
     lease->pending_until =
         (struct lease_time){saturating_add_i64(sent.now_us, lasts_us), saturating_add_i64(sent.wall_ms, lasts_us / 1000)};
+    lease->pending_since_us = sent.now_us;
     lease->pending_index = promise->index;
     lease->pending_others_applied = promise->others_applied;
     lease_on_applied(lease, applied_index);
@@ -35,6 +36,11 @@ void lease_drop(struct lease *lease) { lease->until = lease->pending_until = NEV
 bool lease_holds(const struct lease *lease, struct lease_time now)
 {
     return (now.now_us < lease->until.now_us && now.wall_ms < lease->until.wall_ms) || MUTANT("coordinator_without_lease");
+}
+
+int64_t lease_behind_us(const struct lease *lease, int64_t now_us)
+{
+    return lease->pending_until.now_us == INT64_MIN || lease->pending_since_us == INT64_MIN ? 0 : now_us - lease->pending_since_us;
 }
 
 /* Whether a broker may still believe that it leads the partition: the leader before, if it is another broker and active or unregistered,

@@ -61,7 +61,7 @@ struct lease_time {
 struct lease {
     struct lease_time until;         /* the end of the lease; now_us INT64_MIN: there is none */
     struct lease_time pending_until; /* its end once pending_index is applied; now_us INT64_MIN: nothing is pending */
-    int64_t pending_index, pending_others_applied;
+    int64_t pending_index, pending_others_applied, pending_since_us;
     int64_t session_timeout_us; /* T; 0: no controller has told it yet */
     int64_t others_applied;     /* all other active brokers have applied the metadata up to this index */
 };
@@ -79,6 +79,8 @@ void lease_on_applied(struct lease *lease, int64_t applied_index);
 /* Ends the lease at once: the broker was fenced, is shutting down, or registers anew. */
 void lease_drop(struct lease *lease);
 bool lease_holds(const struct lease *lease, struct lease_time now);
+/* For how long this broker has lacked metadata of which the controller has told it. */
+int64_t lease_behind_us(const struct lease *lease, int64_t now_us);
 
 /* All zero: the leadership came from nobody who may still believe to have it. */
 struct handover {

@@ -171,6 +171,7 @@ static void on_stall(void *manager, const struct log_dir *dir)
 
 static bool gives_way_for_stall(const struct replica *replica)
 {
+    if (partition_resigns_as_stuck(&replica->partition)) return true;
     if (!disk_log_is_stalled(replica->disk)) return false;
     return !partition_has_unreplicated_acks(&replica->partition) || MUTANT("stall_ignores_leader_acks");
 }

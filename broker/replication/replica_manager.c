@@ -12,6 +12,7 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/metadata/cordon.h"
+#include "controller/metadata/demotion.h"
 #include "controller/metadata/features.h"
 
 #include <stdio.h>
@@ -409,8 +410,19 @@ static void set_replica_timer(struct replica_manager *m, struct env_timer *timer
     env_timer_set(m->env, timer, saturating_add_i64(env_now_us(m->env), after_ms * 1000));
 }
 
+/* Only a new lease shows that the metadata is current again, and that this broker was not replaced meanwhile. */
+static void look_at_metadata_lag(struct replica_manager *m, int64_t now_us)
+{
+    if (!m->channel) return;
+    bool was_stuck = m->set->settings.is_metadata_stuck;
+    m->set->settings.is_metadata_stuck = lease_behind_us(controller_channel_lease(m->channel), now_us) > HEARTBEAT_STUCK_US ||
+                                         (was_stuck && !controller_channel_holds_lease(m->channel));
+    if (was_stuck || m->set->settings.is_metadata_stuck) replica_tell_full_soon(m);
+}
+
 static void look_at_isrs(struct replica_manager *m, int64_t now_us)
 {
+    look_at_metadata_lag(m, now_us);
     LIST_FOR_EACH (&m->set->all, node) {
         const struct replica *replica = replica_in_set(node);
         struct partition_event event = {.type = PARTITION_TICK, .now_us = now_us};

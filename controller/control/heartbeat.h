@@ -17,11 +17,11 @@
 #define SKIFF_CONTROLLER_CONTROL_HEARTBEAT_H
 
 #include "controller/control/refusal_log.h"
+#include "controller/metadata/demotion.h"
 #include "controller/metadata/image.h"
 
 #define NO_CONNECTION 0
 #define NO_DIAL       0
-#define HEARTBEAT_STUCK_US 20000000
 
 struct session {
     int32_t broker_id;

@@ -134,6 +134,13 @@ bool replication_can_take_over(const struct control *control, int32_t broker_id,
            !told_replicas_has(control->offline, broker_id, topic->id, partition);
 }
 
+/* E9. A leader that has reported its replica is out of space, or waits for its followers. */
+static bool acknowledges_alone(const struct control *control, const struct image_topic *topic, int32_t partition)
+{
+    const struct image_partition *now = &topic->partitions[partition];
+    return now->leader_acks != LEADER_ACKS_OFF && !told_replicas_has(control->full, now->leader, topic->id, partition);
+}
+
 /* The in-sync replicas that can take records; returns how many. A leader that is only cut off counts while it may have the only copy of
  * acknowledged records (E9). */
 static uint32_t able_isr(const struct control *control, const struct image_topic *topic, int32_t partition,
@@ -141,8 +148,7 @@ static uint32_t able_isr(const struct control *control, const struct image_topic
 {
     const struct image_partition *now = &topic->partitions[partition];
     struct node_ids isr = image_isr(now);
-    bool keeps_leader = now->leader_acks != LEADER_ACKS_OFF && !told_replicas_has(control->full, now->leader, topic->id, partition) &&
-                        !MUTANT("cut_off_ignores_leader_acks");
+    bool keeps_leader = acknowledges_alone(control, topic, partition) && !MUTANT("cut_off_ignores_leader_acks");
     uint32_t count = 0;
     for (uint32_t i = 0; i < isr.count; i++)
         if (can_take_records(control, isr.ids[i], topic, partition) || (keeps_leader && isr.ids[i] == now->leader))
@@ -226,7 +232,7 @@ struct stuck_leaderships replication_replace_stuck_leader(struct control *contro
             const struct image_partition *partition = &topic->partitions[i];
             if (partition->leader != broker_id || partition->isr_count + partition->elr_count < 2) continue;
             /* E9. It would never hear of its successor, and go on acknowledging. */
-            if (partition->leader_acks != LEADER_ACKS_OFF && !MUTANT("stuck_ignores_leader_acks")) continue;
+            if (acknowledges_alone(control, topic, i) && !MUTANT("stuck_ignores_leader_acks")) continue;
             found.movable++;
             found.moved += replace_stuck_leader(control, heartbeats, topic, i);
         }

@@ -9,6 +9,9 @@
 #define NEIGHBOURS_MAX    4
 #define DEMOTION_TEXT_MAX 48
 
+/* A broker that sends heartbeats, but applies no new metadata for so long, loses its leaderships too. */
+#define HEARTBEAT_STUCK_US 20000000
+
 /* The numbers are sent between nodes. */
 enum health { HEALTH_GOOD = 0, HEALTH_CLOCK_BEHIND = 1, HEALTH_DISK_HANGS = 2, HEALTH_UNRESPONSIVE = 3 };
 

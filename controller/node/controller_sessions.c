@@ -360,6 +360,7 @@ void sessions_on_full(struct controller_node *node, const Skiff__BrokerHeartbeat
     if (now == 0)
         log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d can take records for all its replicas again",
                  heartbeat->broker_id);
+    heartbeats_on_immovable(&node->heartbeats, heartbeat->broker_id, -1);
     if (now > 0) sessions_set_aside(node);
 }
 

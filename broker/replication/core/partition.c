@@ -103,10 +103,16 @@ static bool is_giving_way(const struct partition *p)
     return (p->leader_acks == LEADER_ACKS_ENDING || p->is_disk_late) && can_commit(p) && isr_count(p->isr) > 1;
 }
 
+/* A leader without new metadata cannot change its ISR, and would not hear of a successor. */
+static bool is_stuck_leader(const struct partition *p)
+{
+    return p->settings->is_metadata_stuck && p->acks_rule == LEADER_ACKS_WITH_CONSENT && p->role == PARTITION_LEADER;
+}
+
 static bool acks_alone(const struct partition *p)
 {
     if (p->replica_count == 1 || MUTANT("leader_acks_without_consent")) return true;
-    if (is_giving_way(p)) return false;
+    if (is_giving_way(p) || (is_stuck_leader(p) && !MUTANT("stuck_leader_acks_alone"))) return false;
     if (p->acks_rule != LEADER_ACKS_WITH_CONSENT) return p->acks_rule == LEADER_ACKS_ALWAYS || !can_commit(p);
     return p->leader_acks != LEADER_ACKS_OFF && (p->proposal_state == PROPOSAL_NONE || p->proposal.wants_leader_acks);
 }
@@ -123,7 +129,12 @@ static int64_t followers_end(const struct partition *p)
 /* Records below it are on each other replica that could be elected. Below min.insync.replicas that includes the ELR. */
 static int64_t replicated_end(const struct partition *p)
 {
-    return can_commit(p) && isr_count(p->isr) > 1 ? max_i64(p->high_watermark, followers_end(p)) : p->high_watermark;
+    int64_t end = can_commit(p) && isr_count(p->isr) > 1 ? max_i64(p->high_watermark, followers_end(p)) : p->high_watermark;
+    if (!is_stuck_leader(p) || p->replica_count == 1) return end;
+    int64_t everywhere = p->log_end;
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (i != p->local) everywhere = min_i64(everywhere, p->replicas[i].copied_end);
+    return max_i64(end, everywhere);
 }
 
 static bool commits_alone(const struct partition *p)
@@ -146,6 +157,12 @@ int64_t partition_local_ack_end(const struct partition *p)
 bool partition_has_unreplicated_acks(const struct partition *p)
 {
     return p->role == PARTITION_LEADER && (p->acked_end > replicated_end(p) || (p->leader_acks != LEADER_ACKS_OFF && acks_alone(p)));
+}
+
+bool partition_resigns_as_stuck(const struct partition *p)
+{
+    bool may_have_consent = p->leader_acks != LEADER_ACKS_OFF || (p->proposal_state != PROPOSAL_NONE && p->proposal.wants_leader_acks);
+    return is_stuck_leader(p) && may_have_consent && !partition_has_unreplicated_acks(p);
 }
 
 int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
@@ -216,6 +233,12 @@ static bool is_registered_as(const struct partition_replica *replica, int64_t br
     return replica->broker_epoch >= 0 && broker_epoch == replica->broker_epoch;
 }
 
+/* A stuck leader lets a follower that has restarted copy its log, so that it can resign without a loss. That commits nothing (P6). */
+static bool may_copy(const struct partition *p, const struct partition_replica *replica, int64_t broker_epoch)
+{
+    return is_registered_as(replica, broker_epoch) || (is_stuck_leader(p) && broker_epoch > replica->broker_epoch);
+}
+
 enum kafka_error partition_check_follower(const struct partition *p, int32_t replica_id, int64_t broker_epoch, int32_t leader_epoch)
 {
     enum kafka_error error = partition_check_leader(p, leader_epoch);
@@ -224,7 +247,7 @@ enum kafka_error partition_check_follower(const struct partition *p, int32_t rep
     /* A follower that names our leader epoch may know of an assignment that has not come here yet. One that names no epoch may itself be
      * the one that is behind. Both errors make it ask again. */
     if (at < 0 || (size_t)at == p->local) return leader_epoch == EPOCH_UNSAID ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_UNKNOWN_LEADER_EPOCH;
-    return is_registered_as(&p->replicas[at], broker_epoch) ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    return may_copy(p, &p->replicas[at], broker_epoch) ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
 /* ---- the high watermark ---- */
@@ -402,7 +425,7 @@ static void forget_progress(struct partition *p, int64_t now_us)
         replica->caught_up_us = replica->fetched_us = now_us;
         replica->leader_end_then = INT64_MAX;
         replica->log_start = -1;
-        replica->kept_offsets = 0;
+        replica->kept_offsets = replica->copied_end = 0;
     }
 }
 
@@ -680,7 +703,11 @@ static void on_fetched_by(struct partition *p, const struct partition_event *eve
     int32_t at = partition_find(p, event->fetched_by.replica_id);
     if (at < 0 || (size_t)at == p->local || event->fetched_by.offset > p->log_end) return;
     struct partition_replica *replica = &p->replicas[at];
-    if (!is_registered_as(replica, event->fetched_by.broker_epoch) && !MUTANT("join_of_old_incarnation")) return;
+    if (may_copy(p, replica, event->fetched_by.broker_epoch)) replica->copied_end = event->fetched_by.offset;
+    if (!is_registered_as(replica, event->fetched_by.broker_epoch) && !MUTANT("join_of_old_incarnation")) {
+        complete_local_waiters(p, actions);
+        return;
+    }
     note_partition_progress(p, replica, event);
     if (isr_has(partition_maximal_isr(p), (size_t)at)) advance_watermark(p, actions);
     complete_local_waiters(p, actions);
@@ -754,6 +781,7 @@ static void on_isr_answered(struct partition *p, const struct partition_event *e
 static void on_partition_tick(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     if (p->role != PARTITION_LEADER) return;
+    complete_local_waiters(p, actions);
     propose_leaves(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
     propose_flush_rule(p, event->now_us, actions);

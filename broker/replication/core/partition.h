@@ -74,6 +74,7 @@ struct partition_replica {
     int64_t leader_end_then; /* ... and where the leader's log ended then */
     int64_t log_start;       /* the replica's log starts here, durably; -1 before the first fetch */
     int64_t kept_offsets;    /* Q-MISSING: it still has so many offsets below that */
+    int64_t copied_end; /* like end_offset, but also from an incarnation whose registration this broker has not applied */
 };
 
 /* When leader acks are safe in this cluster. */
@@ -86,6 +87,7 @@ enum leader_acks_rule {
 struct partition_settings {
     int32_t local_id;
     bool counts_unflushed; /* log.flush.policy=os: a record counts as held when it is in the page cache */
+    bool is_metadata_stuck; /* this node has lacked committed metadata for so long that it may have been replaced. A tick follows a change */
     int64_t lag_max_us;    /* replica.lag.time.max.ms */
 };
 
@@ -270,6 +272,8 @@ int64_t partition_local_ack_end(const struct partition *p);
 bool partition_may_ack_unflushed(const struct partition *p, int64_t end);
 /* Whether this replica leads, and has acknowledged records that its successor could lack, or may do so at any time. */
 bool partition_has_unreplicated_acks(const struct partition *p);
+/* Whether this leader's metadata is stuck, and the controller may be keeping it for acknowledged records that its followers have by now. */
+bool partition_resigns_as_stuck(const struct partition *p);
 isr_set partition_maximal_isr(const struct partition *p);
 /* Leader: the least log start of all replicas that are eligible or electable; this node's is `own_start`. Records below it are deleted
  * on all of them. */

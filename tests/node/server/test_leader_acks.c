@@ -135,20 +135,54 @@ START_TEST(q_acks1_a_handover_waits_for_followers_that_are_behind)
 }
 END_TEST
 
-START_TEST(q_acks1_a_leader_that_applies_no_metadata_keeps_its_partitions_with_acks_one)
+static void hold_up_metadata(int64_t duration_us)
 {
-    begin_with_acks_one(REBALANCES);
-    sim_node_pause(host_of(0)); /* another node becomes the active controller */
-    sim_run_for(f->sim, HICCUP_US);
-    sim_node_resume(host_of(0));
-    AWAIT(state_of("other")->leader == 0);
-    sim_env_hold_up(f->nodes[0].controller_loop, 35L * SIM_SECOND);
+    sim_env_hold_up(f->nodes[0].controller_loop, duration_us);
     fixture_connect_to(f, 4);
     fixture_create_topic_on(f, "news", (int32_t[]){4}, 1);
-    sim_run_for(f->sim, 30L * SIM_SECOND);
-    ck_assert_int_ne(state_of("other")->leader, 0);
-    ck_assert_int_eq(state()->leader, 0);
+    fixture_connect(f);
+}
+
+static void elect_another_controller(void)
+{
+    sim_node_pause(host_of(0));
+    sim_run_for(f->sim, HICCUP_US);
+    sim_node_resume(host_of(0));
+    sim_run_for(f->sim, 7L * SIM_SECOND);
+}
+
+/* Their controllers vote at once, but their brokers register only after the election. */
+static void restart_followers_slowly(void)
+{
+    for (int32_t node = 1; node <= 2; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
+    AWAIT(state()->isr_count == 1);
+    for (int32_t node = 1; node <= 2; node++) {
+        sim_node_start(host_of(node));
+        sim_env_hold_up(f->nodes[node].host.env, 12L * SIM_SECOND);
+    }
+}
+
+/* In the second case the followers restart, and the leader never learns their new broker epochs. */
+START_TEST(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up)
+{
+    begin_with_acks_one(REBALANCES);
+    if (_i) restart_followers_slowly();
+    elect_another_controller();
+    ck_assert_int_eq(state()->isr_count, _i ? 1 : 3);
+    hold_up_metadata(70L * SIM_SECOND);
+    for (int i = 0; i < 5; i++) ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    AWAIT(state()->leader > 0);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(replica_on(state()->leader).log_end, acked_end);
+    fixture_connect(f);
+    send_one(1);
+    ck_assert(!caller_wait(&f->caller, SIM_SECOND) || take_answer() != KAFKA_NONE);
+
+    AWAIT(state()->leader == 0);
     sim_run_for(f->sim, 10L * SIM_SECOND);
+    produce_to_leader_for(100L * SIM_MS);
+    acknowledge_alone();
+    resume_followers();
     check_nothing_is_lost();
 }
 END_TEST
@@ -230,7 +264,7 @@ int main(void)
         TEST_LOOP(q_acks1_a_leader_that_is_stopped_or_cut_off_keeps_only_its_partitions_with_acks_one, 0, 2),
         TEST_LOOP(q_acks1_a_leader_whose_disk_hangs_lets_its_followers_catch_up, 0, 2),
         TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
-        TEST(q_acks1_a_leader_that_applies_no_metadata_keeps_its_partitions_with_acks_one),
+        TEST_LOOP(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up, 0, 2),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
         TEST(leader_acks_end_when_nobody_uses_them),
         TEST_LOOP(acks_one_works_below_min_insync_replicas, 0, 2),
