@@ -50,6 +50,12 @@ bool replica_follows_unclean_election(const struct replica *replica)
     return has_unclean_election_since(replica->manager, replica->target, plog_last_epoch(replica->log));
 }
 
+bool replica_is_start_doubtful(const struct replica *replica, int64_t start, int32_t last_epoch, int64_t leader_start)
+{
+    return start > leader_start && start > replica_tier_state(replica)->end &&
+           has_unclean_election_since(replica->manager, replica->target, last_epoch) && !MUTANT("start_outlives_unclean_election");
+}
+
 /* A broker epoch that has gone back or jumped shows metadata from an old copy or from `skiff recover`, which may lack the log's topic. */
 bool replica_may_be_last_copy(void *manager, const struct plog *log, int64_t earlier_broker_epoch)
 {

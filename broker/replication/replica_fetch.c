@@ -13,6 +13,7 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
+#include "controller/metadata/features.h"
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
 #define OTHERS_WAIT_US 100000 /* the longest that records of other partitions wait for the flush of one */
@@ -612,6 +613,17 @@ static void park(struct replica_fetch *request, int64_t deadline_us)
 
 /* ---- a follower's progress ---- */
 
+/* Such a follower begins anew when it has the answer. One of an earlier release does not, and would stay out of the ISR. */
+static bool has_doubtful_start(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
+{
+    const struct partition *p = &replica->partition;
+    if (position->log_start < position->offset || position->offset <= p->log_start || MUTANT("doubtful_start_joins")) return false;
+    size_t at = (size_t)partition_find(p, request->replica_id);
+    return !isr_has(partition_maximal_isr(p), at) && !p->replicas[at].is_electable &&
+           image_feature_level(request->manager->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG &&
+           replica_is_start_doubtful(replica, position->offset, position->last_fetched_epoch, p->log_start);
+}
+
 /* Notes the progress of a follower. Its fetch offset says up to where its log is durable. This counts only if its log is the same as ours
  * up to there (Q-MATCH). */
 static void note_follower(struct replica_fetch *request, struct fetch_entry *entry, int64_t now_us)
@@ -629,7 +641,7 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .log_start = position->log_start,
                        .kept_offsets = position->kept_offsets,
                        .is_full = is_without_space(request, position),
-                       .is_matching = !find_divergence(request, replica, position, &unused)},
+                       .is_matching = !find_divergence(request, replica, position, &unused) && !has_doubtful_start(request, replica, position)},
     };
     const struct partition *p = &replica->partition;
     if (position->offset < p->log_end && position->offset == p->replicas[partition_find(p, request->replica_id)].end_offset)

@@ -589,13 +589,11 @@ static bool has_unconfirmed_end(const struct replica *replica, int64_t leader_st
            !replica_lacks_space(replica) && !disk_log_is_truncating(replica->disk);
 }
 
-/* An empty log has no epoch by which the leader could see that its start belongs to the history before an unclean election. The leader's
- * records below that start were never deleted, and must not be missing here. */
 static bool has_start_of_other_history(const struct replica *replica, int64_t leader_start)
 {
     const struct partition *p = &replica->partition;
-    if (p->log_start < p->log_end || leader_start < 0 || p->log_start <= leader_start || partition_is_vouched_for(p)) return false;
-    return p->log_start > replica_tier_state(replica)->end && replica_follows_unclean_election(replica) &&
+    if (p->log_start < p->log_end || leader_start < 0 || partition_is_vouched_for(p)) return false;
+    return replica_is_start_doubtful(replica, p->log_start, plog_last_epoch(replica->log), leader_start) &&
            !disk_log_is_truncating(replica->disk);
 }
 

@@ -261,6 +261,9 @@ void replica_discard_refilled(struct replica_manager *manager);
 void replica_discard_expired_tails(struct replica_manager *manager);
 /* Whether there was an unclean election or `skiff recover` since this log's last batch, so that the leader may lack committed records. */
 bool replica_follows_unclean_election(const struct replica *replica);
+/* Whether the start of a follower's empty log may belong to the history before an unclean election. No record shows that by its epoch. The
+ * leader's records below that start were never deleted, so the follower must fetch them before it joins the ISR. */
+bool replica_is_start_doubtful(const struct replica *replica, int64_t start, int32_t last_epoch, int64_t leader_start);
 
 /* ---- replica_report.c ---- */
 

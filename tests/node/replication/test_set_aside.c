@@ -684,6 +684,32 @@ START_TEST(q_refuse_an_unclean_election_is_not_undone)
 }
 END_TEST
 
+/* In the first case its start is just the new leader's end, so that its first fetch looks as if it had caught up. */
+START_TEST(q_match_an_empty_follower_does_not_join_with_its_start_from_before_an_unclean_election)
+{
+    begin_with("num.shards=1", 3);
+    set_topic("min.insync.replicas", "1");
+    set_topic("unclean.leader.election.enable", "true");
+    for (int32_t node = 1; node <= 2; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
+    AWAIT(partition_state()->isr_count == 1);
+    fixture_fill(f, TOPIC, -1, 10, fixture_batch("deleted"));
+    fixture_delete_records(f, TOPIC, 10);
+    sim_node_start(host_of(1));
+    AWAIT(partition_state()->isr_count == 2);
+    for (int32_t node = 0; node <= 1; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(2));
+    AWAIT(replica_on(2).role == PARTITION_LEADER);
+    fixture_connect_to(f, 2);
+    fixture_fill(f, TOPIC, -1, 10 + _i, fixture_batch("acknowledged"));
+    sim_disk_set_commit_latency(host_of(1), 50L * SIM_MS, 51L * SIM_MS);
+    sim_node_start(host_of(1));
+    AWAIT(partition_state()->isr_count == 2);
+    ck_assert_int_eq(replica_on(1).log_start, 0);
+    ck_assert_int_eq(replica_on(1).durable_end, 10 + _i);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- log.flush.policy=os ---- */
 
 /* All crash, and node 0, which leads to the last, loses half of its log. With `_i` node 2 stays away. */
@@ -735,6 +761,7 @@ int main(void)
         TEST_LOOP(q_refuse_a_follower_with_committed_records_takes_over, 0, 4),
         TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
         TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),
+        TEST_LOOP(q_match_an_empty_follower_does_not_join_with_its_start_from_before_an_unclean_election, 0, 2),
         TEST_LOOP(q_refuse_an_unclean_election_is_not_undone, 0, 2),
         TEST_LOOP(q_leader_after_crashes_without_flushes_the_longest_log_leads, 0, 2),
     };
