@@ -204,7 +204,7 @@ NOT_INLINED static enum err stop_at_taken_name(void *context, const char *path, 
     int32_t partition = 0;
     for (uint32_t shard = 0; shard < earlier->count && parse_log_entry(name, &partition); shard++) {
         if (!log_dir_join(shard_folder(earlier->dir->path, shard, folder), name, other)) continue;
-        if (env_space(earlier->dir->env, other, &free_bytes, &total_bytes) != ERR_OK) continue;
+        if (env_space(earlier->dir->env, other, &free_bytes, &total_bytes) != ERR_OK || MUTANT("shards_ignore_taken_names")) continue;
         log_line(env_logger(earlier->dir->env), LOG_WARN, "log", "%s/%s has the same name as a log in %s", path, name, folder);
         return ERR_EXISTS;
     }

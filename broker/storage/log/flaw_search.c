@@ -3,6 +3,7 @@
 
 #include "broker/storage/log/damage_internal.h"
 #include "common/array.h"
+#include "common/mutant.h"
 
 static const char *const verdict_texts[] = {
     [BATCH_NO_HEADER] = "no batch header",    [BATCH_WRONG_CRC] = "a wrong checksum",       [BATCH_WRONG_OFFSET] = "a wrong base offset",
@@ -127,7 +128,7 @@ static void pass_txn_batch(struct flaw_search *search)
 {
     struct batch_walk *walk = &search->walk;
     struct record_batch batch = walk->head;
-    struct followed_txn *txn = &search->txns[(uint64_t)batch.producer_id % FOLLOWED_TXNS];
+    struct followed_txn *txn = &search->txns[MUTANT("scrubber_follows_one_transaction") ? 0 : (uint64_t)batch.producer_id % FOLLOWED_TXNS];
     struct txn_marker marker;
     if (!record_batch_is_control(&batch) && batch.count > 0) {
         txn->producer_id = batch.producer_id;

@@ -394,6 +394,26 @@ START_TEST(d_shards_the_number_changes_at_a_clean_restart)
 }
 END_TEST
 
+START_TEST(d_shards_the_number_stays_while_two_logs_differ_only_in_case)
+{
+    struct fixture *f = fixture_create("num.shards=2");
+    char lower[] = "twin-a", upper[] = "TWIN-a";
+    for (;; upper[5] = ++lower[5]) {
+        fixture_create_topic_on(f, lower, (int32_t[]){0}, 1);
+        fixture_create_topic_on(f, upper, (int32_t[]){0}, 1);
+        if (replica_share_of(fixture_topic(f, 0, lower)->id, 0, 2) != replica_share_of(fixture_topic(f, 0, upper)->id, 0, 2)) break;
+    }
+    fixture_fill(f, lower, -1, 3, fixture_batch("lower"));
+    fixture_fill(f, upper, -1, 5, fixture_batch("upper"));
+    sim_disk_ignore_case(f->nodes[0].host.node);
+    restart_with(f, 0, "num.shards=1");
+    ck_assert_uint_eq(shard_count_of(f), 2);
+    ck_assert_int_eq(fixture_fetch(f, 11, lower, 0, 0, "")->responses->partitions->high_watermark, 3);
+    ck_assert_int_eq(fixture_fetch(f, 11, upper, 0, 0, "")->responses->partitions->high_watermark, 5);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(d_shards_the_number_stays_after_a_crash)
 {
     struct fixture *f = create_with_history("num.shards=3");
@@ -524,6 +544,7 @@ int main(void)
         TEST(max_connections_counts_those_of_all_shards),
         TEST(the_pages_of_all_shards_make_one),
         TEST(d_shards_the_number_changes_at_a_clean_restart),
+        TEST(d_shards_the_number_stays_while_two_logs_differ_only_in_case),
         TEST(d_shards_the_number_stays_after_a_crash),
         TEST(d_shards_one_stays_until_the_directory_has_seen_the_version),
         TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing),

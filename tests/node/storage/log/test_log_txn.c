@@ -241,6 +241,22 @@ START_TEST(t_g1a_the_scrubber_finds_that_all_files_of_aborts_are_lost)
 }
 END_TEST
 
+START_TEST(t_g1a_the_scrubber_misses_no_abort_between_the_batches_of_another_producer)
+{
+    static const char *const files[] = {FILE_OF("00", ".txnindex"), FILE_OF("00", ".seal"),
+                                        BENCH_DIR "/" BENCH_NAME "/segments-with-aborts"};
+    begin_txn_log(1, false);
+    play_txns("3a 4b 3- 4+ | 0c | 0d s");
+    for (size_t i = 0; i < COUNT_OF(files); i++) CHECK_EQ(env_unlink(k->bench.host.env, files[i]), ERR_OK);
+    restart_txn_log(SIM_CRASH_PROCESS);
+    CHECK_EQ(plog_next_doubted(k->bench.log, 0), -1);
+    CHECK_EQ(await_txn_care(plog_scrub(k->bench.log, 0, INT32_MAX, &care)), ERR_OK);
+    restart_txn_log(SIM_CRASH_PROCESS);
+    check_committed_view();
+    keyed_destroy(k);
+}
+END_TEST
+
 START_TEST(the_scrubber_expects_no_index_for_an_abort_without_records)
 {
     begin_txn_log(1, false);
@@ -567,6 +583,7 @@ int main(void)
         TEST(t_g1a_a_bit_flips_in_every_byte_of_the_index_and_its_seal),
         TEST_LOOP(t_g1a_files_are_lost, 0, COUNT_OF(lost_files)),
         TEST(t_g1a_the_scrubber_finds_that_all_files_of_aborts_are_lost),
+        TEST(t_g1a_the_scrubber_misses_no_abort_between_the_batches_of_another_producer),
         TEST(the_scrubber_expects_no_index_for_an_abort_without_records),
         TEST_LOOP(t_g1a_aborts_come_while_the_active_index_is_made_again, 0, 5),
         TEST_LOOP(t_g1a_the_segment_with_the_marker_is_lost_and_repaired, 0, 2),
