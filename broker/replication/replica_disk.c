@@ -184,8 +184,12 @@ void replica_tell_full(struct replica_manager *m)
 {
     struct topic_id_partition *targets = mem_calloc(replica_manager_count(m) + 1, sizeof *targets);
     size_t count = 0;
-    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;)
-        if (is_in_full_dir(replica) || replica_is_resigning(replica) || gives_way_for_stall(replica)) targets[count++] = replica->target;
+    for (const struct replica *replica = NULL; (replica = replica_next(m, replica)) != NULL;) {
+        bool is_reported = is_in_full_dir(replica) || replica_is_resigning(replica) || gives_way_for_stall(replica);
+        struct partition_event event = {.type = PARTITION_REPORTED, .now_us = env_now_us(m->env), .is_reported = is_reported};
+        if (is_reported != replica->partition.is_reported) replica_feed(replica, &event);
+        if (is_reported) targets[count++] = replica->target;
+    }
     if (m->channel) controller_channel_set_full(m->channel, targets, count);
     mem_free(targets);
 }

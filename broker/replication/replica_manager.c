@@ -19,6 +19,10 @@
 
 #define TICKS_PER_LAG 4 /* checks within replica.lag.time.max.ms: a lagging follower is noticed at most a quarter of that time late */
 
+/* With a heartbeat's interval, these two leave restarted followers some seconds to copy before the controller replaces a full leader. */
+#define TICK_MS_MAX      7500
+#define METADATA_LATE_US (HEARTBEAT_STUCK_US / 4)
+
 #define STOP_AGAIN_US    2000
 #define STOP_PATIENCE_US 3000000 /* if the disks need longer to stop, there is no clean mark, and the next start recovers */
 
@@ -410,14 +414,21 @@ static void set_replica_timer(struct replica_manager *m, struct env_timer *timer
     env_timer_set(m->env, timer, saturating_add_i64(env_now_us(m->env), after_ms * 1000));
 }
 
+static enum metadata_lag metadata_lag_after(int64_t behind_us)
+{
+    if (behind_us > HEARTBEAT_STUCK_US) return METADATA_STUCK;
+    if (behind_us > METADATA_LATE_US) return METADATA_LATE;
+    return behind_us > 0 ? METADATA_BEHIND : METADATA_CURRENT;
+}
+
 /* Only a new lease shows that the metadata is current again, and that this broker was not replaced meanwhile. */
 static void look_at_metadata_lag(struct replica_manager *m, int64_t now_us)
 {
     if (!m->channel) return;
-    bool was_stuck = m->set->settings.is_metadata_stuck;
-    m->set->settings.is_metadata_stuck = lease_behind_us(controller_channel_lease(m->channel), now_us) > HEARTBEAT_STUCK_US ||
-                                         (was_stuck && !controller_channel_holds_lease(m->channel));
-    if (was_stuck || m->set->settings.is_metadata_stuck) replica_tell_full_soon(m);
+    enum metadata_lag *lag = &m->set->settings.metadata_lag;
+    enum metadata_lag now = metadata_lag_after(lease_behind_us(controller_channel_lease(m->channel), now_us));
+    if (*lag == METADATA_STUCK || now == METADATA_STUCK) replica_tell_full_soon(m);
+    if (now > *lag || controller_channel_holds_lease(m->channel)) *lag = now;
 }
 
 static void look_at_isrs(struct replica_manager *m, int64_t now_us)
@@ -435,7 +446,7 @@ static void look_at_isrs(struct replica_manager *m, int64_t now_us)
 
 static void set_tick(struct replica_manager *m)
 {
-    int64_t period_ms = max_i64(1, m->options.replica_lag_max_ms / TICKS_PER_LAG);
+    int64_t period_ms = max_i64(1, min_i64(m->options.replica_lag_max_ms / TICKS_PER_LAG, TICK_MS_MAX));
     set_replica_timer(m, &m->set->tick, period_ms);
     m->set->tick_late_us = saturating_add_i64(env_now_us(m->env), period_ms * 1500);
 }

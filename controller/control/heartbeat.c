@@ -84,6 +84,12 @@ void heartbeats_on_caught_up(struct heartbeats *heartbeats, int32_t broker_id, i
     if (session) session->applied_us = now_us;
 }
 
+bool heartbeats_has_applied(const struct heartbeats *heartbeats, int32_t broker_id, int64_t index)
+{
+    const struct session *session = find_broker_session(heartbeats, broker_id);
+    return session && session->applied_index >= index;
+}
+
 bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id)
 {
     const struct session *session = find_broker_session(heartbeats, broker_id);

@@ -57,6 +57,7 @@ void heartbeats_on_registered(struct heartbeats *heartbeats, const struct image_
 void heartbeats_on_contact(struct heartbeats *heartbeats, int32_t broker_id, uint64_t connection, int64_t applied_index, int64_t now_us);
 /* That heartbeat showed all committed metadata. */
 void heartbeats_on_caught_up(struct heartbeats *heartbeats, int32_t broker_id, int64_t now_us);
+bool heartbeats_has_applied(const struct heartbeats *heartbeats, int32_t broker_id, int64_t index);
 /* Whether the broker sends heartbeats, but has applied none of the new metadata for HEARTBEAT_STUCK_US. */
 bool heartbeats_is_stuck(const struct heartbeats *heartbeats, int32_t broker_id);
 /* Remember that the image at `index` has no leadership to take from the broker, so that its partitions are not scanned at each heartbeat.

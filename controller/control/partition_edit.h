@@ -36,6 +36,7 @@
  *  E9  A leader with leader_acks (proto/partition_ids.h) may hold the only copy of acknowledged records. It is replaced when Kafka would
  *      replace it, too: after a fence, a failed or full directory, a reassignment, or an operator's election. If another replica is merely
  *      preferred or less demoted, the leader is asked to let its followers catch up, and is replaced when it has proposed OFF.
+ *      A leader that applies no metadata is replaced when it resigns in its heartbeat.
  *
  *  E10 A member of the ELR that has crashed may run on an old copy of its disk, which only a longer log shows. So an election from the ELR
  *      takes the reported log with the highest last epoch, and then the highest end. It waits for the running members of the ELR,

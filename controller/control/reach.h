@@ -37,7 +37,7 @@
  *
  *  6. A broker that returns is fenced for a moment after it has applied the moves. Other leaders take that as a restart: what they remember
  *     of its replicas counts again, so that replicas without traffic join the ISR again, too. The broker answers nothing from memory for
- *     what it has lost, since it knows by then that it does not lead it.
+ *     what it has lost, since it knows by then that it does not lead it. It is not fenced if that could move another leadership.
  *
  * Why brokers that are only slow are left to demotion_control.h:
  *

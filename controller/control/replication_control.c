@@ -171,7 +171,14 @@ static void keep_second_copy(struct partition_edit *edit, const struct control *
     partition_edit_set_isr(edit, (struct node_ids){staying, 1});
 }
 
-void replication_set_aside(struct control *control)
+static bool are_all_stuck(const struct heartbeats *heartbeats, struct node_ids brokers)
+{
+    for (uint32_t i = 0; i < brokers.count; i++)
+        if (!heartbeats || !heartbeats_is_stuck(heartbeats, brokers.ids[i])) return false;
+    return !MUTANT("stuck_broker_takes_over");
+}
+
+void replication_set_aside(struct control *control, const struct heartbeats *heartbeats)
 {
     struct image_topic *topic;
     if (told_replicas_is_empty(control->full) && !reach_has_cut_off(control->reach)) return;
@@ -179,7 +186,8 @@ void replication_set_aside(struct control *control)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             int32_t staying[REPLICAS_MAX];
             uint32_t count = able_isr(control, topic, i, staying);
-            if (count == 0 || count == topic->partitions[i].isr_count) continue;
+            if (count == 0 || count == topic->partitions[i].isr_count || are_all_stuck(heartbeats, (struct node_ids){staying, count}))
+                continue;
             struct partition_edit edit;
             partition_edit_begin(&edit, control, topic, i);
             if (count == 1 && edit.min_isr == 1)
@@ -192,12 +200,12 @@ void replication_set_aside(struct control *control)
     }
 }
 
-bool replication_has_leader_acks(const struct image *image, int32_t broker_id)
+bool replication_leads_followers(const struct image *image, int32_t broker_id)
 {
     const struct image_topic *topic = NULL;
     for (uint32_t at = 0; (topic = image_next_topic(image, &at));)
         for (int32_t i = 0; i < topic->partition_count; i++)
-            if (topic->partitions[i].leader == broker_id && topic->partitions[i].leader_acks != LEADER_ACKS_OFF) return true;
+            if (topic->partitions[i].leader == broker_id && topic->partitions[i].replica_count > 1) return true;
     return false;
 }
 

@@ -29,10 +29,12 @@ void replication_directory_fails(struct control *control, int32_t broker_id, Ski
 void replication_broker_arrives(struct control *control, int32_t broker_id);
 /* Some replicas cannot take records now, because their log directory is full (control->full) or their broker is cut off (control->reach).
  * They leave the ISR, and lose their leadership, if another in-sync replica can take records. Otherwise all stay: clients can go on
- * reading, and could not write to another leader either. */
-void replication_set_aside(struct control *control);
-/* Whether the broker leads a partition in which it may acknowledge acks=1 alone. */
-bool replication_has_leader_acks(const struct image *image, int32_t broker_id);
+ * reading, and could not write to another leader either. A broker that applies no metadata would not learn that it leads.
+ * `heartbeats` may be NULL. */
+struct heartbeats;
+void replication_set_aside(struct control *control, const struct heartbeats *heartbeats);
+/* Whether the broker leads a partition that has other replicas. */
+bool replication_leads_followers(const struct image *image, int32_t broker_id);
 /* Whether the replica is neither full, cut off nor offline. */
 bool replication_can_take_over(const struct control *control, int32_t broker_id, const struct image_topic *topic, int32_t partition);
 /* A broker whose metadata log hangs or is full stays unfenced, but learns of no election and no change of an ISR. Its partitions get

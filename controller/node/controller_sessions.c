@@ -205,7 +205,7 @@ static void decide_balance(struct operation *operation)
     struct controller_node *node = operation->controller;
     struct control control = operation_control(operation);
     /* A partition can change only once in a batch, so the rest waits for the next operation. */
-    replication_set_aside(&control);
+    replication_set_aside(&control, &operation->controller->heartbeats);
     if (records_is_empty(control.records)) demotion_move_partitions(&control);
     if (!records_is_empty(control.records)) return;
     uint32_t moved = replication_balance(&control, node->config.rebalance_interval_ms > 0, BALANCE_BATCH);
@@ -237,7 +237,7 @@ void sessions_on_balance(struct env_timer *timer, int64_t now_us)
 static void decide_set_aside(struct operation *operation)
 {
     struct control control = operation_control(operation);
-    replication_set_aside(&control);
+    replication_set_aside(&control, &operation->controller->heartbeats);
 }
 
 static void set_aside_committed(struct operation *operation, int64_t now_us)
@@ -302,8 +302,11 @@ static void decide_step_out(struct operation *operation)
 {
     struct control control = operation_control(operation);
     int32_t id = (int32_t)operation->broker_id;
-    /* The fence would take those leaderships, and acknowledged records with them. Without it, idle replicas only rejoin later. */
-    if (replication_has_leader_acks(control.image, id) && !MUTANT("return_ignores_leader_acks"))
+    /* A leadership may have moved while this operation waited for its locks. The next heartbeat then tries again. */
+    if (!heartbeats_has_applied(&operation->controller->heartbeats, id, operation->controller->set_aside_index)) return;
+    /* The fence would take those leaderships while the broker's lease lasts, and acks=1 records with them. Without it, idle replicas only
+     * rejoin later. */
+    if (replication_leads_followers(control.image, id) && !MUTANT("return_ignores_leader_acks"))
         reach_on_returned(&operation->controller->reach, id);
     else
         cluster_fence_broker(&control, id);
@@ -354,8 +357,8 @@ void sessions_on_full(struct controller_node *node, const Skiff__BrokerHeartbeat
     if (before == 0)
         log_line(
             env_logger(node->env), LOG_WARN, "controller",
-            "broker %d has no disk space left for %u replicas, or their disk hangs, or it resigns as their damaged leader: they leave the "
-            "ISR where another in-sync replica can take records",
+            "broker %d has no disk space left for %u replicas, or their disk hangs, or it resigns as their damaged leader, or because it "
+            "applies no metadata: they leave the ISR where another in-sync replica can take records",
             heartbeat->broker_id, now);
     if (now == 0)
         log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d can take records for all its replicas again",

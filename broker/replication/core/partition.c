@@ -39,6 +39,7 @@
  *   ISR_ANSWERED    -               -                        await metadata                     on_isr_answered
  *   TICK            -               -                        ISR shrinks, ISR joins            on_tick
  *   DISK_LATE       remember        remember                 gives up its leader acks          on_disk_late
+ *   REPORTED        remember        remember                 remember                          on_reported
  *   REMOVED         role IDLE; waiters fail                                                    on_removed
  *   FAILED          role OFFLINE; waiters fail                                                 on_failed
  *
@@ -103,16 +104,32 @@ static bool is_giving_way(const struct partition *p)
     return (p->leader_acks == LEADER_ACKS_ENDING || p->is_disk_late) && can_commit(p) && isr_count(p->isr) > 1;
 }
 
+/* The other replicas that could be elected. Old metadata names all of them, because only the leader adds any. */
+static isr_set successors(const struct partition *p)
+{
+    isr_set set = partition_maximal_isr(p);
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (p->replicas[i].is_electable) set |= isr_of(i);
+    return set & ~isr_of(p->local);
+}
+
 /* A leader without new metadata cannot change its ISR, and would not hear of a successor. */
 static bool is_stuck_leader(const struct partition *p)
 {
-    return p->settings->is_metadata_stuck && p->acks_rule == LEADER_ACKS_WITH_CONSENT && p->role == PARTITION_LEADER;
+    return p->settings->metadata_lag >= METADATA_LATE && p->acks_rule == LEADER_ACKS_WITH_CONSENT && p->role == PARTITION_LEADER &&
+           successors(p) != 0;
+}
+
+/* While a successor is away, acks=1 would wait in vain. The leader then goes on as in Kafka, unless it may have been replaced. */
+static bool gives_way_as_stuck(const struct partition *p)
+{
+    return is_stuck_leader(p) && (p->are_successors_close || p->was_reported) && !MUTANT("stuck_leader_acks_alone");
 }
 
 static bool acks_alone(const struct partition *p)
 {
     if (p->replica_count == 1 || MUTANT("leader_acks_without_consent")) return true;
-    if (is_giving_way(p) || (is_stuck_leader(p) && !MUTANT("stuck_leader_acks_alone"))) return false;
+    if (is_giving_way(p) || gives_way_as_stuck(p)) return false;
     if (p->acks_rule != LEADER_ACKS_WITH_CONSENT) return p->acks_rule == LEADER_ACKS_ALWAYS || !can_commit(p);
     return p->leader_acks != LEADER_ACKS_OFF && (p->proposal_state == PROPOSAL_NONE || p->proposal.wants_leader_acks);
 }
@@ -130,10 +147,10 @@ static int64_t followers_end(const struct partition *p)
 static int64_t replicated_end(const struct partition *p)
 {
     int64_t end = can_commit(p) && isr_count(p->isr) > 1 ? max_i64(p->high_watermark, followers_end(p)) : p->high_watermark;
-    if (!is_stuck_leader(p) || p->replica_count == 1) return end;
+    if (!is_stuck_leader(p)) return end;
     int64_t everywhere = p->log_end;
     for (size_t i = 0; i < p->replica_count; i++)
-        if (i != p->local) everywhere = min_i64(everywhere, p->replicas[i].copied_end);
+        if (isr_has(successors(p), i)) everywhere = min_i64(everywhere, p->replicas[i].copied_end);
     return max_i64(end, everywhere);
 }
 
@@ -162,7 +179,7 @@ bool partition_has_unreplicated_acks(const struct partition *p)
 bool partition_resigns_as_stuck(const struct partition *p)
 {
     bool may_have_consent = p->leader_acks != LEADER_ACKS_OFF || (p->proposal_state != PROPOSAL_NONE && p->proposal.wants_leader_acks);
-    return is_stuck_leader(p) && may_have_consent && !partition_has_unreplicated_acks(p);
+    return p->settings->metadata_lag == METADATA_STUCK && gives_way_as_stuck(p) && may_have_consent && !partition_has_unreplicated_acks(p);
 }
 
 int64_t partition_low_watermark(const struct partition *p, int64_t own_start)
@@ -781,6 +798,9 @@ static void on_isr_answered(struct partition *p, const struct partition_event *e
 static void on_partition_tick(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     if (p->role != PARTITION_LEADER) return;
+    if (p->settings->metadata_lag == METADATA_CURRENT) p->was_reported = p->is_reported;
+    p->are_successors_close = is_stuck_leader(p) && replicated_end(p) >= p->ticked_end;
+    p->ticked_end = p->log_end;
     complete_local_waiters(p, actions);
     propose_leaves(p, event->now_us, actions);
     propose_joins(p, event->now_us, actions);
@@ -794,6 +814,12 @@ static void on_disk_late(struct partition *p, const struct partition_event *even
     if (p->role != PARTITION_LEADER) return;
     complete_local_waiters(p, actions);
     propose_leader_acks(p, event->now_us, actions);
+}
+
+static void on_reported(struct partition *p, const struct partition_event *event)
+{
+    p->is_reported = event->is_reported;
+    p->was_reported |= event->is_reported;
 }
 
 static void on_partition_removed(struct partition *p, struct partition_actions *actions)
@@ -858,6 +884,7 @@ static void dispatch_partition(struct partition *p, const struct partition_event
     case PARTITION_WAITING: on_waiting(p, event, actions); break;
     case PARTITION_ISR_ANSWERED: on_isr_answered(p, event); break;
     case PARTITION_TICK: on_partition_tick(p, event, actions); break;
+    case PARTITION_REPORTED: on_reported(p, event); break;
     case PARTITION_DISK_LATE: on_disk_late(p, event, actions); break;
     case PARTITION_REMOVED: on_partition_removed(p, actions); break;
     case PARTITION_FAILED: on_failed(p, actions); break;

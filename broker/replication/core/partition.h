@@ -84,10 +84,18 @@ enum leader_acks_rule {
     LEADER_ACKS_IF_NEEDED,    /* brokers are demoted, and no consent can be stored: only while the ISR is too small to commit */
 };
 
+/* For how long this node has lacked committed metadata. */
+enum metadata_lag {
+    METADATA_CURRENT,
+    METADATA_BEHIND,
+    METADATA_LATE,  /* the controller may soon replace this node's leaders, and they would not hear of it */
+    METADATA_STUCK, /* the controller replaces those that it can */
+};
+
 struct partition_settings {
     int32_t local_id;
     bool counts_unflushed; /* log.flush.policy=os: a record counts as held when it is in the page cache */
-    bool is_metadata_stuck; /* this node has lacked committed metadata for so long that it may have been replaced. A tick follows a change */
+    enum metadata_lag metadata_lag; /* a tick follows each change */
     int64_t lag_max_us;    /* replica.lag.time.max.ms */
 };
 
@@ -124,6 +132,10 @@ struct partition {
     enum leader_acks_rule acks_rule;
     enum leader_acks leader_acks; /* the committed state */
     bool is_disk_late;            /* this node may soon be replaced for its disk, so it lets its followers catch up */
+    bool is_reported; /* this node's heartbeats ask for another replica to take its place */
+    bool was_reported; /* they did so since its metadata was last current */
+    bool are_successors_close; /* leader: at the last tick they had all that it had at the tick before */
+    int64_t ticked_end; /* leader: log_end at the last tick */
     int64_t acked_end;            /* leader: records below it may have been acknowledged with acks=1 */
     int64_t acks_wanted_us;       /* leader: when the last batch with acks=1 came */
 
@@ -151,6 +163,7 @@ enum partition_event_type {
     PARTITION_ISR_ANSWERED, /* leader: the controller has answered a proposal */
     PARTITION_TICK,         /* leader: look for lagging followers. To be fed several times in lag_max_us. */
     PARTITION_DISK_LATE,    /* this node's flushes have become late, or are in time again */
+    PARTITION_REPORTED,     /* the heartbeats begin or cease to ask for another replica to take the place of this one */
     PARTITION_REMOVED,      /* this node no longer has the replica, or has no role until the next assignment: waiters fail */
     PARTITION_FAILED,       /* the log directory has failed */
 };
@@ -201,6 +214,7 @@ struct partition_event {
             int64_t leader_high_watermark;
         } fetched;
         bool is_disk_late;
+        bool is_reported;
         struct produce_waiter *waiting; /* required_offset and leader_epoch set */
         struct {
             struct isr_proposal proposal; /* the one that was sent */

@@ -169,14 +169,14 @@ START_TEST(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_
     if (_i) restart_followers_slowly();
     elect_another_controller();
     ck_assert_int_eq(state()->isr_count, _i ? 1 : 3);
-    hold_up_metadata(70L * SIM_SECOND);
+    hold_up_metadata(80L * SIM_SECOND);
     for (int i = 0; i < 5; i++) ck_assert_int_eq(produce_one(1), KAFKA_NONE);
     AWAIT(state()->leader > 0);
     sim_run_for(f->sim, SIM_SECOND);
     ck_assert_int_eq(replica_on(state()->leader).log_end, acked_end);
     fixture_connect(f);
     send_one(1);
-    ck_assert(!caller_wait(&f->caller, SIM_SECOND) || take_answer() != KAFKA_NONE);
+    ck_assert(!caller_wait(&f->caller, 25L * SIM_SECOND) || take_answer() != KAFKA_NONE);
 
     AWAIT(state()->leader == 0);
     sim_run_for(f->sim, 10L * SIM_SECOND);
@@ -184,6 +184,47 @@ START_TEST(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_
     acknowledge_alone();
     resume_followers();
     check_nothing_is_lost();
+}
+END_TEST
+
+/* One of its followers dies. In the second case its only follower applies no metadata either. */
+START_TEST(a_leader_that_applies_no_metadata_goes_on_without_a_successor)
+{
+    begin_with("", 3 - _i);
+    acked_end = 0;
+    sim_node_pause(host_of(1));
+    ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    elect_another_controller();
+    sim_node_resume(host_of(1));
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    ck_assert_int_eq(state()->isr_count, 3 - _i);
+    if (_i) sim_env_hold_up(f->nodes[1].controller_loop, 70L * SIM_SECOND);
+    hold_up_metadata(70L * SIM_SECOND);
+    if (!_i) sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    for (int second = 0; second < 50; second++) {
+        fixture_connect(f);
+        ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+        ck_assert_int_eq(state()->leader, 0);
+        sim_run_for(f->sim, SIM_SECOND);
+    }
+    sim_run_for(f->sim, 25L * SIM_SECOND);
+    fixture_end(f);
+}
+END_TEST
+
+/* A successor would not wait for its lease, so two coordinators could answer at once. */
+START_TEST(a_returning_broker_is_not_fenced_out_of_a_leadership)
+{
+    begin("");
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    elect_another_controller();
+    int32_t epoch = state()->leader_epoch;
+    sim_net_partition(f->sim, 1, 0x1e);
+    sim_run_for(f->sim, HICCUP_US);
+    sim_net_heal(f->sim);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader_epoch, epoch);
+    fixture_end(f);
 }
 END_TEST
 
@@ -265,6 +306,8 @@ int main(void)
         TEST_LOOP(q_acks1_a_leader_whose_disk_hangs_lets_its_followers_catch_up, 0, 2),
         TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
         TEST_LOOP(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up, 0, 2),
+        TEST_LOOP(a_leader_that_applies_no_metadata_goes_on_without_a_successor, 0, 2),
+        TEST(a_returning_broker_is_not_fenced_out_of_a_leadership),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
         TEST(leader_acks_end_when_nobody_uses_them),
         TEST_LOOP(acks_one_works_below_min_insync_replicas, 0, 2),

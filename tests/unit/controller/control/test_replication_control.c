@@ -272,7 +272,7 @@ static bool tell_full(struct told_replicas *full, int32_t broker_id, bool is_ful
 
 static void set_aside(void)
 {
-    replication_set_aside(&meta.control);
+    replication_set_aside(&meta.control, NULL);
     meta_commit(&meta);
 }
 
