@@ -458,6 +458,9 @@ struct refusal link_change(struct control *control, struct slice bytes, struct s
     if (!link_is_valid_name(change->name)) return REFUSE(control, INVALID_REQUEST, LINK_NAME_RULE);
     struct link_edit edit = {control, change, link_find(control->image, change->name, control->arena), -1};
     struct refusal unknown = REFUSE(control, RESOURCE_NOT_FOUND, "there is no link %s", change->name);
+    if (edit.link && change->ahead &&
+        change->ahead->generation != link_ahead_read(control->image, change->name, control->arena)->generation)
+        return REFUSE(control, FENCED_LEADER_EPOCH, "a log of link %s was cut meanwhile: look at the status, and try again", change->name);
     control->access = NULL;
     if (change->action != LINK_REPORT && change->action != LINK_NOTE_OFFSETS) *summary = summarize_link_change(control->arena, change);
     switch ((enum link_action)change->action) {

@@ -46,8 +46,6 @@ struct refusal link_offsets_note(struct control *control, const Skiff__LinkChang
         return REFUSE(control, UNSUPPORTED_VERSION, "that needs skiff.version %d", SKIFF_LEVEL_STANDBY);
     if (!change->ahead || (moment && !is_moment_well_formed(moment)))
         return REFUSE(control, INVALID_REQUEST, "the note about a link's offsets is malformed");
-    if (change->ahead->generation != link_ahead_read(control->image, change->name, control->arena)->generation)
-        return REFUSE(control, FENCED_LEADER_EPOCH, "a log of link %s was cut meanwhile", change->name);
     if (moment) put_offsets_note(control, moment->is_exact ? NOTE_LINK_EXACT : NOTE_LINK_LATER, change->name, &moment->base);
     if (moment && moment->is_exact) put_offsets_note(control, NOTE_LINK_LATER, change->name, NULL);
     bool is_empty = change->ahead->generation == 0 && change->ahead->n_topics == 0;

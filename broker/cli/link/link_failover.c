@@ -371,7 +371,7 @@ static bool cut_at_exact_moment(struct link_run *run, struct link_facts *facts)
 {
     if (!check_exact_moment(run, facts)) return false;
     if (link_run_has_ended(run)) return true;
-    if (!link_run_change(run, &run->own, link_run_new_change(run, LINK_PAUSE)) || !await_rest(run)) return false;
+    if (!link_run_change_as_seen(run, link_run_new_change(run, LINK_PAUSE)) || !await_rest(run)) return false;
     if (!check_exact_moment(run, facts)) {
         cli_note(run->command, "the link is paused: `skiff link resume %s%s` lets it go on", run->selection.name,
                  link_run_topic_options(run));
@@ -414,7 +414,7 @@ static bool fail_over(struct link_run *run, struct link_facts *earlier, struct l
     Skiff__LinkChange *change = link_run_new_change(run, LINK_END);
     change->is_failover = earlier->verdict.knows_origins;
     change->frees_names = names_only_deleted_topics(run, &earlier->verdict);
-    if (!link_run_change(run, &run->own, change)) return false;
+    if (!link_run_change_as_seen(run, change)) return false;
     bool is_writable = link_await_writable(run);
     if (is_writable)
         link_print(run, "failed over link %s: %s topics are writable here", run->selection.name,

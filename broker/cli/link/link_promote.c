@@ -463,7 +463,7 @@ static bool promote_link(struct promotion *p)
     bool is_checked = has_ended ? is_reversal || check_ended_link(p) : check_promotion(p);
     run->selection.is_urgent = false;
     if (!is_checked && p->is_read_only) release_source(run);
-    if (!is_checked || !link_run_change(run, &run->own, link_run_new_change(run, LINK_END)) || !link_await_writable(run)) return false;
+    if (!is_checked || !link_run_change_as_seen(run, link_run_new_change(run, LINK_END)) || !link_await_writable(run)) return false;
     const char *which = run->selection.pattern_count ? "these" : "its", *reservation = reservation_of(&p->facts.verdict);
     if (!run->view.link->is_skiff)
         link_print(run, "a way back by MirrorMaker must begin at the offsets that `skiff link promote %s%s --dry-run` prints from now on",

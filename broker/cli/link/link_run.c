@@ -186,6 +186,17 @@ bool link_run_change(struct link_run *run, struct link_cluster *cluster, const S
     return !error || link_run_fail(run, cluster->via ? "the other cluster refuses" : "refused");
 }
 
+bool link_run_change_as_seen(struct link_run *run, Skiff__LinkChange *change)
+{
+    int32_t level = 0;
+    if (!link_find_skiff_level(run, &run->own, &level)) return false;
+    if (level >= SKIFF_LEVEL_STANDBY && run->view.ahead) {
+        change->ahead = PB_NEW(run->arena, link_ahead);
+        change->ahead->generation = run->view.ahead->generation;
+    }
+    return link_run_change(run, &run->own, change);
+}
+
 enum kafka_error link_run_set_access(struct link_run *run, struct link_cluster *cluster, enum link_action action)
 {
     Skiff__LinkChange *change = link_run_new_change(run, action);

@@ -60,6 +60,9 @@ Skiff__LinkTopicChange *link_change_add_topic(struct arena *arena, Skiff__LinkCh
                                               const struct uuid *source_id);
 void link_change_add_cut(struct arena *arena, Skiff__LinkTopicChange *topic, int32_t partition, int32_t leader_epoch, int64_t offset);
 bool link_run_change(struct link_run *run, struct link_cluster *cluster, const Skiff__LinkChange *change);
+/* The same for the own cluster, which refuses the change if a log was cut since run->view was loaded. So a request that is delayed beyond
+ * its command cannot end a link that follows its source again. */
+bool link_run_change_as_seen(struct link_run *run, Skiff__LinkChange *change);
 /* LINK_MAKE_READ_ONLY or LINK_MAKE_WRITABLE, for the view's topics whose link has not ended. */
 enum kafka_error link_run_set_access(struct link_run *run, struct link_cluster *cluster, enum link_action action);
 
