@@ -106,6 +106,11 @@ static const char *describe_difference(const struct link_run *run, const struct 
         return ARENA_TEXT(arena, "%s lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here%s",
                           place, first, last, d->is_loss ? "" : ". They have expired at the source, too");
     case DIFFERENCE_NEW_RECORDS: return ARENA_TEXT(arena, "%s, offsets %lld to %lld", place, first, last);
+    case DIFFERENCE_SHORTER_SOURCE:
+        return ARENA_TEXT(arena,
+                          "%s has lost offsets %lld to %lld at the source since its link ended, so the records before them may be new ones "
+                          "that the copy lacks",
+                          place, first, last);
     case DIFFERENCE_GAP:
         return ARENA_TEXT(arena, "%s has a gap: the source deleted offsets %lld to %lld before they were copied%s", place, first, last,
                           cost_of_gap(d));
@@ -208,6 +213,7 @@ static const char *kind_of_difference(const struct difference *d)
     static const char *const kinds[] = {[DIFFERENCE_PARTITION_COUNT] = "partition_count",
                                         [DIFFERENCE_OLD_RECORDS] = "old_records",
                                         [DIFFERENCE_NEW_RECORDS] = "new_records",
+                                        [DIFFERENCE_SHORTER_SOURCE] = "shorter_source",
                                         [DIFFERENCE_GAP] = "gap",
                                         [DIFFERENCE_DELETED_KEYS] = "deleted_keys",
                                         [DIFFERENCE_COMPACTED_RECORDS] = "compacted_records",

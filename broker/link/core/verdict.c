@@ -37,6 +37,10 @@ static void judge_log(struct verdict *verdict, const struct verdict_topic *topic
     const struct verdict_log *log = &topic->logs[partition];
     struct difference found = {DIFFERENCE_NEW_RECORDS, true, topic, .partition = partition};
     if (topic->fate == TOPIC_COPIED) add_range(verdict, found, log->end == 0 ? log->emptied_at : log->end, log->source_end);
+    /* No link watches the history of such a topic, so the source may have taken other records in place of those that it has lost. */
+    found.kind = DIFFERENCE_SHORTER_SOURCE;
+    if (topic->fate == TOPIC_COPIED && topic->was_own && verdict->step <= STEP_PROMOTION && log->source_end != VERDICT_NONE)
+        add_range(verdict, found, log->source_end, log->end);
     if (!topic->is_in_step) return;
     /* Each cluster deletes whole segments, and theirs end at other offsets. A group that has yet to read these is a loss of its own. */
     found.kind = DIFFERENCE_OLD_RECORDS;

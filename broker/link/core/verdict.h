@@ -106,6 +106,7 @@ enum difference_kind {
     DIFFERENCE_PARTITION_COUNT,
     DIFFERENCE_OLD_RECORDS, /* only the source has the offsets from `first` to below `end` */
     DIFFERENCE_NEW_RECORDS,
+    DIFFERENCE_SHORTER_SOURCE, /* it has lost the offsets from `first` to below `end` since the link ended */
     DIFFERENCE_GAP,
     DIFFERENCE_DELETED_KEYS,
     DIFFERENCE_COMPACTED_RECORDS,

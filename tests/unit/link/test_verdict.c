@@ -181,6 +181,17 @@ START_TEST(a_failover_counts_each_gap)
 }
 END_TEST
 
+START_TEST(a_source_that_has_shrunk_since_the_end_of_its_link_may_have_other_records)
+{
+    begin_step(STEP_PROMOTION);
+    topic->was_own = true;
+    topic->is_in_step = false;
+    topic->logs->source_end = 100 - _i;
+    verdict_judge(&verdict);
+    ck_assert_int_eq(verdict.outcome, _i ? OUTCOME_LOSS : OUTCOME_WHOLE);
+}
+END_TEST
+
 START_TEST(a_dry_run_foresees_a_gap)
 {
     begin_step(STEP_PROMOTION_PLANNED);
@@ -247,6 +258,7 @@ int main(void)
                                  TEST_LOOP(an_exact_cut_empties_a_log_that_has_expired_beyond_it, 0, 2),
                                  TEST_LOOP(a_gap_is_a_loss_for_a_group_before_its_end, 0, 2),
                                  TEST_LOOP(a_gap_is_a_loss_for_keys_from_before_it, 0, 2),
+                                 TEST_LOOP(a_source_that_has_shrunk_since_the_end_of_its_link_may_have_other_records, 0, 2),
                                  TEST_LOOP(a_dry_run_foresees_a_gap, 0, 2),
                                  TEST(a_failover_counts_each_gap),
                                  TEST_LOOP(a_share_group_that_is_ahead_may_be_stale, 0, 2),
