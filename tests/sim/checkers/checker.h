@@ -92,7 +92,6 @@ struct checker {
     uint32_t node_count, voter_count;
     bool has_full_disk; /* some disk has been full */
     uint64_t trims, lossless_changes, kept_caches, lost_caches;
-    bool may_drop_pages; /* disks fail, and a failed flush takes the page cache too */
     const char *traced; /* $SIM_TRACE */
     bool counts_memory; /* the page cache is as good as the disk: log.flush.policy=os */
     struct checker_node nodes[WORKLOAD_NODES_MAX];

@@ -354,7 +354,7 @@ static bool may_have_lost_acks_one(struct checker *checker, uint32_t partition, 
 
 static bool has_elr_kept_a_cache(const struct checker *checker, const struct checker_partition *p)
 {
-    for (uint32_t n = 0; n < checker->node_count && !checker->may_drop_pages; n++)
+    for (uint32_t n = 0; n < checker->node_count; n++)
         if ((p->counted_on >> n & 1) && p->uncached_until[n] == 0) return true;
     return false;
 }

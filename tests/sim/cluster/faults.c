@@ -334,6 +334,7 @@ static bool inject(struct cluster_node *node, enum fault fault)
     case FAULT_EIO:
         if (!may_fail_disk(node)) return false;
         sim_disk_fail_commits(node->node, 1);
+        checker_on_lost_cache(&cluster->checker, node->index); /* recovery does not trust the pages of a failed flush */
         return node->has_bad_disk = true;
     case FAULT_EIO_READ:
         if (!may_fail_disk(node)) return false;

@@ -40,7 +40,6 @@ static void draw_flush_policy(struct cluster *cluster, struct prng *prng)
     struct flush_policy *state = flush_policy_of(cluster);
     *state = (struct flush_policy){.partition = -1, .least = -1, .most = -1, .unanswered = -1, .committing = -1};
     state->session.pause_ms = prng_chance(prng, 1, 3) ? 40 : 400;
-    cluster->checker.may_drop_pages = cluster->is_enabled[FAULT_EIO] || cluster->is_enabled[FAULT_EIO_WRITE];
     for (struct workload_topic *topic = workload->topics; topic < workload->topics + workload->topic_count; topic++) {
         if (topic->is_unclean && can_judge_group(cluster) && state->partition < 0) state->partition = topic->first;
         if (!topic->is_expendable || topic->is_unclean) continue;
