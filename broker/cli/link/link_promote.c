@@ -162,6 +162,8 @@ static bool has_all_of_source(struct promotion *p)
 
 /* ---- the verdict ---- */
 
+#define SETTINGS_WAIT_US 3000000 /* longer than the interval of broker/link/topics_job.c */
+
 /* The last verdict becomes the earlier one. */
 static bool renew_verdict(struct promotion *p, enum verdict_step step)
 {
@@ -198,12 +200,21 @@ static bool judge_at_standstill(struct promotion *p, enum verdict_step step)
     return true;
 }
 
-static bool judge_beforehand(struct promotion *p)
+static bool judge_as_planned(struct promotion *p)
 {
     if (!renew_verdict(p, STEP_PROMOTION_PLANNED)) return false;
     p->judged_us = client_now_us(p->run->client);
     verdict_judge(&p->facts.verdict);
     return true;
+}
+
+/* A retention that was just raised at the source must reach the copy before the link ends, or the old one goes on deleting records. */
+static bool judge_beforehand(struct promotion *p)
+{
+    if (!judge_as_planned(p)) return false;
+    if (cli_has(p->run->command, "--dry-run") || !verdict_may_have_new_settings(&p->facts.verdict)) return true;
+    link_run_sleep_until(p->run, p->judged_us + SETTINGS_WAIT_US);
+    return judge_as_planned(p);
 }
 
 static bool is_verdict_accepted(const struct link_run *run, const struct verdict *verdict)

@@ -78,6 +78,18 @@ static void judge_settings(struct verdict *verdict, const struct verdict_topic *
     }
 }
 
+bool verdict_may_have_new_settings(const struct verdict *verdict)
+{
+    for (const struct difference *d = verdict->differences; d && d < verdict->differences + verdict->difference_count; d++) {
+        if (d->kind != DIFFERENCE_SETTING || d->group || !d->topic->is_in_step) continue;
+        const Skiff__LinkedTopic *linked = d->topic->linked;
+        const char *seen = link_setting_find(linked->source_settings, linked->n_source_settings, d->name);
+        if (!seen) seen = link_setting_find(linked->settings, linked->n_settings, d->name);
+        if (seen ? strcmp(seen, d->source) != 0 : verdict->knows_origins) return true;
+    }
+    return false;
+}
+
 static void judge_topic(struct verdict *verdict, const struct verdict_topic *topic)
 {
     struct difference found = {DIFFERENCE_TOPIC, topic->fate != TOPIC_DELETED && !topic->is_forgotten, topic, .partition = VERDICT_NONE};

@@ -192,6 +192,8 @@ void verdict_plan_offsets(struct verdict *verdict);
 
 /* Call it once. */
 void verdict_judge(struct verdict *verdict);
+/* After verdict_judge(): whether a setting may differ only because the link has not seen the source's value yet. */
+bool verdict_may_have_new_settings(const struct verdict *verdict);
 /* Whether a compacted partition has records from before a gap. The source may have changed or deleted their keys in the gap. */
 bool verdict_has_keys_before_gap(const struct verdict_topic *topic, int32_t partition, int64_t gap_start);
 /* Whether a group without members has records left to read at the source. A consumer that assigns itself partitions may be at work. */

@@ -192,6 +192,22 @@ START_TEST(a_source_that_has_shrunk_since_the_end_of_its_link_may_have_other_rec
 }
 END_TEST
 
+START_TEST(a_setting_is_new_until_the_link_has_seen_it)
+{
+    begin_step(STEP_PROMOTION_PLANNED);
+    Skiff__LinkSetting here = {.name = pb_lend("retention.ms"), .value = pb_lend("1000")};
+    Skiff__LinkSetting theirs = {.name = here.name, .value = pb_lend("-1")};
+    PB_ADD(&arena, topic, settings, &here);
+    PB_ADD(&arena, topic, source_settings, &theirs);
+    Skiff__LinkedTopic *linked = PB_NEW(&arena, linked_topic);
+    if (_i > 0) PB_ADD(&arena, linked, settings, &here);
+    if (_i > 1) PB_ADD(&arena, linked, source_settings, &theirs);
+    topic->linked = linked;
+    verdict_judge(&verdict);
+    ck_assert(verdict_may_have_new_settings(&verdict) == (_i < 2));
+}
+END_TEST
+
 START_TEST(a_dry_run_foresees_a_gap)
 {
     begin_step(STEP_PROMOTION_PLANNED);
@@ -259,6 +275,7 @@ int main(void)
                                  TEST_LOOP(a_gap_is_a_loss_for_a_group_before_its_end, 0, 2),
                                  TEST_LOOP(a_gap_is_a_loss_for_keys_from_before_it, 0, 2),
                                  TEST_LOOP(a_source_that_has_shrunk_since_the_end_of_its_link_may_have_other_records, 0, 2),
+                                 TEST_LOOP(a_setting_is_new_until_the_link_has_seen_it, 0, 3),
                                  TEST_LOOP(a_dry_run_foresees_a_gap, 0, 2),
                                  TEST(a_failover_counts_each_gap),
                                  TEST_LOOP(a_share_group_that_is_ahead_may_be_stale, 0, 2),
