@@ -231,13 +231,20 @@ static struct refusal put_link(const struct link_edit *edit)
 
 /* ---- pause, resume, end, delete ---- */
 
+/* A leader may not have made its cut yet, for lack of space. What it has from there on is not the source's, and a later cut must take it.
+ */
+static int64_t bound_of_copy(const Skiff__LinkedPartition *stored)
+{
+    return stored->state == LINK_CUTTING ? saturating_add_i64(stored->offset, 1) : 0;
+}
+
 static void steer_topic(const struct link_edit *edit, const struct image_topic *topic, Skiff__LinkedTopic *linked)
 {
     uint32_t action = edit->change->action;
     linked->is_paused = action == LINK_PAUSE;
     linked->has_ended = action == LINK_END;
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        if (action == LINK_END) enter_link_state(edit->control, topic, linked, i, LINK_ENDING, 0);
+        if (action == LINK_END) enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(linked->partitions[i]));
         if (action == LINK_RESUME && linked->partitions[i]->state == LINK_STUCK)
             enter_link_state(edit->control, topic, linked, i, LINK_COPYING, 0);
     }
@@ -360,7 +367,8 @@ static void take_partition_report(struct link_edit *edit, const struct image_top
     } else if (from == LINK_CUTTING && to->state == LINK_COPYING) {
         enter_link_state(edit->control, topic, linked, report->index, LINK_COPYING, 0);
     } else if (from == LINK_ENDING && to->state == LINK_OWN) {
-        enter_link_state(edit->control, topic, linked, report->index, LINK_OWN, to->offset);
+        int64_t end = stored->offset > 0 ? min_i64(to->offset, stored->offset - 1) : to->offset;
+        enter_link_state(edit->control, topic, linked, report->index, LINK_OWN, end);
         if (report->producer_id_max < INT64_MAX / 2) edit->producer_id_max = max_i64(edit->producer_id_max, report->producer_id_max);
     }
 }

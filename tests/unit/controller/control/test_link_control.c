@@ -1,4 +1,4 @@
-/* Changes of a link that reach the controller late, because the command that sent them had timed out. */
+/* The end of a link meets a cut of its logs. */
 #include "controller/control/link_control.h"
 #include "controller/metadata/features.h"
 #include "controller/metadata/links.h"
@@ -19,7 +19,7 @@ static enum kafka_error send_change(Skiff__LinkChange *change)
     return error;
 }
 
-static void cut_topic(enum link_action action)
+static void change_topic(enum link_action action, enum link_state state, int64_t offset)
 {
     Skiff__LinkChange *change = PB_NEW(&meta.arena, link_change);
     Skiff__LinkTopicChange *topic = PB_NEW(&meta.arena, link_topic_change);
@@ -31,13 +31,19 @@ static void cut_topic(enum link_action action)
     topic->name = pb_lend("t");
     cut->leader_epoch = meta_partition(&meta, "t", 0)->leader_epoch;
     cut->to = PB_NEW(&meta.arena, linked_partition);
+    cut->to->state = state;
+    cut->to->offset = offset;
+    topic->topic_id = pb_uuid_data(&image_topic_by_name(&meta.image, SLICE_LITERAL("t"))->id);
     PB_ADD(&meta.arena, topic, partitions, cut);
     PB_ADD(&meta.arena, change, topics, topic);
     ck_assert_int_eq(send_change(change), KAFKA_NONE);
 }
 
 static uint64_t generation(void) { return link_ahead_read(&meta.image, "east", &meta.arena)->generation; }
-static bool has_ended(void) { return linked_topic_read(image_topic_by_name(&meta.image, SLICE_LITERAL("t")), &meta.arena)->has_ended; }
+static const Skiff__LinkedTopic *linked(void)
+{
+    return linked_topic_read(image_topic_by_name(&meta.image, SLICE_LITERAL("t")), &meta.arena);
+}
 
 static enum kafka_error end_link(const uint64_t *seen)
 {
@@ -50,28 +56,45 @@ static enum kafka_error end_link(const uint64_t *seen)
     return send_change(change);
 }
 
-/* The tools of 0.2.0 name no generation. */
-START_TEST(an_end_that_was_sent_before_a_cut_is_refused)
+static void begin_link(void)
 {
     meta_init(&meta, 1);
     records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_STANDBY);
     meta_commit(&meta);
     meta_start_brokers(&meta, 1);
     ck_assert_int_eq(meta_create_topic(&meta, "t", 1, 1, 1), KAFKA_NONE);
-    cut_topic(LINK_CREATE);
+    change_topic(LINK_CREATE, LINK_CUTTING, 55);
+}
+
+/* The tools of 0.2.0 name no generation. */
+START_TEST(an_end_that_was_sent_before_a_cut_is_refused)
+{
+    begin_link();
     uint64_t seen = generation();
-    cut_topic(LINK_RESYNC);
+    change_topic(LINK_RESYNC, LINK_CUTTING, 55);
     ck_assert_int_eq(end_link(&seen), KAFKA_FENCED_LEADER_EPOCH);
-    ck_assert(!has_ended());
+    ck_assert(!linked()->has_ended);
     seen = generation();
     ck_assert_int_eq(end_link(_i ? &seen : NULL), KAFKA_NONE);
-    ck_assert(has_ended());
+    ck_assert(linked()->has_ended);
+    meta_deinit(&meta);
+}
+END_TEST
+
+START_TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)
+{
+    begin_link();
+    ck_assert_int_eq(end_link(NULL), KAFKA_NONE);
+    change_topic(LINK_REPORT, LINK_OWN, 57);
+    ck_assert_uint_eq(linked()->partitions[0]->state, LINK_OWN);
+    ck_assert_int_eq(linked()->partitions[0]->offset, 55);
     meta_deinit(&meta);
 }
 END_TEST
 
 int main(void)
 {
-    const struct test tests[] = {TEST_LOOP(an_end_that_was_sent_before_a_cut_is_refused, 0, 2)};
+    const struct test tests[] = {TEST_LOOP(an_end_that_was_sent_before_a_cut_is_refused, 0, 2),
+                                 TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)};
     return check_main("link_control", tests, COUNT_OF(tests), NULL, NULL);
 }
