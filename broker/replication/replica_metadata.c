@@ -166,7 +166,7 @@ void replica_recreate(const struct replica *replica, struct removal_cause cause)
 void replica_begin_anew(const struct replica *replica)
 {
     struct replica_manager *m = replica->manager;
-    log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log starts at %lld, which is no part of leader %d's history: beginning anew",
+    log_line(env_logger(m->env), LOG_WARN, "replica", "%s: our log, which starts at %lld, does not fit leader %d's history: beginning anew",
              REPLICA_NAME(replica), (long long)replica->partition.log_start, replica->partition.leader_id);
     env_mark(m->env, "a follower began anew");
     replica_recreate(replica, replica_take_drop_cause(replica));

@@ -710,6 +710,33 @@ START_TEST(q_match_an_empty_follower_does_not_join_with_its_start_from_before_an
 }
 END_TEST
 
+START_TEST(q_match_a_follower_gets_back_what_it_had_compacted_before_an_unclean_election)
+{
+    begin("num.shards=1\nlog.cleaner.backoff.ms=100");
+    set_topic("min.insync.replicas", "1");
+    set_topic("unclean.leader.election.enable", "true");
+    fixture_fill(f, TOPIC, -1, 1, batch_of_value(1, 1, "survives"));
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    AWAIT(partition_state()->isr_count == 1);
+    fixture_fill(f, TOPIC, -1, 3, batch_of_value(1, 1, "is lost"));
+    set_topic("cleanup.policy", "compact");
+    set_topic("max.compaction.lag.ms", "1");
+    AWAIT(replica_on(0).cleaned_end == 4);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    sim_node_start(host_of(1));
+    AWAIT(replica_on(1).role == PARTITION_LEADER);
+    sim_node_start(host_of(0));
+    AWAIT(partition_state()->isr_count == 2);
+    sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    AWAIT(replica_on(0).role == PARTITION_LEADER && replica_on(0).high_watermark == 1);
+    fixture_connect(f);
+    struct record_batch batch;
+    ck_assert_int_eq(record_batch_parse(fixture_fetch(f, 11, TOPIC, 0, 0, "")->responses->partitions->records, &batch), ERR_OK);
+    ck_assert(batch.base_offset == 0 && batch.count == 1);
+    fixture_end(f);
+}
+END_TEST
+
 /* ---- log.flush.policy=os ---- */
 
 /* All crash, and node 0, which leads to the last, loses half of its log. With `_i` node 2 stays away. */
@@ -762,6 +789,7 @@ int main(void)
         TEST_LOOP(q_refuse_of_two_histories_the_shorter_one_is_set_aside, 0, 2),
         TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),
         TEST_LOOP(q_match_an_empty_follower_does_not_join_with_its_start_from_before_an_unclean_election, 0, 2),
+        TEST(q_match_a_follower_gets_back_what_it_had_compacted_before_an_unclean_election),
         TEST_LOOP(q_refuse_an_unclean_election_is_not_undone, 0, 2),
         TEST_LOOP(q_leader_after_crashes_without_flushes_the_longest_log_leads, 0, 2),
     };
