@@ -192,7 +192,7 @@ bool link_run_change_as_seen(struct link_run *run, Skiff__LinkChange *change)
     if (!link_find_skiff_level(run, &run->own, &level)) return false;
     if (level >= SKIFF_LEVEL_STANDBY && run->view.ahead) {
         change->ahead = PB_NEW(run->arena, link_ahead);
-        change->ahead->generation = run->view.ahead->generation;
+        change->ahead->generation = run->view.generation;
     }
     return link_run_change(run, &run->own, change);
 }

@@ -34,6 +34,7 @@ static void take_link_topics(struct link_view *view, const Skiff__LinkAnswer *an
 static void take_link_rows(struct link_view *view, const Skiff__LinkAnswer *answer)
 {
     if (answer->sync) view->sync = answer->sync;
+    if (answer->ahead && answer->ahead->generation > view->generation) view->generation = answer->ahead->generation;
     for (size_t t = 0; t < answer->n_topics; t++) {
         const struct linked_view *topic = link_view_find(view, answer->topics[t]->name);
         for (size_t p = 0; topic && p < answer->topics[t]->n_partitions; p++) {

@@ -19,6 +19,7 @@ struct link_view {
     const Skiff__LinkSyncStatus *sync; /* may be NULL */
     struct linked_view *topics;        /* by name */
     size_t topic_count;
+    uint64_t generation;                                  /* the highest of LinkAhead that any broker knows */
     const Skiff__LinkAhead *ahead;                        /* may be NULL */
     const Skiff__LinkMoment *exact_moment, *later_moment; /* likewise; only with wants_moments */
 };

@@ -1,6 +1,7 @@
 /* Finds what differs between a copy and its source, and which of that is a loss. */
 #include "broker/link/core/verdict.h"
 
+#include "broker/link/core/settings.h"
 #include "common/assert.h"
 #include "common/checked.h"
 
@@ -81,11 +82,9 @@ static void judge_settings(struct verdict *verdict, const struct verdict_topic *
 bool verdict_may_have_new_settings(const struct verdict *verdict)
 {
     for (const struct difference *d = verdict->differences; d && d < verdict->differences + verdict->difference_count; d++) {
-        if (d->kind != DIFFERENCE_SETTING || d->group || !d->topic->is_in_step) continue;
-        const Skiff__LinkedTopic *linked = d->topic->linked;
-        const char *seen = link_setting_find(linked->source_settings, linked->n_source_settings, d->name);
-        if (!seen) seen = link_setting_find(linked->settings, linked->n_settings, d->name);
-        if (seen ? strcmp(seen, d->source) != 0 : verdict->knows_origins) return true;
+        if (d->kind != DIFFERENCE_SETTING || d->group || !d->topic->is_in_step || !link_copies_setting(d->name)) continue;
+        const char *seen = link_source_setting(d->topic->linked, d->name);
+        if (!seen || strcmp(seen, d->source) != 0) return true;
     }
     return false;
 }
