@@ -641,7 +641,8 @@ static void note_follower(struct replica_fetch *request, struct fetch_entry *ent
                        .log_start = position->log_start,
                        .kept_offsets = position->kept_offsets,
                        .is_full = is_without_space(request, position),
-                       .is_matching = !find_divergence(request, replica, position, &unused) && !has_doubtful_start(request, replica, position)},
+                       .is_matching =
+                           !find_divergence(request, replica, position, &unused) && !has_doubtful_start(request, replica, position)},
     };
     const struct partition *p = &replica->partition;
     if (position->offset < p->log_end && position->offset == p->replicas[partition_find(p, request->replica_id)].end_offset)

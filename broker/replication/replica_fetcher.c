@@ -402,8 +402,7 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
      * must not be missing. */
     bool is_other =
         leader->end_offset < p->log_start || p->log_start == p->log_end || (target <= p->log_start && !partition_is_vouched_for(p));
-    /* Compaction has removed values for the sake of later ones that an unclean election has lost. The leader may still have those values.
-     */
+    /* Compaction has removed values for the sake of later ones that an unclean election has lost. The leader may still have them. */
     is_other |= target > leader_start && target < replica_lowest_cut(replica) && !partition_is_vouched_for(p) &&
                 replica_follows_unclean_election(replica) && !MUTANT("follower_cuts_compacted_log");
     if (is_other && !disk_log_is_truncating(replica->disk) && replica_may_drop(replica, 0)) {

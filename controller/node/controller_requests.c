@@ -254,12 +254,15 @@ static void on_request_heartbeat(struct operation *operation)
     int64_t now_us = env_now_us(node->env);
     const struct image_broker *broker = image_broker_get(&node->image, request->broker_id);
     if (broker && broker->epoch == request->broker_epoch && operation->connection != NO_CONNECTION) {
+        bool was_stuck = heartbeats_is_stuck(&node->heartbeats, request->broker_id);
         heartbeats_on_contact(&node->heartbeats, request->broker_id, operation->connection, request->applied_index, now_us);
         watch_on_word(node, request->broker_id, false, now_us);
         node->config.settings.ignores_case |= request->ignores_case;
         sessions_on_returning(node, request);
         sessions_on_applied(node, request, now_us);
         sessions_on_full(node, request);
+        /* It can now take over from leaders that were kept for lack of another. */
+        if (was_stuck && !heartbeats_is_stuck(&node->heartbeats, request->broker_id)) sessions_set_aside(node);
         sessions_on_offline(node, request);
         demoter_on_heartbeat(node, request, now_us);
         mover_on_heartbeat(node, broker, request);

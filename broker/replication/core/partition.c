@@ -795,11 +795,20 @@ static void on_isr_answered(struct partition *p, const struct partition_event *e
     if (event->isr_answered.error == KAFKA_INELIGIBLE_REPLICA) p->propose_after_us = saturating_add_i64(event->now_us, PROPOSE_AGAIN_US);
 }
 
+/* A successor that has fallen behind is no obstacle if it has all that was acknowledged, and another one keeps up. */
+static bool do_successors_keep_up(const struct partition *p)
+{
+    if (replicated_end(p) < min_i64(p->ticked_end, p->acked_end)) return false;
+    for (size_t i = 0; i < p->replica_count; i++)
+        if (isr_has(successors(p), i) && p->replicas[i].copied_end >= p->ticked_end) return true;
+    return false;
+}
+
 static void on_partition_tick(struct partition *p, const struct partition_event *event, struct partition_actions *actions)
 {
     if (p->role != PARTITION_LEADER) return;
     if (p->settings->metadata_lag == METADATA_CURRENT) p->was_reported = p->is_reported;
-    p->are_successors_close = is_stuck_leader(p) && replicated_end(p) >= p->ticked_end;
+    p->are_successors_close = is_stuck_leader(p) && do_successors_keep_up(p);
     p->ticked_end = p->log_end;
     complete_local_waiters(p, actions);
     propose_leaves(p, event->now_us, actions);

@@ -74,7 +74,7 @@ struct partition_replica {
     int64_t leader_end_then; /* ... and where the leader's log ended then */
     int64_t log_start;       /* the replica's log starts here, durably; -1 before the first fetch */
     int64_t kept_offsets;    /* Q-MISSING: it still has so many offsets below that */
-    int64_t copied_end; /* like end_offset, but also from an incarnation whose registration this broker has not applied */
+    int64_t copied_end;      /* like end_offset, but also from an incarnation whose registration this broker has not applied */
 };
 
 /* When leader acks are safe in this cluster. */
@@ -132,10 +132,10 @@ struct partition {
     enum leader_acks_rule acks_rule;
     enum leader_acks leader_acks; /* the committed state */
     bool is_disk_late;            /* this node may soon be replaced for its disk, so it lets its followers catch up */
-    bool is_reported; /* this node's heartbeats ask for another replica to take its place */
-    bool was_reported; /* they did so since its metadata was last current */
-    bool are_successors_close; /* leader: at the last tick they had all that it had at the tick before */
-    int64_t ticked_end; /* leader: log_end at the last tick */
+    bool is_reported;             /* this node's heartbeats ask for another replica to take its place */
+    bool was_reported;            /* they did so since its metadata was last current */
+    bool are_successors_close;    /* leader: as of the last tick, they keep up well enough for it to resign */
+    int64_t ticked_end;           /* leader: log_end at the last tick */
     int64_t acked_end;            /* leader: records below it may have been acknowledged with acks=1 */
     int64_t acks_wanted_us;       /* leader: when the last batch with acks=1 came */
 

@@ -212,6 +212,20 @@ START_TEST(a_leader_that_applies_no_metadata_goes_on_without_a_successor)
 }
 END_TEST
 
+START_TEST(a_leader_that_applies_no_metadata_resigns_if_its_dead_follower_has_all_acknowledged_records)
+{
+    begin_with_acks_one("");
+    elect_another_controller();
+    hold_up_metadata(50L * SIM_SECOND);
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    ck_assert_int_ne(produce_one(-1), KAFKA_NONE);
+    sim_run_for(f->sim, 40L * SIM_SECOND);
+    ck_assert_int_eq(state()->leader, 1);
+    sim_node_start(host_of(2));
+    check_nothing_is_lost();
+}
+END_TEST
+
 /* A successor would not wait for its lease, so two coordinators could answer at once. */
 START_TEST(a_returning_broker_is_not_fenced_out_of_a_leadership)
 {
@@ -307,6 +321,7 @@ int main(void)
         TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
         TEST_LOOP(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up, 0, 2),
         TEST_LOOP(a_leader_that_applies_no_metadata_goes_on_without_a_successor, 0, 2),
+        TEST(a_leader_that_applies_no_metadata_resigns_if_its_dead_follower_has_all_acknowledged_records),
         TEST(a_returning_broker_is_not_fenced_out_of_a_leadership),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
         TEST(leader_acks_end_when_nobody_uses_them),
