@@ -231,10 +231,10 @@ static struct refusal put_link(const struct link_edit *edit)
 
 /* ---- pause, resume, end, delete ---- */
 
-/* A leader may not have made its cut yet, for lack of space. What it has from there on is not the source's, and a later cut must take it.
- */
-static int64_t bound_of_copy(const Skiff__LinkedPartition *stored)
+/* A leader may not have made its cut yet, for lack of space. A later cut must take what it has from there on. */
+static int64_t bound_of_copy(const struct control *control, const Skiff__LinkedPartition *stored)
 {
+    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) return 0;
     return stored->state == LINK_CUTTING ? saturating_add_i64(stored->offset, 1) : 0;
 }
 
@@ -244,7 +244,8 @@ static void steer_topic(const struct link_edit *edit, const struct image_topic *
     linked->is_paused = action == LINK_PAUSE;
     linked->has_ended = action == LINK_END;
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        if (action == LINK_END) enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(linked->partitions[i]));
+        if (action == LINK_END)
+            enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(edit->control, linked->partitions[i]));
         if (action == LINK_RESUME && linked->partitions[i]->state == LINK_STUCK)
             enter_link_state(edit->control, topic, linked, i, LINK_COPYING, 0);
     }
