@@ -162,7 +162,8 @@ static bool has_all_of_source(struct promotion *p)
 
 /* ---- the verdict ---- */
 
-#define SETTINGS_WAIT_US 3000000 /* longer than the interval of broker/link/topics_job.c */
+#define SETTINGS_WAIT_US   3000000 /* longer than the interval of broker/link/topics_job.c */
+#define SETTINGS_WAITS_MAX 5
 
 /* The last verdict becomes the earlier one. */
 static bool renew_verdict(struct promotion *p, enum verdict_step step)
@@ -208,13 +209,18 @@ static bool judge_as_planned(struct promotion *p)
     return true;
 }
 
-/* A retention that was just raised at the source must reach the copy before the link ends, or the old one goes on deleting records. */
+/* A retention that was just raised at the source must reach the copy before the link ends, or the old one goes on deleting records.
+ * Below SKIFF_LEVEL_STANDBY the link does not store which values it has seen, so further waits would tell nothing. */
 static bool judge_beforehand(struct promotion *p)
 {
     if (!judge_as_planned(p)) return false;
-    if (cli_has(p->run->command, "--dry-run") || !verdict_may_have_new_settings(&p->facts.verdict)) return true;
-    link_run_sleep_until(p->run, p->judged_us + SETTINGS_WAIT_US);
-    return judge_as_planned(p);
+    if (cli_has(p->run->command, "--dry-run")) return true;
+    const struct verdict *verdict = &p->facts.verdict;
+    for (int left = verdict->knows_origins ? SETTINGS_WAITS_MAX : 1; left > 0 && verdict_may_have_new_settings(verdict); left--) {
+        link_run_sleep_until(p->run, p->judged_us + SETTINGS_WAIT_US);
+        if (!judge_as_planned(p)) return false;
+    }
+    return true;
 }
 
 static bool is_verdict_accepted(const struct link_run *run, const struct verdict *verdict)
@@ -324,12 +330,17 @@ static bool stop_source(struct promotion *p)
     return watch_writable_source(p) && judge_beforehand(p);
 }
 
+static void warn_of_read_only_source(const struct link_run *run)
+{
+    cli_note(run->command, "the source may still be read-only: run promote again, or `skiff link resume %s`", run->selection.name);
+}
+
 static void release_source(struct link_run *run)
 {
     if (link_run_load(run) && run->view.link && link_run_load_source(run) && !link_run_set_access(run, &run->source, LINK_MAKE_WRITABLE))
         cli_note(run->command, "the source takes records again");
     else
-        cli_note(run->command, "the source may still be read-only: run promote again, or `skiff link resume %s`", run->selection.name);
+        warn_of_read_only_source(run);
 }
 
 /* ---- the dry run ---- */
@@ -460,6 +471,14 @@ static bool check_ended_link(struct promotion *p)
     return false;
 }
 
+/* After an error the source stays read-only, because an earlier try of the request may have ended the link. */
+static bool end_promoted_link(struct promotion *p)
+{
+    if (link_run_change_as_seen(p->run, link_run_new_change(p->run, LINK_END))) return true;
+    if (p->is_read_only) warn_of_read_only_source(p->run);
+    return false;
+}
+
 static bool promote_link(struct promotion *p)
 {
     struct link_run *run = p->run;
@@ -474,7 +493,7 @@ static bool promote_link(struct promotion *p)
     bool is_checked = has_ended ? is_reversal || check_ended_link(p) : check_promotion(p);
     run->selection.is_urgent = false;
     if (!is_checked && p->is_read_only) release_source(run);
-    if (!is_checked || !link_run_change_as_seen(run, link_run_new_change(run, LINK_END)) || !link_await_writable(run)) return false;
+    if (!is_checked || !end_promoted_link(p) || !link_await_writable(run)) return false;
     const char *which = run->selection.pattern_count ? "these" : "its", *reservation = reservation_of(&p->facts.verdict);
     if (!run->view.link->is_skiff)
         link_print(run, "a way back by MirrorMaker must begin at the offsets that `skiff link promote %s%s --dry-run` prints from now on",
