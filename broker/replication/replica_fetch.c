@@ -16,6 +16,7 @@
 #include "controller/metadata/features.h"
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
+#define SILENT_AFTER_US 5000000 /* a follower that has sent no request for so long is probably down */
 #define OTHERS_WAIT_US 100000 /* the longest that records of other partitions wait for the flush of one */
 
 static struct fetch_part *fetch_part(const struct replica *replica) { return REPLICA_PART(replica, fetch); }
@@ -729,6 +730,15 @@ void replica_fetch_wake(const struct replica *replica)
         struct fetch_entry *entry = CONTAINER_OF(node, struct fetch_entry, watch);
         if (fetch_session_mark(entry) && entry->session->parked) wake(entry->session->parked);
     }
+}
+
+bool replica_fetch_has_live_follower(const struct replica *replica, int64_t now_us)
+{
+    LIST_FOR_EACH (&fetch_part(replica)->watchers, node) {
+        const struct fetch_session *session = CONTAINER_OF(node, struct fetch_entry, watch)->session;
+        if (session->is_follower && (session->parked || now_us - session->used_us < SILENT_AFTER_US)) return true;
+    }
+    return false;
 }
 
 void replica_fetch_unwatch(const struct replica *replica)

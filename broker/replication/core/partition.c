@@ -808,7 +808,8 @@ static void on_partition_tick(struct partition *p, const struct partition_event 
 {
     if (p->role != PARTITION_LEADER) return;
     if (p->settings->metadata_lag == METADATA_CURRENT) p->was_reported = p->is_reported;
-    p->are_successors_close = is_stuck_leader(p) && do_successors_keep_up(p);
+    bool is_followed = !event->are_followers_silent || MUTANT("resigns_for_a_dead_follower");
+    p->are_successors_close = is_stuck_leader(p) && is_followed && do_successors_keep_up(p);
     p->ticked_end = p->log_end;
     complete_local_waiters(p, actions);
     propose_leaves(p, event->now_us, actions);

@@ -187,21 +187,25 @@ START_TEST(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_
 }
 END_TEST
 
-/* One of its followers dies. In the second case its only follower applies no metadata either. */
+/* One of its followers dies. In the second case its only follower applies no metadata either. In the third its only follower dies, and
+ * never falls behind, because the partition is idle. */
 START_TEST(a_leader_that_applies_no_metadata_goes_on_without_a_successor)
 {
-    begin_with("", 3 - _i);
+    int32_t replicas = _i ? 2 : 3;
+    begin_with("", replicas);
     acked_end = 0;
     sim_node_pause(host_of(1));
     ck_assert_int_eq(produce_one(1), KAFKA_NONE);
     elect_another_controller();
     sim_node_resume(host_of(1));
     sim_run_for(f->sim, 15L * SIM_SECOND);
-    ck_assert_int_eq(state()->isr_count, 3 - _i);
-    if (_i) sim_env_hold_up(f->nodes[1].controller_loop, 70L * SIM_SECOND);
+    ck_assert_int_eq(state()->isr_count, replicas);
+    if (_i == 1) sim_env_hold_up(f->nodes[1].controller_loop, 70L * SIM_SECOND);
     hold_up_metadata(70L * SIM_SECOND);
-    if (!_i) sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
-    for (int second = 0; second < 50; second++) {
+    if (_i != 1) sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
+    int idle_seconds = _i == 2 ? 35 : 0;
+    sim_run_for(f->sim, (int64_t)idle_seconds * SIM_SECOND);
+    for (int second = idle_seconds; second < 50; second++) {
         fixture_connect(f);
         ck_assert_int_eq(produce_one(1), KAFKA_NONE);
         ck_assert_int_eq(state()->leader, 0);
@@ -320,7 +324,7 @@ int main(void)
         TEST_LOOP(q_acks1_a_leader_whose_disk_hangs_lets_its_followers_catch_up, 0, 2),
         TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
         TEST_LOOP(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up, 0, 2),
-        TEST_LOOP(a_leader_that_applies_no_metadata_goes_on_without_a_successor, 0, 2),
+        TEST_LOOP(a_leader_that_applies_no_metadata_goes_on_without_a_successor, 0, 3),
         TEST(a_leader_that_applies_no_metadata_resigns_if_its_dead_follower_has_all_acknowledged_records),
         TEST(a_returning_broker_is_not_fenced_out_of_a_leadership),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
