@@ -295,14 +295,19 @@ static struct buf *copy_of_segment_at(int64_t offset)
     return bytes;
 }
 
-static void patch_first_segment(int64_t offset, struct buf *copy)
+static void patch_without_inspection(int64_t offset, struct buf *copy)
 {
     plog_suspect(k->bench.log, 0);
     CHECK_EQ(await_txn_care(plog_inspect(k->bench.log, 0, &care)), ERR_OK);
     keyed_settle(k);
     CHECK_EQ(await_txn_care(plog_patch(k->bench.log, offset, buf_slice(copy), &care)), ERR_OK);
-    CHECK_EQ(await_txn_care(plog_inspect(k->bench.log, 0, &care)), ERR_OK);
     buf_unref(copy);
+}
+
+static void patch_first_segment(int64_t offset, struct buf *copy)
+{
+    patch_without_inspection(offset, copy);
+    CHECK_EQ(await_txn_care(plog_inspect(k->bench.log, 0, &care)), ERR_OK);
 }
 
 START_TEST(t_g1a_the_segment_with_the_marker_is_lost_and_repaired)
@@ -328,7 +333,9 @@ START_TEST(t_g1a_a_patch_brings_back_aborted_records_that_were_cleaned)
     struct buf *copy = copy_of_segment_at(0);
     play_txns("c");
     CHECK(sim_disk_flip_bit(k->bench.host.node, FILE_OF("00", ".log"), 30, 1));
-    patch_first_segment(0, copy);
+    patch_without_inspection(0, copy);
+    CHECK_EQ(plog_next_doubted(k->bench.log, 0), 0); /* the inspection finds only aborts within one segment */
+    CHECK_EQ(await_txn_care(plog_inspect(k->bench.log, 0, &care)), ERR_OK);
     restart_txn_log(SIM_CRASH_POWER);
     CHECK(keyed_check(k)[0] == 'a');
     check_committed_view();
