@@ -14,7 +14,11 @@ drop_in() { printf '%s\n' '[Service]' "$@" | host 'install -D -m 644 /dev/stdin 
 
 package=$(built "skiff_*_$arch.deb")
 if command -v lintian >/dev/null; then
-  check "lintian finds nothing" lintian --fail-on error,warning,info --display-info "$package"
+  # Machine code spells a wrong word now and then, so only the program's sentences are checked for spelling.
+  check "lintian finds nothing" lintian --fail-on error,warning,info --display-info --suppress-tags spelling-error-in-binary "$package"
+  dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/bin/skiff | strings | grep -E '[a-z]{2} [a-z]+ [a-z]{2}' >"$work/sentences"
+  matches "the only misspelling in the program's sentences is a planted one" '^recieve -> receive$' \
+    "$(sed '1s/^/recieve /' "$work/sentences" | spellintian | grep -v 'duplicate word')"
 else
   skip "lintian finds nothing" "lintian is not installed"
 fi
