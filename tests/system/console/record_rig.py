@@ -60,7 +60,14 @@ def ask(path, body=None, status=200, user=api, **query):
 
 
 def stored(topic, **query):
-    return ask(f"/topics/{topic}/records", **query)["records"]
+    """On a busy machine, a search can use up its time before the end of even a short topic."""
+    path = f"/topics/{topic}/records"
+    page = ask(path, **query)
+    records = page["records"]
+    while query.keys() & {"filter", "search"} and page["more"] and len(records) < query.get("limit", 100):
+        page = ask(path, **{**query, "from": page["next"]})
+        records += page["records"]
+    return records
 
 
 def content(record):
