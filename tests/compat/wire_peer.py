@@ -189,14 +189,16 @@ TOPICS = [("t", 3, ()), ("u", 2, (("retention.ms", "100000"),)), ("p", 1, ()), (
 def ask_any(peers, api, version, request):
     """The first answer without an error, which is that of the leader or the coordinator."""
     deadline = time.monotonic() + 60
+    accepted = {0}
     while True:
         for peer in peers:
             try:
                 answer = peer.ask(api, version, request)
             except OSError as error:
                 answer = str(error)
-            if not isinstance(answer, str) and not any(code for _, code in error_codes(answer)):
+            if not isinstance(answer, str) and all(code in accepted for _, code in error_codes(answer)):
                 return answer
+            accepted.add(36)  # TOPIC_ALREADY_EXISTS: a try that has failed may still have created the topic
         if time.monotonic() > deadline:
             raise Unready(f"{api}: {answer}")
         time.sleep(0.05)
