@@ -732,13 +732,15 @@ void replica_fetch_wake(const struct replica *replica)
     }
 }
 
-bool replica_fetch_has_live_follower(const struct replica *replica, int64_t now_us)
+isr_set replica_fetch_live_followers(const struct replica *replica, int64_t now_us)
 {
+    isr_set live = 0;
     LIST_FOR_EACH (&fetch_part(replica)->watchers, node) {
         const struct fetch_session *session = CONTAINER_OF(node, struct fetch_entry, watch)->session;
-        if (session->is_follower && (session->parked || now_us - session->used_us < SILENT_AFTER_US)) return true;
+        int32_t at = session->is_follower ? partition_find(&replica->partition, session->replica_id) : -1;
+        if (at >= 0 && (session->parked || now_us - session->used_us < SILENT_AFTER_US)) live |= isr_of((size_t)at);
     }
-    return false;
+    return live;
 }
 
 void replica_fetch_unwatch(const struct replica *replica)
@@ -810,6 +812,7 @@ void replica_manager_fetch(struct replica_manager *m, struct replica_fetch *requ
     }
     request->session = session;
     request->answer_session_id = fetch_session_answer_id(session);
+    session->replica_id = request->replica_id;
     session->parked = request;
     list_push_back(&m->fetches->woken, &request->node);
     replica_manager_schedule(m);

@@ -333,7 +333,7 @@ void produce_queue_destroy(struct produce_queue *queue, struct env *env);
 void replica_fetch_init(const struct replica *replica);
 void replica_fetch_wake(const struct replica *replica);
 /* A follower does not name an idle partition in its requests, so only its session shows that it still fetches. */
-bool replica_fetch_has_live_follower(const struct replica *replica, int64_t now_us);
+isr_set replica_fetch_live_followers(const struct replica *replica, int64_t now_us);
 void replica_fetch_unwatch(const struct replica *replica);
 void replica_fetch_run_woken(struct replica_manager *manager, int64_t now_us);
 void replica_fetch_finish_all(struct replica_manager *manager);

@@ -437,7 +437,7 @@ static void look_at_isrs(struct replica_manager *m, int64_t now_us)
     LIST_FOR_EACH (&m->set->all, node) {
         const struct replica *replica = replica_in_set(node);
         struct partition_event event = {.type = PARTITION_TICK, .now_us = now_us};
-        event.are_followers_silent = m->set->settings.metadata_lag >= METADATA_LATE && !replica_fetch_has_live_follower(replica, now_us);
+        if (m->set->settings.metadata_lag >= METADATA_LATE) event.live_followers = replica_fetch_live_followers(replica, now_us);
         if (partition_is_leader(&replica->partition))
             replica_feed(replica, &event);
         else

@@ -62,6 +62,7 @@ struct fetch_session {
     int32_t id;
     int32_t epoch; /* that the next request must have */
     bool is_follower;
+    int32_t replica_id; /* of the last request; the caller's */
     uint64_t owner;
     int64_t used_us;
     struct list entries;

@@ -796,11 +796,12 @@ static void on_isr_answered(struct partition *p, const struct partition_event *e
 }
 
 /* A successor that has fallen behind is no obstacle if it has all that was acknowledged, and another one keeps up. */
-static bool do_successors_keep_up(const struct partition *p)
+static bool do_successors_keep_up(const struct partition *p, isr_set live)
 {
+    isr_set ready = MUTANT("resigns_for_a_dead_follower") ? successors(p) : successors(p) & live;
     if (replicated_end(p) < min_i64(p->ticked_end, p->acked_end)) return false;
     for (size_t i = 0; i < p->replica_count; i++)
-        if (isr_has(successors(p), i) && p->replicas[i].copied_end >= p->ticked_end) return true;
+        if (isr_has(ready, i) && p->replicas[i].copied_end >= p->ticked_end) return true;
     return false;
 }
 
@@ -808,8 +809,7 @@ static void on_partition_tick(struct partition *p, const struct partition_event 
 {
     if (p->role != PARTITION_LEADER) return;
     if (p->settings->metadata_lag == METADATA_CURRENT) p->was_reported = p->is_reported;
-    bool is_followed = !event->are_followers_silent || MUTANT("resigns_for_a_dead_follower");
-    p->are_successors_close = is_stuck_leader(p) && is_followed && do_successors_keep_up(p);
+    p->are_successors_close = is_stuck_leader(p) && do_successors_keep_up(p, event->live_followers);
     p->ticked_end = p->log_end;
     complete_local_waiters(p, actions);
     propose_leaves(p, event->now_us, actions);

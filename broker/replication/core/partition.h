@@ -213,7 +213,7 @@ struct partition_event {
         struct {
             int64_t leader_high_watermark;
         } fetched;
-        bool are_followers_silent; /* TICK, from METADATA_LATE on: no follower fetches the partition */
+        isr_set live_followers; /* TICK, from METADATA_LATE on: those that still fetch the partition */
         bool is_disk_late;
         bool is_reported;
         struct produce_waiter *waiting; /* required_offset and leader_epoch set */
