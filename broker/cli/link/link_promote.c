@@ -498,6 +498,9 @@ static bool promote_link(struct promotion *p)
     if (!run->view.link->is_skiff)
         link_print(run, "a way back by MirrorMaker must begin at the offsets that `skiff link promote %s%s --dry-run` prints from now on",
                    run->selection.name, link_run_topic_options(run));
+    if (p->facts.verdict.knows_origins && verdict_may_have_new_settings(&p->facts.verdict))
+        cli_note(run->command,
+                 "the link has not copied the newest topic settings above. Set them here now: a shorter retention deletes records");
     if (has_ended)
         link_print(run, "link %s had ended already: %s topics are writable here", run->selection.name, which);
     else if (reservation)
