@@ -5,6 +5,7 @@ import datetime
 import decimal
 import io
 import json
+import re
 import struct
 import uuid
 from collections.abc import Callable
@@ -40,6 +41,14 @@ class BadRow(Exception):
     """No column can hold the value."""
 
 
+class MaybeText(Exception):
+    """An invalid decimal consists of printable bytes. test_value_avro.c says which of those count as text."""
+
+
+def is_decimal(node: dict[str, Any]) -> bool:
+    return (node["type"], node.get("logicalType")) == ("bytes", "decimal") and node.get("precision", 0) >= max(1, node.get("scale", 0))
+
+
 class Model:
     """Says what docs/reference/table-columns.md makes of the values of one generated schema."""
 
@@ -61,7 +70,10 @@ class Model:
         defined.add(node.get("name"))
         if node["type"] == "record":
             return record(node["name"], **{field["name"]: self.simplified(field["type"], defined) for field in node["fields"]})
-        inner = {key: self.simplified(node[key], defined) for key in ("items", "values") if key in node}
+        if node["type"] == "map":  # A dict would hide the first value of a repeated key.
+            self.wrappers += 1
+            return {"type": "array", "items": record(f"W{self.wrappers - 1}", key="string", value=self.simplified(node["values"], defined))}
+        inner = {"items": self.simplified(node["items"], defined)} if "items" in node else {}
         return {key: node[key] for key in ("type", "name", "size", "symbols") if key in node} | inner
 
     def branch_of(self, union: list[Any], value: dict[str, Any]) -> tuple[dict[str, Any], Any, bool]:
@@ -71,7 +83,7 @@ class Model:
 
     def scalar(self, node: dict[str, Any], value: Any) -> Any:
         logical = node["type"], node.get("logicalType")
-        if logical == ("bytes", "decimal") and node.get("precision", 0) >= max(1, node.get("scale", 0)):
+        if is_decimal(node):
             units = int.from_bytes(value, signed=True)
             if abs(units) >= 10 ** node["precision"]:
                 raise BadRow("digits")
@@ -91,17 +103,38 @@ class Model:
         if node["type"] == "array":
             return [self.column(node["items"], element, around) for element in value]
         if node["type"] == "map":
-            return Map((key, self.column(node["values"], element, around)) for key, element in value.items())
+            return Map((entry["key"], self.column(node["values"], entry["value"], around)) for entry in value)
         if node["type"] != "record":
             return self.scalar(node, value)
         if node["name"] in around or not node["fields"]:
+            self.check_decimals_in_json(node, value)
             return Text(lambda text: self.is_json_of(node, value, json.loads(text)), value)
         return {field["name"]: self.column(field["type"], value[field["name"]], (*around, node["name"])) for field in node["fields"]}
+
+    def check_decimals_in_json(self, node: Any, value: Any) -> None:
+        if isinstance(node, list):
+            node, value, _ = self.branch_of(node, value)
+        node = self.resolved(node)
+        if node["type"] == "array":
+            for element in value:
+                self.check_decimals_in_json(node["items"], element)
+        elif node["type"] == "map":
+            for entry in value:
+                self.check_decimals_in_json(node["values"], entry["value"])
+        elif node["type"] == "record":
+            for field in node["fields"]:
+                self.check_decimals_in_json(field["type"], value[field["name"]])
+        elif is_decimal(node):
+            if not value:
+                raise BadRow("decimal is empty")
+            if abs(int.from_bytes(value, signed=True)) >= 10 ** node["precision"] and re.fullmatch(b"[ -~\xa3\xa5]+", value):
+                raise MaybeText
 
     def is_json_of(self, node: Any, value: Any, found: Any) -> bool:
         if isinstance(node, list):
             branch, inner, is_plain = self.branch_of(node, value)
-            if not is_plain and branch["type"] != "null":
+            looks_wrapped = branch["type"] == "map" and inner and inner[0]["key"] == "map"
+            if looks_wrapped or (not is_plain and branch["type"] != "null"):
                 ((name, found),) = found.items()
                 return name.split(".")[-1] == branch.get("name", branch["type"]) and self.is_json_of(branch, inner, found)
             return self.is_json_of(branch, inner, found)
@@ -109,6 +142,7 @@ class Model:
         if node["type"] == "array":
             return len(value) == len(found) and all(self.is_json_of(node["items"], *pair) for pair in zip(value, found, strict=True))
         if node["type"] in ("map", "record"):
+            value = {entry["key"]: entry["value"] for entry in value} if node["type"] == "map" else value
             types = {field["name"]: field["type"] for field in node.get("fields", [])}
             return value.keys() == found.keys() and all(self.is_json_of(types.get(k) or node["values"], value[k], found[k]) for k in value)
         if node["type"] in ("float", "double"):
@@ -142,6 +176,8 @@ def generate_topic(lake: Lake, name: str, outcomes: collections.Counter) -> Topi
             outcomes["good"] += 1
         except BadRow as error:
             topic.send_bad(prefix, data, str(error))
+        except MaybeText:
+            outcomes["left out"] += 1
         if data and rng.random() < 0.2:
             topic.send_bad(prefix, data[: rng.randrange(len(data))])
             outcomes["cut"] += 1
