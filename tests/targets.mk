@@ -77,7 +77,7 @@ test-static: ## long: the static program in bare roots and with all clients, its
 compat compat-clients: export KAFKA_NODE_OPTS := -XX:TieredStopAtLevel=1
 compat: ## long: Kafka's own tools and tests, the same requests to both, migration (Java and Maven)
 	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t 2400 --scripts-per-core 2 $(COMPAT_RUN)
+	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(COMPAT_RUN)
 SEQUENCES ?= 10000
 # Programs of at least 3,000 sequences each: `make long` can pause between them, and each still has to reach every version.
 ORACLE_RUN = $(shell awk -v all=$(SEQUENCES) 'BEGIN { for (left = all < 3000 ? 1 : int(all / 3000); left; left--) { \

@@ -16,7 +16,7 @@ from support.runner.times import Seconds
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 SECONDS_TO_CLEAN_UP = 20
-BUILD_LIMIT_SECONDS = 3600
+BUILD_LIMIT_SECONDS = 3600  # on top of the limit of the scripts, which may leave a build no CPU time
 STOP_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
@@ -108,7 +108,7 @@ def supervise(program: Program, limit: int, output: Path, answer: Connection) ->
     log.write_bytes(b"")
     tap.unlink(missing_ok=True)
     began = time.monotonic()
-    status, trouble = run_to_end(program, BUILD_LIMIT_SECONDS if program.kind is Kind.BUILD else limit, log, tap)
+    status, trouble = run_to_end(program, limit + BUILD_LIMIT_SECONDS if program.kind is Kind.BUILD else limit, log, tap)
     end_descendants()
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     seconds = Seconds(time.monotonic() - began, usage.ru_utime + usage.ru_stime)

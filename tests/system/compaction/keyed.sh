@@ -31,4 +31,4 @@ newest_of_keys() { tac | awk '!seen[$2]++' | tac; }
 live_records() { newest_of_keys | awk '$3 != "NULL"'; }
 serves() { records_of "$1" "${@:3}" | diff "$2" - | head -n 20; } # TOPIC FILE [OPTION...]
 # Like await, for conditions that take some work.
-await_slowly() { await 300 eval "$(printf '%q ' "$@") || ! sleep 0.3" || "$@"; }
+await_slowly() { await 180 eval "$(printf '%q ' "$@") || ! sleep 0.3" || "$@"; }

@@ -9,7 +9,7 @@ import urllib.request
 
 import wire_cases
 from rig import SERVER, Node, check, eventually, matches, reserve_port, tool
-from wire_peer import Peer, Unready, ask_any
+from wire_peer import Peer, ask_any
 
 TRANSACTIONAL = 16  # in a batch's attributes
 PROGRESS_LINE = re.compile(r"(?m)^.* \(\d+ s(, about \d+ (s|min) left)?\)\n")
@@ -131,11 +131,7 @@ class Cluster:
     def create(self, topic, *settings, partitions=1):
         configs = [setting.split("=") for setting in settings]
         request = wire_cases.create(self.peers[0], "=" + topic, partitions=partitions, replicas=len(self.nodes), configs=configs)
-        try:
-            self.ask("CreateTopics", 3, request)
-        except Unready as error:  # a slow Kafka creates the topic after the first request has timed out
-            if "already exists" not in str(error):
-                raise
+        self.ask("CreateTopics", 3, request)
         self.end(topic, partitions - 1)
 
     def partitions(self, topic):

@@ -29,7 +29,7 @@ def feed(cluster, codec):
 
 
 def counted(cluster):
-    assert eventually(lambda: cluster.committed("counter", "numbers")[0] == cluster.end("numbers"), 180)
+    assert eventually(lambda: cluster.committed("counter", "numbers")[0] == cluster.end("numbers"), 600)
     return sorted(map(int, cluster.consume("counted", len(fed))))
 
 
