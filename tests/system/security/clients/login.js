@@ -5,6 +5,7 @@ const { Kafka, logLevel } = require('kafkajs')
 const { BOOTSTRAP, PROTOCOL, MECHANISM, SECRET, NAME } = process.env
 const own = MECHANISM ? {} : { key: readFileSync('app.key'), cert: readFileSync('app.crt') }
 const kafka = new Kafka({
+  connectionTimeout: 30000, // The default of one second is too short for TLS on a busy machine.
   brokers: [BOOTSTRAP],
   logLevel: logLevel.NOTHING,
   ssl: PROTOCOL.endsWith('SSL') && { ca: [readFileSync('ca.crt')], ...own },
