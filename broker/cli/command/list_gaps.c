@@ -36,23 +36,40 @@ static int16_t try_transactional_ids(struct client *client, int32_t node, const 
     return KAFKA_NONE;
 }
 
+/* An Allow hides a name from other users only by ending allow.everyone.if.no.acl.found for it. A wildcard has ended that for all names, and
+ * then the Allows, which may be very many, need not be read. */
+static int16_t describe_hiding_acls(struct client *client, int32_t node, enum acl_resource resource, struct acl **acls, size_t *count,
+                                    bool *has_wildcard)
+{
+    struct acl filter = {.resource = (int8_t)resource, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY}, wildcards = filter;
+    wildcards.pattern = ACL_LITERAL;
+    wildcards.name = SLICE_LITERAL("*");
+    int16_t error = admin_describe_acls(client, node, &wildcards, acls, count);
+    if (error) return error;
+    *has_wildcard = *count > 0;
+    if (*has_wildcard) filter.permission = ACL_DENY;
+    return admin_describe_acls(client, node, &filter, acls, count);
+}
+
 /* Names that the same ACLs cover get the same answer. So it is enough to try one name that only wildcards cover, and one for each other
  * pattern. The broker decides, because only it knows the user's principal and the super users. */
 int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource)
 {
     int16_t (*try_names)(struct client *, int32_t, const struct slice *, size_t) =
         resource == ACL_TOPIC ? try_topic_names : try_transactional_ids;
-    struct acl filter = {.resource = (int8_t)resource, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY}, *acls = NULL;
+    struct acl *acls = NULL;
+    bool has_wildcard = false;
     struct slice unused = SLICE_LITERAL(UNUSED_NAME);
     size_t acl_count = 0, count = 0;
     int16_t error = try_names(client, node, &unused, 1);
     if (error) return error;
-    error = admin_describe_acls(client, node, &filter, &acls, &acl_count);
+    error = describe_hiding_acls(client, node, resource, &acls, &acl_count, &has_wildcard);
     if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
         return client_judge(client, resource == ACL_TOPIC ? KAFKA_TOPIC_AUTHORIZATION_FAILED : KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                             SLICE_LITERAL("this user may not Describe the cluster, and so cannot check whether an ACL hides something"));
     if (client_failure(client) && error != KAFKA_UNSUPPORTED_VERSION) return error;
-    struct slice *names = arena_calloc(client_arena(client), acl_count, sizeof *names);
+    struct slice *names = arena_calloc(client_arena(client), acl_count + 1, sizeof *names);
+    if (has_wildcard) names[count++] = SLICE_LITERAL("*");
     for (size_t i = 0; i < acl_count; i++) {
         const struct acl *acl = &acls[i];
         if (i > 0 && acl->pattern == acls[i - 1].pattern && slice_equal(acl->name, acls[i - 1].name)) continue;
