@@ -75,6 +75,7 @@ static enum plan_state verify_planned_dir(const struct reassign_run *run, const 
 {
     const struct partition_entry *future = reassign_future(run, entry, broker);
     const char *now = reassign_replica_dir(run, entry, broker), *next = future ? future->log_dirs.at[0] : NULL;
+    ASSERT(now != NULL);
     if (next && is_same_log_dir(next, wanted))
         NAMES_ADD(lines, "Reassignment of replica %s-%d is still in progress.", entry->label, broker);
     else if (next)
