@@ -42,6 +42,10 @@ add_package_records() { # LAYER OTHER_FILE...
   for name in /usr/share/common-licenses/*; do
     if grep -qrF "$name" "$1/usr/share/doc"; then install -D -m 644 "$name" "$1$name"; fi
   done
+  # Debian's names without a version, such as GPL, are links, and need no second copy.
+  for name in /usr/share/common-licenses/*; do
+    if [[ -L $name && -e $1$name && -e $1$(realpath "$name") ]]; then cp -P --remove-destination "$name" "$1$name"; fi
+  done
   mkdir -p "$1/usr/share/doc/skiff"
   {
     echo "Besides Skiff, this image has files of the packages in /var/lib/dpkg/status.d, from the distribution in /etc/os-release."
