@@ -5,6 +5,7 @@
 #   CHECK_RUN_ASAN   scripts that run build/asan/skiff, or what ASAN_NEEDS names
 #   CHECK_C          programs in $(B), which are built with sanitizers
 #   DEPLOY_RUN, COMPAT_RUN, CLIENTS_RUN    scripts of test-deploy, compat and compat-clients
+#   DEPLOY_RUN_ALONE                       a script of test-deploy that needs a quiet machine
 #   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
 #   STATIC_RUN                             scripts of test-static, which find build/static-{amd64,arm64}/skiff
 #   UPGRADE_RUN, SCALE_RUN                 scripts of test-upgrade and test-scale
@@ -54,6 +55,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 
 test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes
 	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
+	@tests/run.py --name $@ -t 7200 $(DEPLOY_RUN_ALONE)
 	@tests/run.py --name $@ -t 7200 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
 

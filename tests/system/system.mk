@@ -37,7 +37,9 @@ CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_of
 # With arguments, at their full length, or as root.
 CHECK_RUN += 'tests/system/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
              'tests/system/security/costs.sh Batches'
-DEPLOY_RUN += 'tests/system/security/costs.sh --all' 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
+# It counts the node's CPU time during a ping, which includes the time for which the test itself waits for a core.
+DEPLOY_RUN_ALONE += 'tests/system/security/costs.sh --all'
+DEPLOY_RUN += 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
