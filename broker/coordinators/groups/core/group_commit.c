@@ -12,14 +12,23 @@
 
 /* ---- OffsetCommit ---- */
 
-static enum kafka_error check_offset_partition(const struct group_shard *shard, const struct group_topic *topic,
+enum offset_room { ROOM_FOR_NEW_OFFSETS, ROOM_FOR_LONGER_METADATA, ROOM_FOR_NO_GROWTH };
+
+/* This is asked once for a request, because it looks up the group's id, which may be long. */
+static enum offset_room find_offset_room(const struct group_shard *shard)
+{
+    if (!shard_is_full(shard)) return ROOM_FOR_NEW_OFFSETS;
+    return shard_is_exhausted(shard) ? ROOM_FOR_NO_GROWTH : ROOM_FOR_LONGER_METADATA;
+}
+
+static enum kafka_error check_offset_partition(const struct group_shard *shard, enum offset_room room, const struct group_topic *topic,
                                                const struct offset_commit_request_partitions *in)
 {
     if (offset_metadata_is_too_large(shard, in->committed_metadata)) return KAFKA_OFFSET_METADATA_TOO_LARGE;
-    if (!shard_is_full(shard)) return KAFKA_NONE;
+    if (room == ROOM_FOR_NEW_OFFSETS) return KAFKA_NONE;
     struct committed_offset known;
     if (!group_offsets_find(topic, in->partition_index, &known)) return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
-    return in->committed_metadata.n > known.metadata.n && shard_is_exhausted(shard) ? KAFKA_INVALID_COMMIT_OFFSET_SIZE : KAFKA_NONE;
+    return in->committed_metadata.n > known.metadata.n && room == ROOM_FOR_NO_GROWTH ? KAFKA_INVALID_COMMIT_OFFSET_SIZE : KAFKA_NONE;
 }
 
 static void add_commit(const struct group_shard *shard, struct group_batch *batch, const struct group_request *request,
@@ -59,7 +68,7 @@ static size_t submit_or_answer(struct group_shard *shard, struct group_batch *ba
 
 /* `link` is NULL unless the request copies offsets. */
 static void add_topic_commits(const struct group_shard *shard, struct group_batch *batch, struct group_request *request, int32_t at,
-                              const struct link_commit *link)
+                              const struct link_commit *link, enum offset_room room)
 {
     const struct offset_commit_request_topics *in = &request->in.commit->topics[at];
     const struct group_topic *topic = group_offsets_topic(&batch->group->offsets, in->name);
@@ -72,7 +81,7 @@ static void add_topic_commits(const struct group_shard *shard, struct group_batc
         bool is_taken =
             takes_topic && (!link || link_commit_takes_offset(link, in, partition->partition_index, partition->committed_offset));
         int64_t commit_ms = has_losses ? commit_time_after_losses(shard, &known, partition->partition_index) : shard->wall_ms;
-        enum kafka_error error = is_taken ? check_offset_partition(shard, topic, partition) : topic_error;
+        enum kafka_error error = is_taken ? check_offset_partition(shard, room, topic, partition) : topic_error;
         request->out.commit.topics[at].partitions[k].error_code = (int16_t)error;
         if (is_taken && error == KAFKA_NONE && !batch_is_too_large(batch)) add_commit(shard, batch, request, in, partition, commit_ms);
     }
@@ -94,7 +103,8 @@ static void commit_offset(struct group_shard *shard, struct group *group, struct
     }
     group_request_fail(request, KAFKA_NONE);
     if (link) link_commit_init(link, shard, group, request);
-    for (int32_t i = 0; i < request->in.commit->topics_count; i++) add_topic_commits(shard, batch, request, i, link);
+    enum offset_room room = find_offset_room(shard);
+    for (int32_t i = 0; i < request->in.commit->topics_count; i++) add_topic_commits(shard, batch, request, i, link, room);
     if (link) link_commit_deinit(link);
     shard->counters.offset_commits += submit_or_answer(shard, batch, request);
 }
