@@ -189,8 +189,10 @@ TOPICS = [("t", 3, ()), ("u", 2, (("retention.ms", "100000"),)), ("p", 1, ()), (
 def ask_any(peers, api, version, request):
     """The first answer without an error, which is that of the leader or the coordinator."""
     deadline = time.monotonic() + 60
-    accepted = {0}
     while True:
+        is_last = time.monotonic() > deadline
+        # TOPIC_ALREADY_EXISTS soon ends if the topic is being deleted. If it lasts, a try that timed out has created the topic.
+        accepted = (0, 36) if is_last else (0,)
         for peer in peers:
             try:
                 answer = peer.ask(api, version, request)
@@ -198,8 +200,7 @@ def ask_any(peers, api, version, request):
                 answer = str(error)
             if not isinstance(answer, str) and all(code in accepted for _, code in error_codes(answer)):
                 return answer
-            accepted.add(36)  # TOPIC_ALREADY_EXISTS: a try that has failed may still have created the topic
-        if time.monotonic() > deadline:
+        if is_last:
             raise Unready(f"{api}: {answer}")
         time.sleep(0.05)
 
