@@ -93,6 +93,19 @@ def test_hidden_topics():
     matches("a denial hides them again", "^1 .*cannot tell", skiff("node drain 2 --dry-run"))
 
 
+def test_topics_that_are_open_without_an_acl():
+    lenient = Cluster("lenient", 1, SETTINGS | {"allow.everyone.if.no.acl.found": "true"}, protocols={"SASL": "SASL_PLAINTEXT"}).start()
+    operator = ("-b", lenient.nodes[0].address("SASL"), *OPERATOR[2:])
+    for words, is_hidden in (
+        ("topic create wages", False),
+        ("acl add clerk --operation Read --topic wages", True),
+        ("acl add operator --operation Describe --topic *", False),
+    ):
+        lenient.run(*words.split())
+        seen = "wages" not in skiff("topic list", operator), "may not Describe all topics" in skiff("cluster wait", operator)
+        same(f"after `{words}` there is a warning exactly if the topic is hidden", (is_hidden, is_hidden), seen)
+
+
 def test_stopped_node():
     lists = "group list", "consumer-groups --list", "txn list"
     check("whole lists have no warning", not any("left out" in skiff(words, ADMIN) for words in lists))
@@ -115,6 +128,7 @@ growing = start_growing_topics()
 matches("a controller that may not be asked is not called inactive", "Only brokers were asked, because", skiff("cluster features"))
 test_hidden_transaction()
 test_hidden_topics()
+test_topics_that_are_open_without_an_acl()
 for name, each in zip(("partition", "topic"), growing, strict=True):
     matches(f"a group that began at the end reads all of a new {name}", "^0 .*first\n", end_reader(each))
 test_stopped_node()

@@ -1,9 +1,11 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
+import itertools
 import re
 import shutil
 import struct
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -17,7 +19,7 @@ sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
 CASES = []
-OFFSET_COMMIT = b"\0\x08"
+OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x08", b"\0\x20"
 
 
 def case(function):
@@ -41,26 +43,31 @@ def tiered_cluster(name):
     return Cluster(name, settings={"remote.log.storage.system.enable": "true", "remote.log.storage.url": f"file://{bucket}"})
 
 
-class CommitProxy(LossyProxy):
-    """Calls a function before it passes an OffsetCommit on."""
+class HoldingProxy(LossyProxy):
+    """Calls a function before it passes a request of one API on."""
 
-    before_commit = None
+    before_request = None
 
     def forward(self, source, target, passes):
-        def holds_commit(frame):
-            if self.before_commit and frame[4:6] == OFFSET_COMMIT and source.getsockname() == self.listener.getsockname():
-                self.before_commit()
+        def holds_request(frame):
+            if self.before_request and frame[4:6] == self.api_key and source.getsockname() == self.listener.getsockname():
+                self.before_request()
             return passes(frame)
 
-        super().forward(source, target, holds_commit)
+        super().forward(source, target, holds_request)
+
+
+def put_behind_proxies(cluster):
+    proxies = [HoldingProxy(node.ports["PLAINTEXT"]) for node in cluster.nodes]
+    for node, proxy in zip(cluster.nodes, proxies, strict=True):
+        node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    return proxies
 
 
 @case
 def moved_coordinator():
     east = Cluster("moved-east", 2)
-    proxies = [CommitProxy(node.ports["PLAINTEXT"]) for node in east.nodes]
-    for node, proxy in zip(east.nodes, proxies, strict=True):
-        node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    proxies = put_behind_proxies(east)
     east, west = linked_pair("moved", east=east)
     west.link("failover dr")
     east.write("orders", batch("uncopied"))
@@ -73,7 +80,7 @@ def moved_coordinator():
         request = wire_cases.committed(0, group="billing", topic="orders")(None, 5)
         assert eventually(lambda: east.peers[first].ask("OffsetFetch", 5, request)["ErrorCode"])
 
-    proxies[first].before_commit = move
+    proxies[first].api_key, proxies[first].before_request = OFFSET_COMMIT, move
     matches("reverse finds a coordinator that has moved", "^0: .*reversed link", west.link("reverse dr --set-aside"))
     same("and sets its group back", 6, east.committed("billing", "orders")[0])
     return east, west
@@ -451,6 +458,35 @@ def forgotten_drill():
     west.reaches("the source goes on after a drill", "dr", "the source has grown")
     same("a dry run does not call the copy whole", "unknown", west.verdict("promote dr --dry-run")[1]["outcome"])
     matches("and a promotion is refused", "^1: .*lost: orders-0, offsets 6 to 6.*`skiff link follow dr`", west.link("promote dr"))
+    return east, west
+
+
+@case
+def retention_raised_just_before_a_promotion():
+    east, west = linked_pair("raised")
+    east.run("configs", "--alter", "--topic", "orders", "--add-config", "retention.ms=7777777777")
+    matches("a promotion waits for a new setting", "^0: (?!.*newest topic settings)", west.link("promote dr"))
+    matches("and the copy has it", "retention.ms=7777777777", west.run("topics", "--describe", "--topic", "orders"))
+    return east, west
+
+
+@case
+def retention_raised_faster_than_it_is_copied():
+    east = Cluster("unseen-east")
+    (proxy,) = put_behind_proxies(east)
+    east.address = proxy.bootstrap
+    east, west = linked_pair("unseen", east=east)
+    values, lock = itertools.count(7777777777), threading.Lock()
+
+    def raise_retention():
+        with lock:
+            setting = {"Name": "retention.ms", "ConfigOperation": 0, "Value": str(next(values))}
+            east.ask("IncrementalAlterConfigs", 0, {"Resources": [{"ResourceType": 2, "ResourceName": "orders", "Configs": [setting]}]})
+
+    proxy.api_key, proxy.before_request = DESCRIBE_CONFIGS, raise_retention
+    matches("a promotion warns of a setting that has not come", "^0: .*newest topic settings", west.link("promote dr"))
+    with lock:
+        proxy.before_request = lambda: None
     return east, west
 
 
