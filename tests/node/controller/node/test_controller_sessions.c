@@ -214,6 +214,33 @@ START_TEST(q_leader_the_active_controller_is_not_cut_off)
 }
 END_TEST
 
+static int watches_to_refuse;
+
+static enum request_progress refuse_first_watches(void *controller, struct request *request)
+{
+    if (request->api_key != PRIVATE_API_WATCH || watches_to_refuse == 0) return controller_on_request(controller, request);
+    watches_to_refuse--;
+    request_close(request, "the test refuses this watch");
+    return REQUEST_DONE;
+}
+
+static bool is_watched_by_all(void *controller) { return watch_is_kept_by_all(controller); }
+
+/* A node whose certificate is refused sees the same: its connection closes without an answer. */
+START_TEST(a_node_watches_a_controller_that_has_refused_its_first_connections)
+{
+    struct controllers cluster;
+    controllers_start_mixed(&cluster, 1, 2, 890);
+    struct controller_node *controller = cluster.brokers[0].controller;
+    watches_to_refuse = 6;
+    controller->server.handler.on_request = refuse_first_watches;
+    ck_assert(sim_wait(cluster.sim, controllers_are_settled, &cluster, 10L * SIM_SECOND));
+    ck_assert(sim_wait(cluster.sim, is_watched_by_all, controller, 30L * SIM_SECOND));
+    ck_assert_int_eq(watches_to_refuse, 0);
+    controllers_end(&cluster);
+}
+END_TEST
+
 /* ---- answers --------------------------------------------------------------------------------------------------------- */
 
 static bool has_leader(void *context) { return controllers_leader(context) >= 0; }
@@ -241,6 +268,7 @@ int main(void)
         TEST_LOOP(q_leader_a_process_that_stands_still_for_5_s_is_not_replaced, 0, 5),
         TEST_LOOP(q_leader_one_broken_link_replaces_nobody, 0, 5),
         TEST(q_leader_the_active_controller_is_not_cut_off),
+        TEST(a_node_watches_a_controller_that_has_refused_its_first_connections),
         TEST(q_leader_one_of_two_keeps_its_session),
         TEST_LOOP(q_leader_who_is_heard_of_again_is_in_time, 0, 5),
         TEST_LOOP(a_topic_is_created_quickly_after_the_controller_was_killed, 0, 10),
