@@ -1,6 +1,7 @@
 /* Whole controllers in the simulator, with model brokers (fixture/controllers.h): birth, registration, admin requests, failover by
  * evidence. */
 #include "common/metrics.h"
+#include "controller/quorum/raft_wire.h"
 #include "tests/node/fixture/controllers.h"
 #include "tests/support/suite.h"
 
@@ -748,6 +749,47 @@ START_TEST(u_deny_a_restarted_controller_decides_only_after_catching_up)
 }
 END_TEST
 
+/* Plays the leader `from` in `term`, whose log is that of the receiver. */
+static void play_heartbeat(struct controllers *cluster, int32_t from, int32_t to, int64_t term, int64_t commit)
+{
+    const struct raft *raft = raft_node_raft(cluster->brokers[to].controller->raft);
+    const struct raft_voters *voters = &raft_membership_now(raft)->current;
+    struct raft_message message = {.type = RAFT_HEARTBEAT,
+                                   .from = voters->voters[from],
+                                   .to = voters->voters[to],
+                                   .cluster_id = raft_cluster_id(raft),
+                                   .generation = raft_generation(raft),
+                                   .term = term,
+                                   .heartbeat = {.commit = commit, .leader_commit = commit}};
+    caller_connect(&cluster->caller, &cluster->brokers[to].host, &cluster->brokers[to].host, CONTROLLER_PORT);
+    caller_send_raw(&cluster->caller, raft_wire_key(RAFT_HEARTBEAT), 0, false, raft_wire_encode(&message, SLICE_NULL));
+    ck_assert(caller_wait(&cluster->caller, SIM_SECOND));
+    ck_assert_int_eq(cluster->brokers[to].controller->leader.id, from);
+    caller_disconnect(&cluster->caller);
+}
+
+/* The new leader does not know yet that the last change is committed. That change could have revoked an ACL. */
+START_TEST(u_deny_a_restarted_controller_does_not_trust_the_first_commit_index_of_a_new_leader)
+{
+    struct controllers cluster;
+    controllers_begin(&cluster, 3, 1);
+    const int32_t leader = controllers_leader(&cluster), heir = (leader + 1) % 3, other = (leader + 2) % 3;
+    const struct model_broker *follower = &cluster.brokers[other];
+    const int64_t old_index = follower->controller->image.index, term = follower->controller->leader.term;
+    controllers_create_topic(&cluster, "t", 3, 3, KAFKA_NONE);
+    for (int32_t i = 0; i < 3; i++) sim_node_crash(cluster.brokers[i].host.node, SIM_CRASH_PROCESS);
+    sim_node_start(follower->host.node);
+    play_heartbeat(&cluster, leader, other, term, 0);
+    play_heartbeat(&cluster, heir, other, term + 1, old_index);
+    ck_assert_int_eq(follower->controller->image.index, old_index);
+    ck_assert(!follower->controller->authorizer->is_loaded);
+    sim_node_start(cluster.brokers[heir].host.node);
+    ck_assert(sim_wait(cluster.sim, is_true, &follower->controller->authorizer->is_loaded, 10L * SIM_SECOND));
+    ck_assert(image_topic_by_name(&follower->controller->image, SLICE_LITERAL("t")));
+    controllers_end(&cluster);
+}
+END_TEST
+
 static bool knows_both_disks(void *raft) { return raft_node_peers_status(raft, NULL, 0) == 4; }
 
 START_TEST(n_metric_a_node_with_a_new_disk_has_one_lag)
@@ -812,6 +854,7 @@ int main(void)
         TEST(paused_lone_node_does_not_fence_itself),
         TEST_LOOP(controlled_shutdown_is_quick_and_moves_all, 0, 5),
         TEST_LOOP(u_deny_a_restarted_controller_decides_only_after_catching_up, 0, 5),
+        TEST(u_deny_a_restarted_controller_does_not_trust_the_first_commit_index_of_a_new_leader),
         TEST(n_metric_a_node_with_a_new_disk_has_one_lag),
         TEST(a_malformed_raft_request_closes_only_its_connection),
     };
