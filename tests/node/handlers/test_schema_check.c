@@ -5,6 +5,7 @@
 #include "broker/registry/check/schema_cache.h"
 #include "broker/registry/check/schema_finder.h"
 #include "broker/registry/formats/value.h"
+#include "broker/registry/topic/schemas_topic.h"
 #include "proto/errors.h"
 #include "tests/support/suite.h"
 
@@ -253,12 +254,67 @@ START_TEST(reg_check_a_leader_may_change_or_end_during_a_lookup)
 }
 END_TEST
 
+static bool is_round_begun, is_round_over;
+
+static void note_round_begun(struct schemas_topic *topic)
+{
+    (void)topic;
+    is_round_begun = true;
+}
+
+static void note_round_over(struct schemas_topic *topic)
+{
+    (void)topic;
+    is_round_over = true;
+}
+
+static void begin_round(struct fixture *f, struct schemas_topic *topic)
+{
+    is_round_begun = is_round_over = false;
+    schemas_topic_sync(topic);
+    ck_assert(sim_wait(f->sim, is_true, &is_round_begun, SIM_SECOND));
+}
+
+static bool asks_the_follower(void *topic) { return ((struct schemas_topic *)topic)->reader.broker_id == 1; }
+
+/* Without a quorum the leader of `_schemas` refuses lookups, so the reader tries all replicas. That must end when the leader answers. */
+START_TEST(a_lookup_stays_with_a_leader_that_has_answered_after_many_refusals)
+{
+    struct fixture *f = fixture_create_nodes("broker.demotion.enable=false", 5);
+    fixture_create_topic_on(f, SCHEMAS_TOPIC, (int32_t[]){0, 1}, 2);
+    struct schemas_topic topic = {.env = f->client.env,
+                                  .config = &f->nodes[4].config,
+                                  .image = broker_node_image(f->nodes[4].broker),
+                                  .on_round_begun = note_round_begun,
+                                  .on_round_over = note_round_over};
+    schemas_topic_init(&topic);
+    for (int32_t node = 2; node < 5; node++) sim_node_pause(f->nodes[node].host.node);
+    sim_run_for(f->sim, 15L * SIM_SECOND);
+    begin_round(f, &topic);
+    ck_assert(sim_wait(f->sim, asks_the_follower, &topic, 10L * SIM_SECOND));
+    for (int32_t node = 2; node < 5; node++) sim_node_resume(f->nodes[node].host.node);
+    ck_assert(sim_wait(f->sim, is_true, &is_round_over, 30L * SIM_SECOND));
+
+    begin_round(f, &topic);
+    sim_net_cut(f->sim, f->client.node, f->nodes[0].host.node);
+    ck_assert(!sim_wait(f->sim, asks_the_follower, &topic, SIM_SECOND));
+    ck_assert(is_round_over);
+    ck_assert_int_eq(fixture_topic(f, 4, SCHEMAS_TOPIC)->partitions->leader_epoch, 0); /* a new epoch would end it, too */
+    schemas_topic_deinit(&topic);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
-        TEST(reg_check_a_bad_record_is_named_with_its_field), TEST(reg_check_the_settings_say_what_is_checked),
-        TEST(reg_check_needs_nodes_that_all_check),           TEST(reg_check_follows_the_registry),
-        TEST(reg_check_a_batch_that_waits_is_not_overtaken),  TEST(reg_check_a_leader_may_change_or_end_during_a_lookup),
+        TEST(reg_check_a_bad_record_is_named_with_its_field),
+        TEST(reg_check_the_settings_say_what_is_checked),
+        TEST(reg_check_needs_nodes_that_all_check),
+        TEST(reg_check_follows_the_registry),
+        TEST(reg_check_a_batch_that_waits_is_not_overtaken),
+        TEST(reg_check_a_leader_may_change_or_end_during_a_lookup),
+        TEST(a_lookup_stays_with_a_leader_that_has_answered_after_many_refusals),
     };
     return check_main("schema_check", tests, COUNT_OF(tests), NULL, NULL);
 }
