@@ -406,6 +406,25 @@ def removed_ca_after_restart():
         node.abandon()
 
 
+def renewed_ca():
+    settings = {"ssl.truststore.location": write("renewing.crt", read("ca.crt")), "ssl.keystore.location": "node.pem"}
+    node = Node("renewing", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL"}, {**settings, "ssl.client.auth": "required"}).start()
+
+    def gets_in(path):
+        return is_served(node.ports["SSL"], tls_context(path))
+
+    assert gets_in("alice.pem") and not gets_in("forged.pem")
+    renewed = openssl("x509", "-in", "ca.crt", "-signkey", "ca.key", "-days", "30").decode()
+    write("renewing.crt", renewed + read("other-ca.crt"))
+    assert eventually(lambda: gets_in("forged.pem"))  # The added CA shows that the node has read the file.
+    check("a renewed CA keeps its clients", gets_in("alice.pem"))
+    certificate("rekeyed", "/CN=authority")
+    write("renewing.crt", read("rekeyed.crt"))
+    check("one with a new key counts as removed", eventually(lambda: "listener SSL no longer trusts 2 certificate" in node.log()))
+    same("but the renewal got no such warning", 1, node.log().count("listener SSL no longer trusts"))
+    node.stop()
+
+
 def keystore_directory():
     os.mkdir("secret")
     node = Node("directory", {"SSL": "SSL"}, {**TRUST, "ssl.keystore.location": "secret"})
@@ -486,6 +505,7 @@ if not sys.argv[4:]:
     stores_between_nodes()
     trust_as_in_java()
     removed_ca_after_restart()
+    renewed_ca()
     keystore_directory()
     flood()
     wrong_host()
