@@ -12,6 +12,8 @@ UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off demotion err
 LINK_test_io_system := $(call wrap,clock_gettime fallocate ftruncate preadv2 pwritev mincore fdatasync getaddrinfo)
 # It switches the generated code off, to compare it with the interpreter.
 LINK_test_codec_hot := $(call wrap,hot_codec_of)
+# It plays the logs of both clusters.
+LINK_test_link_compare := $(call wrap,link_cluster_fetch)
 # Its crashes take the process's memory, too.
 LINK_test_raft_store := $(SIM_WRAP)
 
