@@ -4,8 +4,12 @@ import contextlib
 import http.client
 import json
 import os
+from pathlib import Path
 
+from pyiceberg.catalog.noop import NoopCatalog
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.table import CommitTableResponse, Table
+from pyiceberg.table.update import update_table_metadata
 from rig import Node, eventually, read, reserve_port, tool
 
 LAKE = os.path.abspath("lake")
@@ -27,6 +31,20 @@ def warehouse_away():
         yield
     finally:
         os.rename(LAKE + ".away", LAKE)
+
+
+class OtherEngine(NoopCatalog):
+    """Lets pyiceberg commit to the folder of a table that has no other writer at the time."""
+
+    def take(self, table):
+        return Table(table.name(), table.metadata, table.metadata_location, table.io, self)
+
+    def commit_table(self, table, _requirements, updates):
+        metadata = update_table_metadata(table.metadata, updates)
+        last = Path(table.metadata_location.removeprefix("file://"))
+        path = last.with_name(f"v{int(last.name[1:].split('.')[0]) + 1}.metadata.json")
+        path.write_text(metadata.model_dump_json())
+        return CommitTableResponse(metadata=metadata, metadata_location=f"file://{path}")
 
 
 class Cluster:

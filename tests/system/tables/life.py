@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 import wire_cases
-from lake import APPEND, LAKE, Cluster, warehouse_away, workers_of
+from lake import APPEND, LAKE, Cluster, OtherEngine, warehouse_away, workers_of
 from rig import TOOL, Node, check, eventually, finish, matches, same, tool, write
 from wire_peer import Peer, ask_any
 from wire_transact import transact
@@ -361,6 +361,38 @@ def plain_json_may_be_of_an_older_version() -> None:
     )
 
 
+def only_a_snapshot_that_is_left_can_hide_a_rollback() -> None:
+    """A table has two rows, none, one, and two again. Another engine then rewrites it, and keeps only its own last snapshot."""
+
+    def run_once(topic):
+        return cluster.run("table", "run", topic, "--once", "--warehouse", "file://" + LAKE)
+
+    def add_rows(topic, count):
+        cluster.produce(topic, range(count))
+        run_once(topic)
+        return OtherEngine("other").take(cluster.catalog().load_table(("kafka", topic)))
+
+    def expire_history(table):
+        old = [each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]
+        table.maintenance.expire_snapshots().by_ids(old).commit()
+
+    for topic, rolls_back in ("rolled_back", True), ("shrunk", False):
+        cluster.run("topic", "create", topic)
+        table = add_rows(topic, 2)
+        first = table.current_snapshot().snapshot_id
+        table.delete()
+        table = add_rows(topic, 1)
+        if not rolls_back:
+            expire_history(table)
+        table = add_rows(topic, 1)
+        if rolls_back:
+            table.manage_snapshots().rollback_to_snapshot(first).commit()
+        table.update_spec().remove_field("_kafka_timestamp_day").commit()
+        table.overwrite(table.scan().to_arrow())
+        expire_history(table)
+        same(f"{topic}: the table warns only if it may lack rows", rolls_back, "rolled the table back" in run_once(topic))
+
+
 CASES = (
     columns_follow_the_schema,
     other_subjects_are_kept_apart,
@@ -376,6 +408,7 @@ CASES = (
     mistakes_are_explained,
     an_inferred_schema_is_explained,
     plain_json_may_be_of_an_older_version,
+    only_a_snapshot_that_is_left_can_hide_a_rollback,
     the_worker_ends_with_its_node,
 )
 for case in CASES:
