@@ -1,5 +1,6 @@
 /* What is stored of a share group: how writes merge, and the table of a partition of __share_group_state. After each test another
  * coordinator loads the log, and must know the same. share_fixture.h explains the texts. */
+#include "broker/coordinators/share/core/order_fence.h"
 #include "broker/coordinators/share/core/share_window.h"
 #include "broker/coordinators/share/core/state_table.h"
 #include "tests/support/suite.h"
@@ -235,6 +236,22 @@ START_TEST(a_record_that_is_cut_short_changes_nothing)
 }
 END_TEST
 
+START_TEST(a_full_fence_refuses_new_senders_until_the_metadata_changes)
+{
+    struct order_fence fence = {0};
+    struct order_stamp stamp = {.metadata_index = 5, .sent_us = 10};
+    for (; stamp.broker_id < ORDER_FENCE_SENDERS_MAX; stamp.broker_id++) ck_assert(order_fence_admit(&fence, stamp));
+    ck_assert(!order_fence_admit(&fence, stamp));
+    for (int32_t known = 0; known < ORDER_FENCE_SENDERS_MAX; known++) {
+        ck_assert(!order_fence_admit(&fence, (struct order_stamp){.metadata_index = 5, .sent_us = 9, .broker_id = known}));
+        ck_assert(order_fence_admit(&fence, (struct order_stamp){.metadata_index = 5, .sent_us = 11, .broker_id = known}));
+    }
+    stamp.metadata_index++;
+    ck_assert(order_fence_admit(&fence, stamp));
+    order_fence_deinit(&fence);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -249,6 +266,7 @@ int main(void)
         TEST(a_deleted_state_takes_no_writes),
         TEST(the_log_may_begin_anywhere_before_the_new_snapshots),
         TEST(a_record_that_is_cut_short_changes_nothing),
+        TEST(a_full_fence_refuses_new_senders_until_the_metadata_changes),
     };
     return check_main("share_state", tests, COUNT_OF(tests), setup, teardown);
 }
