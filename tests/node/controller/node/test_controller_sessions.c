@@ -185,6 +185,35 @@ START_TEST(q_leader_who_is_heard_of_again_is_in_time)
 }
 END_TEST
 
+static bool is_stepping_out(void *controller) { return sessions_is_stepping(controller, absent); }
+static bool has_fenced_absent(void *controller) { return !image_is_active(controller_node_image(controller), absent); }
+static bool has_proposed(void *controller) { return !list_is_empty(&((struct controller_node *)controller)->proposed); }
+
+/* The fence ends the wait for its lease. Here it waits for its locks behind a shutdown, which moves leaderships. */
+START_TEST(a_returning_broker_is_fenced_only_when_it_knows_of_the_latest_moves)
+{
+    struct controllers cluster;
+    begin_with_topic(&cluster, 1, 3, (uint64_t)_i + 880);
+    struct controller_node *controller = cluster.brokers[0].controller;
+    const struct model_broker *returning = &cluster.brokers[1];
+    absent = returning->id;
+    black_hole(&cluster, absent);
+    ck_assert(sim_wait(cluster.sim, is_replaced, &cluster, 1500L * SIM_MS));
+    sim_disk_stall_commits(cluster.brokers[0].host.node, sim_now_us(cluster.sim) + (60L * SIM_SECOND));
+    cluster.brokers[2].wants_shutdown = true;
+    ck_assert(sim_wait(cluster.sim, has_proposed, controller, SIM_SECOND));
+    sim_net_heal(cluster.sim);
+    ck_assert(sim_wait(cluster.sim, is_stepping_out, controller, 5L * SIM_SECOND));
+    int64_t known_index = returning->image.index;
+    sim_env_hold_up(returning->host.env, SIM_SECOND);
+    sim_disk_end_stall(cluster.brokers[0].host.node);
+    ck_assert(sim_wait(cluster.sim, has_fenced_absent, controller, 3L * SIM_SECOND));
+    ck_assert_int_gt(controller->set_aside_index, known_index);
+    ck_assert_int_ge(returning->image.index, controller->set_aside_index);
+    controllers_end(&cluster);
+}
+END_TEST
+
 static void report_silent(struct controllers *cluster, int32_t witness, int32_t silent)
 {
     Skiff__Sender sender;
@@ -271,6 +300,7 @@ int main(void)
         TEST(a_node_watches_a_controller_that_has_refused_its_first_connections),
         TEST(q_leader_one_of_two_keeps_its_session),
         TEST_LOOP(q_leader_who_is_heard_of_again_is_in_time, 0, 5),
+        TEST_LOOP(a_returning_broker_is_fenced_only_when_it_knows_of_the_latest_moves, 0, 3),
         TEST_LOOP(a_topic_is_created_quickly_after_the_controller_was_killed, 0, 10),
     };
     return check_main("controller_sessions", tests, COUNT_OF(tests), NULL, NULL);
