@@ -216,6 +216,37 @@ START_TEST(a_leader_that_applies_no_metadata_goes_on_without_a_successor)
 }
 END_TEST
 
+/* The outsider fetches, but cannot join the ISR, because the leader does not learn of its return. The successor dies while the partition
+ * is idle. Neither is the active controller, as the leader would not find the next one. */
+START_TEST(a_leader_that_applies_no_metadata_does_not_resign_for_a_live_replica_outside_the_isr)
+{
+    begin_with_acks_one("");
+    elect_another_controller();
+    int32_t successor = controller_node_is_leader(f->nodes[1].controller) ? 3 : 1;
+    int32_t outsider = controller_node_is_leader(f->nodes[2].controller) ? 3 : 2;
+    fixture_connect(f);
+    ck_assert_int_eq(fixture_reassign(f, TOPIC, (int32_t[]){0, successor, outsider}, 3), KAFKA_NONE);
+    AWAIT(state()->replica_count == 3 && state()->isr_count == 3);
+    sim_node_crash(host_of(outsider), SIM_CRASH_PROCESS);
+    AWAIT(fixture_topic(f, 0, TOPIC)->partitions->isr_count == 2);
+    hold_up_metadata(70L * SIM_SECOND);
+    ck_assert_int_eq(produce_one(1), KAFKA_NONE);
+    sim_node_start(host_of(outsider));
+    AWAIT(replica_on(successor).log_end == acked_end && image_is_active(broker_node_image(f->nodes[4].broker), outsider));
+    sim_node_crash(host_of(successor), SIM_CRASH_PROCESS);
+    sim_run_for(f->sim, 35L * SIM_SECOND);
+    ck_assert_int_eq(replica_on(outsider).log_end, acked_end);
+    ck_assert(!node_ids_contain(image_isr(state()), outsider));
+    fixture_connect(f);
+    send_one(1);
+    ck_assert(caller_wait(&f->caller, SIM_SECOND));
+    ck_assert_int_eq(take_answer(), KAFKA_NONE);
+    ck_assert_int_eq(state()->leader, 0);
+    AWAIT(fixture_topic(f, 0, "news"));
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(a_leader_that_applies_no_metadata_resigns_if_its_dead_follower_has_all_acknowledged_records)
 {
     begin_with_acks_one("");
@@ -325,6 +356,7 @@ int main(void)
         TEST_LOOP(q_acks1_a_handover_waits_for_followers_that_are_behind, 0, 2),
         TEST_LOOP(q_acks1_a_leader_that_applies_no_metadata_resigns_when_its_followers_have_caught_up, 0, 2),
         TEST_LOOP(a_leader_that_applies_no_metadata_goes_on_without_a_successor, 0, 3),
+        TEST(a_leader_that_applies_no_metadata_does_not_resign_for_a_live_replica_outside_the_isr),
         TEST(a_leader_that_applies_no_metadata_resigns_if_its_dead_follower_has_all_acknowledged_records),
         TEST(a_returning_broker_is_not_fenced_out_of_a_leadership),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
