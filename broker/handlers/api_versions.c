@@ -4,6 +4,7 @@
 #include "common/config/listeners.h"
 #include "common/version.h"
 #include "proto/net/connection_list.h"
+#include "proto/without_topic_ids.h"
 
 #define SUPPORTED_WITH_LEVEL_0_FROM 4 /* older clients fail on features whose lowest level is 0 (KAFKA-17492) */
 
@@ -99,6 +100,13 @@ struct api_versions_response api_versions_describe(struct call *call, bool is_fo
     return response;
 }
 
+static void hide_topic_ids(struct connection *connection, struct api_versions_response *response)
+{
+    connection_notes(connection)->hides_topic_ids = true;
+    for (struct api_versions_response_api_keys *api = response->api_keys; api < response->api_keys + response->api_keys_count; api++)
+        if (api->api_key == API_FETCH) api->max_version = LAST_FETCH_WITHOUT_TOPIC_IDS;
+}
+
 enum request_progress handle_api_versions(struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
@@ -117,6 +125,7 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     bool is_known = request_origin(call->request).proof != PROOF_PENDING;
     struct api_versions_response response =
         api_versions_describe(call, is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME));
+    if (connection && slice_equal_str(request->client_software_name, SOFTWARE_WITHOUT_TOPIC_IDS)) hide_topic_ids(connection, &response);
     call_respond(call, &response);
     return REQUEST_DONE;
 }

@@ -57,6 +57,7 @@ static void fill_topic(struct call *call, const struct metadata_request *request
                                              .is_internal = is_internal_topic(name),
                                              .partitions_count = topic->partition_count,
                                              .topic_authorized_operations = OPERATIONS_UNKNOWN};
+    if (call->request->connection && connection_notes(call->request->connection)->hides_topic_ids) out->topic_id = (struct uuid){0};
     if (request->include_topic_authorized_operations) out->topic_authorized_operations = access_operations(&call->access, ACL_TOPIC, name);
     out->partitions = arena_calloc(&call->arena, (size_t)topic->partition_count, sizeof *out->partitions);
     for (int32_t i = 0; i < topic->partition_count; i++) fill_metadata_partition(call, topic, i, &out->partitions[i]);

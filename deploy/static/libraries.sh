@@ -130,8 +130,16 @@ build_curl() {
     -DCURL_DISABLE_{ALTSVC,AWS,COOKIES,DOH,HSTS,MIME,NETRC,NTLM,SRP,{DIGEST,KERBEROS,NEGOTIATE}_AUTH}=ON
 }
 
+# When a topic is created anew, librdkafka 2.4 to 2.8 frees its old cache entry but leaves it in the tree of topic ids (their issue 4964).
+repair_librdkafka() {
+  local file=src/rdkafka_metadata_cache.c
+  sed -i 's/} else if (old && !RD_KAFKA_UUID_IS_ZERO($/} if (old \&\& old != old_by_id \&\& !RD_KAFKA_UUID_IS_ZERO(/' $file
+  grep -q '} if (old && old != old_by_id' $file || fail "repair_librdkafka does not fit this version. From 2.10 on, delete it"
+}
+
 # WITH_SASL means Cyrus SASL, for Kerberos. With the macro below, it would search for certificates itself, and ignore SSL_CERT_FILE.
 build_librdkafka() {
+  repair_librdkafka
   CFLAGS+=' -UWITH_STATIC_LIB_libcrypto'
   CXX=$CC CXXFLAGS=$CFLAGS run_cmake rdkafka -DRDKAFKA_BUILD_STATIC=ON -DRDKAFKA_BUILD_{EXAMPLES,TESTS}=OFF -DWITH_{SASL,PLUGINS}=OFF \
     -DWITH_{SSL,CURL,ZLIB,ZSTD,SASL_SCRAM,SASL_OAUTHBEARER}=ON
@@ -164,8 +172,8 @@ if [[ ! -e $prefix/share/licenses.txt ]]; then
   cp LICENSE "$prefix/licenses/Skiff"
   cp "$zig/LICENSE" "$prefix/licenses/zig-compiler-rt"
   cp "$zig/lib/libc/musl/COPYRIGHT" "$prefix/licenses/musl"
-  (cd "$prefix/licenses"; echo "The archives named below are used unmodified. Debian's snapshot archive keeps them."; tail -n +1 -- *) \
-    >"$prefix/share/licenses.txt"
+  origin="The archives named below are used unmodified, except for one line of librdkafka. Debian's snapshot archive keeps them."
+  (cd "$prefix/licenses"; echo "$origin"; tail -n +1 -- *) >"$prefix/share/licenses.txt"
 fi
 if [[ ! build/static-$target/libraries -ef $prefix ]]; then
   rm -rf "build/static-$target" # its objects were compiled with other headers

@@ -135,6 +135,7 @@ void connection_set_user(struct connection *connection, void *user);
 struct connection_notes {
     int64_t asked_us; /* when it last asked who leads; at first, when the connection was opened */
     bool needs_late_brokers;
+    bool hides_topic_ids;    /* proto/without_topic_ids.h */
     uint32_t fetched_shards; /* a bit for each shard whose partitions it has wanted in a fetch session */
     uint64_t tag;            /* names it to other shards; 0: it needs no name */
 };

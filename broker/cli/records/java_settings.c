@@ -6,6 +6,7 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/str.h"
+#include "proto/without_topic_ids.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -156,8 +157,24 @@ static bool apply_java_setting(struct console *console, rd_kafka_conf_t *conf, c
     return result != RD_KAFKA_CONF_INVALID;
 }
 
+#define RDKAFKA_2_4  0x02040000
+#define RDKAFKA_2_10 0x020a0000
+
+/* The static program's library is repaired (deploy/static/libraries.sh). */
+static bool crashes_on_new_topic_id(const struct rdkafka *rd)
+{
+#ifdef SKIFF_STATIC
+    (void)rd;
+    return false;
+#else
+    return rd->version() >= RDKAFKA_2_4 && rd->version() < RDKAFKA_2_10;
+#endif
+}
+
 bool java_settings_apply(struct console *console, rd_kafka_conf_t *conf)
 {
+    if (crashes_on_new_topic_id(&console->rd))
+        (void)console->rd.conf_set(conf, "client.software.name", SOFTWARE_WITHOUT_TOPIC_IDS, NULL, 0);
     for (const struct pair *pair = console->settings.first; pair; pair = pair->next)
         if (!apply_java_setting(console, conf, pair)) return false;
     order_settings(console, conf);

@@ -20,6 +20,28 @@ static struct uuid topic_id_of(struct fixture *f, const char *name)
 static const struct api_versions_request client_software = {
     .client_software_name = {(const uint8_t *)"test", 4}, .client_software_version = {(const uint8_t *)"1.0", 3}, .node_id = -1};
 
+START_TEST(a_library_that_crashes_on_topic_ids_gets_none)
+{
+    struct fixture *f = fixture_create("");
+    struct api_versions_request request = client_software;
+    fixture_create_topic_on(f, "t", (int32_t[]){0}, 1);
+    request.client_software_name = SLICE_LITERAL("librdkafka-no-topic-ids");
+    const struct api_versions_response *response = fixture_ask(f, API_API_VERSIONS, 3, &request);
+    ck_assert_int_eq(response->api_keys_count, (int32_t)handler_count - PRIVATE_API_TOOL_COUNT);
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        int16_t key = response->api_keys[i].api_key;
+        ck_assert_int_eq(response->api_keys[i].max_version, key == API_FETCH ? 12 : handler_find(key)->version_max);
+    }
+    const struct metadata_request all = {.topics_count = -1};
+    const struct metadata_response *metadata = fixture_ask(f, API_METADATA, 12, &all);
+    ck_assert(metadata->topics_count == 1 && uuid_is_zero(metadata->topics->topic_id));
+    fixture_connect(f);
+    metadata = fixture_ask(f, API_METADATA, 12, &all);
+    ck_assert(metadata->topics_count == 1 && !uuid_is_zero(metadata->topics->topic_id));
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(api_versions_lists_what_is_served)
 {
     struct fixture *f = fixture_create("");
@@ -866,6 +888,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(api_versions_lists_what_is_served),
+        TEST(a_library_that_crashes_on_topic_ids_gets_none),
         TEST(api_versions_of_the_future_is_answered_with_one_row),
         TEST(api_versions_refuses_strange_software_names),
         TEST(what_is_not_served_closes_the_connection),
