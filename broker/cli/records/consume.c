@@ -202,7 +202,7 @@ static void warn_of_recreated_topics(struct consume_run *run, struct receiver *r
     for (size_t i = 0; i < names.count; i++)
         cli_note(run->console.command,
                  "topic %s was deleted and created anew, and group %s may have skipped its first records. To read them, stop the group "
-                 "and use skiff group reset",
+                 "and use skiff group reset. This command may get no more records of that topic until you start it again",
                  names.at[i], run->group);
     receiver->has_skipped |= names.count > 0;
 }

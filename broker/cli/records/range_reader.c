@@ -129,6 +129,18 @@ static bool measure_ranges(struct range_reader *reader)
     return ends != NULL;
 }
 
+static bool open_range_consumer(struct range_reader *reader)
+{
+    struct console *console = reader->console;
+    rd_kafka_conf_t *conf = console->rd.conf_new();
+    char refusal[CONSOLE_ERROR_MAX];
+    (void)console->rd.conf_set(conf, QUEUE_BACKOFF, "10", refusal, sizeof refusal);
+    reader->handle = console_open(console, RD_KAFKA_CONSUMER, conf);
+    if (!reader->handle) return false;
+    reader->queue = console->rd.queue_new(reader->handle);
+    return true;
+}
+
 bool range_reader_open(struct range_reader *reader)
 {
     struct console *console = reader->console;
@@ -140,14 +152,7 @@ bool range_reader_open(struct range_reader *reader)
     pairs_set(&console->settings, "enable.auto.commit", "false");
     pairs_set(&console->settings, "enable.partition.eof", "true");
     pairs_set(&console->settings, "auto.offset.reset", "error"); /* see pass_deleted_records() */
-    if (!measure_ranges(reader) || !console_connect(console, false)) return false;
-    rd_kafka_conf_t *conf = console->rd.conf_new();
-    char refusal[CONSOLE_ERROR_MAX];
-    (void)console->rd.conf_set(conf, QUEUE_BACKOFF, "10", refusal, sizeof refusal);
-    reader->handle = console_open(console, RD_KAFKA_CONSUMER, conf);
-    if (!reader->handle) return false;
-    reader->queue = console->rd.queue_new(reader->handle);
-    return true;
+    return measure_ranges(reader) && console_connect(console, false) && open_range_consumer(reader);
 }
 
 /* ---- reading ---- */
@@ -181,6 +186,36 @@ void range_reader_start(struct range_reader *reader)
     reader->refresh_at_us = reader->progress_us + TOPIC_LIST_REFRESH_US;
 }
 
+static void close_range_consumer(struct range_reader *reader)
+{
+    const struct rdkafka *rd = &reader->console->rd;
+    if (!reader->handle) return;
+    for (int32_t i = 0; i < reader->count; i++)
+        if (reader->ranges[i].is_reading) stop_read_range(reader, &reader->ranges[i]);
+    rd->queue_destroy(reader->queue);
+    MAP_FOR_EACH (&reader->topics, struct read_topic, topic) {
+        if (topic->handle) rd->topic_destroy(topic->handle);
+        topic->handle = NULL;
+    }
+    rd->destroy(reader->handle);
+    reader->handle = NULL;
+    reader->queue = NULL;
+}
+
+/* From 2.1 on, librdkafka keeps the leader epochs of a deleted topic, and ignores the leaders of a new one whose epochs are lower. No
+ * message of the old consumer may be left. */
+static bool replace_range_consumer(struct range_reader *reader)
+{
+    reader->needs_new_consumer = false;
+    close_range_consumer(reader);
+    if (!open_range_consumer(reader)) {
+        reader->console->is_broken = true;
+        return false;
+    }
+    range_reader_start(reader);
+    return true;
+}
+
 /* A reader that follows begins such a topic again. For any other, the ranges have lost their meaning. Returns whether there was one. */
 static bool handle_recreated_topics(struct range_reader *reader, bool begins_again)
 {
@@ -192,12 +227,13 @@ static bool handle_recreated_topics(struct range_reader *reader, bool begins_aga
                  begins_again ? "it is read from its beginning. Records of the last seconds may be printed again"
                               : "records of both the old and the new topic may be missing");
         reader->has_failed |= !begins_again;
+        reader->needs_new_consumer |= begins_again;
         for (int32_t partition = 0; partition < topic->count; partition++) {
             struct read_range *range = &reader->ranges[topic->range_indexes[partition]];
-            if (range->is_reading) stop_read_range(reader, range);
-            if (!begins_again) continue;
-            range->from = 0;
-            start_read_range(reader, range);
+            if (begins_again)
+                range->from = 0;
+            else if (range->is_reading)
+                stop_read_range(reader, range);
         }
     }
     return names.count > 0;
@@ -260,11 +296,7 @@ static void pass_deleted_records(struct range_reader *reader, struct read_range 
     struct console *console = reader->console;
     int64_t start = 0, end = 0;
     if (!range->is_reading) return;
-    if (reader->follows && handle_recreated_topics(reader, true)) {
-        if (range->is_reading) stop_read_range(reader, range);
-        start_read_range(reader, range); /* if it is of another topic, the error comes again */
-        return;
-    }
+    if (reader->follows && handle_recreated_topics(reader, true)) return; /* if the range is of another topic, the error comes again */
     const char *name = range_reader_name(reader, range);
     bool is_known = !console->rd.query_watermark_offsets(reader->handle, range->topic->name, range->partition, &start, &end,
                                                          (int)min_i64(reader->timeout_ms, LEADER_WAIT_MS));
@@ -371,6 +403,7 @@ rd_kafka_message_t *range_reader_next(struct range_reader *reader, int timeout_m
         (void)rd->poll(reader->handle, 0);
         follow_new_partitions(reader);
     }
+    if (reader->needs_new_consumer && !replace_range_consumer(reader)) return NULL;
     rd_kafka_message_t *message = rd->consume_queue(reader->queue, timeout_ms);
     if (message) reader->taken_bytes += message->len + RECORD_BYTES;
     if (!message && reader->taken_bytes >= FULL_QUEUE_BYTES) wake_range_fetchers(reader);
@@ -391,17 +424,10 @@ bool range_reader_has_more(const struct range_reader *reader)
 
 bool range_reader_close(struct range_reader *reader)
 {
-    const struct rdkafka *rd = &reader->console->rd;
     if (reader->queue && !console_signal()) (void)handle_recreated_topics(reader, false);
-    for (int32_t i = 0; i < reader->count; i++)
-        if (reader->ranges[i].is_reading) stop_read_range(reader, &reader->ranges[i]);
-    if (reader->queue) rd->queue_destroy(reader->queue);
-    MAP_FOR_EACH (&reader->topics, struct read_topic, topic) {
-        if (topic->handle) rd->topic_destroy(topic->handle);
-        mem_free(topic->range_indexes);
-    }
+    close_range_consumer(reader);
+    MAP_FOR_EACH (&reader->topics, struct read_topic, topic) mem_free(topic->range_indexes);
     map_deinit(&reader->topics);
-    if (reader->handle) rd->destroy(reader->handle);
     mem_free(reader->ranges);
     return !reader->has_failed && !reader->console->is_broken;
 }

@@ -37,6 +37,7 @@ struct range_reader {
     bool follows; /* the ranges have no end, and new partitions and topics are read, too */
     int64_t progress_us, refresh_at_us;
     size_t taken_bytes; /* since librdkafka's fetchers were last woken */
+    bool needs_new_consumer;
     bool has_noted_disorder;
     bool has_failed; /* some records are missing */
 };

@@ -186,6 +186,27 @@ def test_recreated_topic():
     matches("a group is told of it", "^1 .*may have skipped its first records", f"{member.returncode} {errors}")
 
 
+def test_recreated_topic_with_a_lower_leader_epoch():
+    """The restart raises the epoch of the old topic."""
+    for topic in "reborn", "lasting":
+        admin.lines("topic", "create", topic, "--partitions", 2)
+        admin.lines("produce", topic, "-p", 0, "old")
+    node.stop()
+    node.start()
+    with start_consumer(admin, "reborn", "lasting", "--format", r"%t %s\n") as reader:
+        deadline = threading.Timer(60, reader.kill)
+        deadline.start()
+        assert {reader.stdout.readline() for _ in range(2)} == {"reborn old\n", "lasting old\n"}
+        admin.lines("topic", "delete", "reborn", "--yes")
+        admin.lines("topic", "create", "reborn", "--partitions", 1)
+        check("a reader notices a new topic with a lower leader epoch", any("read from its beginning" in line for line in reader.stderr))
+        for topic in "reborn", "lasting":
+            admin.lines("produce", topic, "-p", 0, "new")
+            same(f"and then prints just the new record of {topic}", f"{topic} new\n", reader.stdout.readline())
+        deadline.cancel()
+        reader.terminate()
+
+
 def test_group_keeps_its_place():
     create("tailed", 2)
     send("tailed", 0, range(5))
@@ -301,6 +322,7 @@ for test in (
     test_decoding,
     test_rights,
     test_group_keeps_its_place,
+    test_recreated_topic_with_a_lower_leader_epoch,
 ):
     test()
 node.stop()
