@@ -34,9 +34,9 @@ def append(topic, partition, producer, base, shape, attributes=0, later_ms=0):
     ask_any(PEERS, "Produce", 9, produce(None, 9, data, topic, partition))
 
 
-def fetched_batches(topic, partition, offset=0):
+def fetched_batches(topic, partition, offset=0, peers=PEERS):
     """(base offset, number of records) of each batch in one answer."""
-    data = ask_any(PEERS, "Fetch", 11, fetch(None, 11, topic, offset, Partition=partition))["Responses"][0]["Partitions"][0]["Records"]
+    data = ask_any(peers, "Fetch", 11, fetch(None, 11, topic, offset, Partition=partition))["Responses"][0]["Partitions"][0]["Records"]
     while data:
         base, length = struct.unpack_from(">qi", data)
         yield base, struct.unpack_from(">i", data, 57)[0]
@@ -48,9 +48,11 @@ def answers_without_records(topic):
 
 
 def await_left(topic, is_few):
-    """Until is_few(shape, records) holds for what is left of the SHAPES in each partition."""
+    """Until is_few(shape, records) holds for what is left of the SHAPES in each partition. Every replica is asked, because each
+    cleans its own log, and any of them may become the leader."""
     for partition, whole in enumerate(WHOLE):
-        until(lambda: is_few(whole, sum(count for base, count in fetched_batches(topic, partition) if base < len(whole))))
+        for peer in PEERS:
+            until(lambda: is_few(whole, sum(count for base, count in fetched_batches(topic, partition, peers=[peer]) if base < len(whole))))
 
 
 def holes(topic, system="skiff"):
