@@ -109,6 +109,11 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
     return status == CLI_OK && ending_signal ? STATUS_AFTER_SIGNAL + ending_signal : status;
 }
 
+void console_use_brokers(struct console *console, const struct client *client)
+{
+    pairs_set(&console->settings, "bootstrap.servers", client_list_addresses(client, &console->arena, BOOTSTRAP_NODES_MAX));
+}
+
 bool console_connect(struct console *console, bool is_producer)
 {
     struct bootstrap *bootstrap = &console->bootstrap;
@@ -125,7 +130,7 @@ bool console_connect(struct console *console, bool is_producer)
     if (!client) return false;
     bootstrap->addresses = CONSOLE_TEXT(console, "%s", bootstrap->addresses);
     /* librdkafka gets the brokers that serve now. With the user's list it would pause after each dead one that it picks. */
-    pairs_set(settings, "bootstrap.servers", client_list_addresses(client, &console->arena, BOOTSTRAP_NODES_MAX));
+    console_use_brokers(console, client);
     bool can_log_in = java_login_check_scram(console, client);
     if (can_log_in && is_producer) client_announce_change(client);
     client_destroy(client);

@@ -38,6 +38,7 @@ struct console {
     struct rdkafka rd;
     void *owner; /* the sender or receiver, for librdkafka's callbacks */
     const char *trusted; /* the truststore as PEM without line ends, or NULL */
+    int chain_fd; /* of the file with the certificates of the newest client, if above 0 */
     int handle_count;
     int64_t quiet_until_us;
     bool is_login_refused; /* in java_login_check_scram() */
@@ -52,6 +53,8 @@ int console_run(struct console *console, struct cli_command *command, int argc, 
 NODISCARD bool console_load_settings(struct console *console);
 /* Loads the library and finds the brokers. From then on ^C only sets console_signal(). */
 NODISCARD bool console_connect(struct console *console, bool is_producer);
+/* The next console_open() begins with the brokers that `client` knows. */
+void console_use_brokers(struct console *console, const struct client *client);
 /* Takes `conf`, and adds the settings. The opaque pointer of callbacks is the console. */
 rd_kafka_t *console_open(struct console *console, rd_kafka_type_t type, rd_kafka_conf_t *conf);
 /* Tells of trouble that the client may get over, at most every ten seconds. */

@@ -198,7 +198,7 @@ static void warn_of_piped_commits(const struct consume_run *run)
 /* Other members may have read the new topic properly, so only the user can decide whether the group goes back. */
 static void warn_of_recreated_topics(struct consume_run *run, struct receiver *receiver)
 {
-    struct names names = topic_list_find_recreated(&run->topics, &run->access, &run->console);
+    struct names names = topic_list_find_recreated(&run->topics, &run->access, &run->console, receiver->member);
     for (size_t i = 0; i < names.count; i++)
         cli_note(run->console.command,
                  "topic %s was deleted and created anew, and group %s may have skipped its first records. To read them, stop the group "

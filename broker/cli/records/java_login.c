@@ -16,12 +16,14 @@
 #define TRIAL_WAIT_MS  500
 #define TRIAL_ATTEMPTS 20
 
-/* From a text, librdkafka before 2.8 sends only the first certificate. The file lives as long as the process. NULL: there is no /proc. */
+/* From a text, librdkafka before 2.8 sends only the first certificate. It reads the file when a client starts. NULL: there is no /proc. */
 static const char *put_chain_into_file(struct console *console, const char *chain)
 {
-    int fd = os_anonymous_file("certificates");
+    if (console->chain_fd <= 0) console->chain_fd = os_anonymous_file("certificates");
+    int fd = console->chain_fd;
     const char *path = CONSOLE_TEXT(console, "/proc/self/fd/%d", fd);
-    return fd >= 0 && write(fd, chain, strlen(chain)) == (ssize_t)strlen(chain) && access(path, R_OK) == 0 ? path : NULL;
+    bool is_written = fd >= 0 && ftruncate(fd, 0) == 0 && pwrite(fd, chain, strlen(chain), 0) == (ssize_t)strlen(chain);
+    return is_written && access(path, R_OK) == 0 ? path : NULL;
 }
 
 static bool is_in_truststore(const struct console *console, struct slice der)

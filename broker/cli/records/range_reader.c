@@ -208,7 +208,9 @@ static bool replace_range_consumer(struct range_reader *reader)
 {
     reader->needs_new_consumer = false;
     close_range_consumer(reader);
+    console_use_brokers(reader->console, reader->access->client);
     if (!open_range_consumer(reader)) {
+        cli_note(reader->console->command, "cannot continue reading, because the new topic needs a new consumer. Start the command again");
         reader->console->is_broken = true;
         return false;
     }
@@ -216,10 +218,10 @@ static bool replace_range_consumer(struct range_reader *reader)
     return true;
 }
 
-/* A reader that follows begins such a topic again. For any other, the ranges have lost their meaning. Returns whether there was one. */
-static bool handle_recreated_topics(struct range_reader *reader, bool begins_again)
+/* A reader that follows begins such a topic again. For any other, the ranges have lost their meaning. */
+static void handle_recreated_topics(struct range_reader *reader, bool begins_again)
 {
-    struct names names = topic_list_find_recreated(reader->list, reader->access, reader->console);
+    struct names names = topic_list_find_recreated(reader->list, reader->access, reader->console, reader->handle);
     for (size_t i = 0; i < names.count; i++) {
         const struct read_topic *topic = map_get(&reader->topics, slice_str(names.at[i]));
         if (!topic) continue;
@@ -236,7 +238,6 @@ static bool handle_recreated_topics(struct range_reader *reader, bool begins_aga
                 stop_read_range(reader, range);
         }
     }
-    return names.count > 0;
 }
 
 /* All records of a partition that has appeared since the opening are new. */
@@ -252,7 +253,7 @@ static void follow_new_partitions(struct range_reader *reader)
             add_read_ranges(reader, topic->topic, topic->partition_cnt);
     rd->metadata_destroy(metadata);
     for (int32_t i = known_count; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
-    (void)handle_recreated_topics(reader, true);
+    handle_recreated_topics(reader, true);
 }
 
 static void give_up_stalled_ranges(struct range_reader *reader)
@@ -296,7 +297,8 @@ static void pass_deleted_records(struct range_reader *reader, struct read_range 
     struct console *console = reader->console;
     int64_t start = 0, end = 0;
     if (!range->is_reading) return;
-    if (reader->follows && handle_recreated_topics(reader, true)) return; /* if the range is of another topic, the error comes again */
+    if (reader->follows) handle_recreated_topics(reader, true);
+    if (reader->needs_new_consumer) return; /* if the range is of another topic, the error comes again */
     const char *name = range_reader_name(reader, range);
     bool is_known = !console->rd.query_watermark_offsets(reader->handle, range->topic->name, range->partition, &start, &end,
                                                          (int)min_i64(reader->timeout_ms, LEADER_WAIT_MS));
@@ -424,7 +426,7 @@ bool range_reader_has_more(const struct range_reader *reader)
 
 bool range_reader_close(struct range_reader *reader)
 {
-    if (reader->queue && !console_signal()) (void)handle_recreated_topics(reader, false);
+    if (reader->queue && !console_signal()) handle_recreated_topics(reader, false);
     close_range_consumer(reader);
     MAP_FOR_EACH (&reader->topics, struct read_topic, topic) mem_free(topic->range_indexes);
     map_deinit(&reader->topics);

@@ -76,7 +76,22 @@ bool topic_list_open(struct topic_list *list, struct topic_access *access, struc
     return true;
 }
 
-struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console)
+/* The client knows only the brokers that served when it connected. librdkafka keeps its own list up to date. */
+static bool connect_to_present_brokers(struct client *client, const struct rdkafka *rd, rd_kafka_t *consumer)
+{
+    const rd_kafka_metadata_t *metadata = NULL;
+    bool is_connected = false;
+    if (!consumer || rd->metadata(consumer, 0, NULL, &metadata, TOPIC_IDS_TIMEOUT_MS)) return false;
+    for (int i = 0; !is_connected && i < metadata->broker_cnt; i++) {
+        const char *address = client_address_text(client_arena(client), slice_str(metadata->brokers[i].host), metadata->brokers[i].port);
+        is_connected = client_connect(client, address, CLIENT_BROKERS);
+    }
+    rd->metadata_destroy(metadata);
+    return is_connected;
+}
+
+struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console,
+                                       rd_kafka_t *consumer)
 {
     struct names recreated = {.arena = &console->arena};
     struct arena *arena = client_arena(access->client);
@@ -86,7 +101,10 @@ struct names topic_list_find_recreated(struct topic_list *list, const struct top
     int64_t timeout_ms = client_timeout_ms(access->client);
     for (size_t i = 0; i < list->count; i++) names[i] = slice_str(list->at[i].name);
     client_set_timeout(access->client, TOPIC_IDS_TIMEOUT_MS);
-    (void)admin_metadata(access->client, CLIENT_ANY_NODE, names, list->is_regex ? ADMIN_ALL : (int32_t)list->count, &response);
+    int32_t count = list->is_regex ? ADMIN_ALL : (int32_t)list->count;
+    (void)admin_metadata(access->client, CLIENT_ANY_NODE, names, count, &response);
+    if (!response && connect_to_present_brokers(access->client, &console->rd, consumer))
+        (void)admin_metadata(access->client, CLIENT_ANY_NODE, names, count, &response);
     client_set_timeout(access->client, timeout_ms);
     for (int32_t i = 0; response && i < response->topics_count; i++) {
         const char *name = arena_text(arena, response->topics[i].name);

@@ -31,7 +31,8 @@ NODISCARD bool topic_list_open(struct topic_list *list, struct topic_access *acc
 /* Whether a topic that has appeared since is wanted. */
 bool topic_list_matches(const struct topic_list *list, const char *topic);
 /* The topics that have got another id since the last call. librdkafka knows a topic only by its name, and goes on at the old offsets. */
-struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console);
+struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console,
+                                       rd_kafka_t *consumer);
 /* For a sentence: the topic, or the pattern. */
 static inline const char *topic_list_text(const struct topic_list *list) { return list->pattern ? list->pattern : list->at->name; }
 void topic_list_close(struct topic_list *list);

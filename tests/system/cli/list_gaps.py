@@ -121,6 +121,34 @@ def test_stopped_node():
     matches("and reads the other", "online\n", said)
 
 
+def test_reader_outlives_its_brokers():
+    """Only node 0 serves when the reader starts, and only node 1 when the topic is created anew. Node 2 is the controller."""
+    moving = Cluster("moving", 3, {"min.insync.replicas": 1})
+    first, second, controller = moving.nodes
+    for node in moving.nodes:
+        role, listener = ("controller", "CONTROLLER") if node is controller else ("broker", "PLAINTEXT")
+        node.settings |= {"process.roles": role, "listeners": f"{listener}://{node.address(listener)}"}
+        node.settings["controller.quorum.voters"] = f"2@{controller.address('CONTROLLER')}"
+    controller.start()
+    first.start()
+    moving.run("topic", "create", "reborn", "--replica-assignment", "0")
+    moving.run("produce", "reborn", "old")
+    command = [SERVER, "consume", "-r", "re.*", "-n", "3", "-b", first.address("PLAINTEXT")]
+    reader = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any(line.endswith("old\n") for line in reader.stdout)
+    second.start()
+    moving.run("topic", "create", "remains", "--replica-assignment", "1")
+    moving.run("produce", "remains", "moved")
+    assert any(line.endswith("moved\n") for line in reader.stdout)
+    first.stop()
+    moving.run("topic", "delete", "reborn", "--yes")
+    moving.run("topic", "create", "reborn", "--replica-assignment", "1")
+    moving.run("produce", "reborn", "new")
+    matches("a reader notices a recreated topic on brokers that came after its start", "^0 .*from its beginning.*new\n", end_reader(reader))
+    second.stop()
+    controller.stop()
+
+
 must("topic create __consumer_offsets __transaction_state cleanup.policy=compact --replica-assignment 0,2")
 must("topic create split --replica-assignment 0,2")
 must("topic create orders --replica-assignment 0")
@@ -132,4 +160,5 @@ test_topics_that_are_open_without_an_acl()
 for name, each in zip(("partition", "topic"), growing, strict=True):
     matches(f"a group that began at the end reads all of a new {name}", "^0 .*first\n", end_reader(each))
 test_stopped_node()
+test_reader_outlives_its_brokers()
 finish()

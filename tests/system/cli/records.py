@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import shutil
 import signal
 import subprocess
 import threading
@@ -207,6 +208,19 @@ def test_recreated_topic_with_a_lower_leader_epoch():
         reader.terminate()
 
 
+def test_recreated_topic_without_the_truststore():
+    create("untrusted")
+    send("untrusted", 0, ["old"])
+    truststore = shutil.copy("ca.crt", "removed.crt")
+    with start_consumer(User(node, **{"ssl.truststore.location": truststore}), "untrusted") as reader:
+        reader.stdout.readline()
+        os.remove(truststore)
+        admin.lines("topic", "delete", "untrusted", "--yes")
+        create("untrusted")
+        errors = reader.communicate(timeout=120)[1]
+    matches("a reader that cannot get a new consumer says so", "^1 .*removed.crt.*cannot continue reading", f"{reader.returncode} {errors}")
+
+
 def test_group_keeps_its_place():
     create("tailed", 2)
     send("tailed", 0, range(5))
@@ -316,6 +330,7 @@ for test in (
     test_lost_records,
     test_overtaken_reader,
     test_recreated_topic,
+    test_recreated_topic_without_the_truststore,
     test_group_stops_at_end,
     test_transactions,
     test_schemas,
