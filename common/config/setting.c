@@ -318,8 +318,8 @@ struct slice setting_canonical(const struct setting *setting, struct slice text,
 
 const struct setting *setting_find(const struct setting *table, size_t count, struct slice name)
 {
-    for (size_t i = 0; i < count; i++)
-        if (slice_equal_str(name, table[i].name)) return &table[i];
+    for (size_t i = 0; name.n > 0 && i < count; i++)
+        if (name.p[0] == (uint8_t)table[i].name[0] && slice_equal_str(name, table[i].name)) return &table[i];
     return NULL;
 }
 

@@ -9,6 +9,8 @@
 #include "common/mutant.h"
 #include "proto/codec.h"
 
+#include <stdio.h>
+
 enum { TYPE_SNAPSHOT, TYPE_UPDATE };
 #define STORED_RANGES_MAX (SHARE_RANGES_MAX * 3 / 2) /* late writes of earlier leaders add to those of the window */
 
@@ -22,7 +24,11 @@ struct slice state_key_text(const struct state_key *key, struct arena *arena)
 {
     char id[UUID_TEXT_SIZE];
     uuid_text(key->topic_id, id);
-    return arena_printf(arena, "%.*s:%s:%d", (int)key->group.n, key->group.n ? (const char *)key->group.p : "", id, key->partition);
+    /* arena_printf() measures first, which glibc does byte by byte, and a group's name may have 32 KB. */
+    size_t room = key->group.n + sizeof id + sizeof "::-2147483648";
+    char *text = arena_alloc(arena, room);
+    (void)snprintf(text, room, "%.*s:%s:%d", (int)key->group.n, key->group.n ? (const char *)key->group.p : "", id, key->partition);
+    return slice_str(text);
 }
 
 static bool parse_state_key(struct slice name, struct state_key *out)

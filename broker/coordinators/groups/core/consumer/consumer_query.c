@@ -59,9 +59,11 @@ static void describe_consumer_member(const struct group_cluster *cluster, const 
                                      struct consumer_group_describe_response_members *out)
 {
     struct held_set held = {0};
-    held_set_add_all(&held, &member->holding.assigned);
-    held_set_add_all(&held, &member->holding.revoking);
-    held_set_sort(&held);
+    if (member->holding.revoking.count > 0) {
+        held_set_add_all(&held, &member->holding.assigned);
+        held_set_add_all(&held, &member->holding.revoking);
+        held_set_sort(&held);
+    }
     *out = (struct consumer_group_describe_response_members){
         .member_id = member->id,
         .instance_id = member->profile.instance_id,
@@ -72,7 +74,7 @@ static void describe_consumer_member(const struct group_cluster *cluster, const 
         .subscribed_topic_names = member->profile.topics.items,
         .subscribed_topic_names_count = member->profile.topics.count,
         .subscribed_topic_regex = member->profile.regex,
-        .assignment = describe_held_set(cluster, &held, arena),
+        .assignment = describe_held_set(cluster, held.count > 0 ? &held : &member->holding.assigned, arena),
         .target_assignment = describe_held_set(cluster, &member->target, arena),
         .member_type = consumer_member_is_classic(member) ? MEMBER_TYPE_CLASSIC : MEMBER_TYPE_CONSUMER,
     };
