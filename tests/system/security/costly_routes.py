@@ -79,7 +79,7 @@ def registry_routes():
 
 class RouteBench:
     def __init__(self, bench, limits):
-        self.bench, (self.held_ms_max, self.memory_mb, self.tries, self.ping) = bench, limits
+        self.bench, (self.held_ms_max, self.memory_mb) = bench, limits
         self.pool = concurrent.futures.ThreadPoolExecutor(1)
 
     def workers_peak_mb(self):
@@ -93,12 +93,10 @@ class RouteBench:
 
     def measure(self, *request):
         """The longest ping in the node's CPU time, the memory of node and worker, and the status."""
-        for _ in range(self.tries):
+        for _ in self.bench.tries():
             pending, held, of_workers = self.pool.submit(exchange, *request), 0, 0
             while concurrent.futures.wait([pending], 0.002).not_done:
-                before = self.bench.cpu_ms()
-                self.bench.pinger.exchange(self.ping)
-                held, of_workers = max(held, self.bench.cpu_ms() - before), max(of_workers, self.workers_peak_mb())
+                held, of_workers = max(held, self.bench.ping_ms()), max(of_workers, self.workers_peak_mb())
             if held <= self.held_ms_max:
                 break
         return held, self.bench.take_peak_mb() + of_workers, pending.result()[0].status

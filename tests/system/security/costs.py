@@ -10,6 +10,7 @@ import costly_batches
 import costly_routes
 import kmsg
 from caller import Closed, logged_in, to_base64
+from core_speed import CoreSpeed
 from large_requests import NAME, PARTITIONS, Requests
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, read, same
 from visitor import RegistryNode
@@ -19,6 +20,7 @@ MEMORY_MB = 512
 HELD_MS_MAX = 100
 ACLS = 200_000
 TRIES = 3  # a ping also waits while this process has no core
+SLOW_CORE_WAIT_S = 1200 if "--all" in sys.argv else 60  # for all requests together
 IS_FULL = "--all" in sys.argv
 # A request is costliest just below a limit of its entries.
 COUNTS = (990, 9_900, 49_000, 99_000, 149_000) if IS_FULL else (9_900, 49_000)
@@ -92,12 +94,31 @@ class Bench:
         resource.prlimit(self.pid, resource.RLIMIT_DATA, (4 * MEMORY_MB << 20,) * 2)  # for the sake of the machine
         self.pinger = self.connect("admin")
         self.world = None
+        self.core, self.was_core_slow, self.wait_left_s = CoreSpeed(self.pid), False, SLOW_CORE_WAIT_S
 
     def connect(self, user, listener="SASL"):
         return logged_in(self.node.ports[listener], user, "x")
 
     def cpu_ms(self):
         return time.clock_gettime(~self.pid << 3 | 2) * 1000  # the clock of clock_getcpuclockid()
+
+    def ping_ms(self):
+        before = self.cpu_ms()
+        self.pinger.exchange(PING)
+        held = self.cpu_ms() - before
+        self.was_core_slow |= held > HELD_MS_MAX and self.core.is_slow()
+        return held
+
+    def tries(self):
+        """A try that has failed on a slowed core does not count. The request must still keep the limit in one try."""
+        left = TRIES
+        while left:
+            self.pinger.exchange(PING)  # the node first ends the sessions of the last try's connection
+            began, self.was_core_slow = time.monotonic(), self.core.is_slow()
+            yield
+            self.wait_left_s -= time.monotonic() - began
+            if not self.was_core_slow or self.wait_left_s < 0:
+                left -= 1
 
     def take_peak_mb(self):
         peak = int(re.search(r"VmHWM:\s*(\d+)", read(f"/proc/{self.pid}/status"))[1]) >> 10
@@ -125,15 +146,13 @@ class Bench:
         while is_running:
             sender.join(0.002)
             is_running = sender.is_alive()
-            before = self.cpu_ms()
-            self.pinger.exchange(PING)
-            longest = max(longest, self.cpu_ms() - before)
+            longest = max(longest, self.ping_ms())
         caller.socket.close()
         assert outcomes, "no answer"
         return longest, outcomes[0] or (len(frame) > 64 << 20 and bool(eventually(lambda: "too little memory left" in self.node.log())))
 
     def measure(self, user, listener, frame, count):
-        for _ in range(TRIES):
+        for _ in self.tries():
             held, is_answered = self.longest_ping_ms(self.connect(user, listener), frame, count)
             if held <= HELD_MS_MAX:
                 break
@@ -232,7 +251,7 @@ def main():
               for row in announced_apis(bench.connect("admin", listener))]
     paths = [word for word in chosen if word.startswith("/")]
     if paths or "Routes" in chosen or not chosen:
-        costly_routes.try_routes(bench, (HELD_MS_MAX, MEMORY_MB, TRIES, PING), paths)
+        costly_routes.try_routes(bench, (HELD_MS_MAX, MEMORY_MB), paths)
     for listener, api, first, last in sorted(served, key=lambda row: destructiveness(row[1])):
         if api in chosen or not chosen:
             try_api(bench, listener, api, versions_to_try(api, max(first, Requests(api, last, {}).message.versions.first), last))
