@@ -93,7 +93,11 @@ class Cluster:
         """The exit status, a colon, and the output without the lines of progress that a slow machine adds."""
         if words.startswith(("create", "promote", "failover", "follow", "reverse")) and "--timeout" not in words:
             words += " --timeout 60"
-        status, output = tool("link", *words.split(), "--bootstrap-server", self.address)
+        # After a restart, leaders return to their preferred brokers. A cut that meets this is refused, with the advice to try again.
+        for _ in range(3):
+            status, output = tool("link", *words.split(), "--bootstrap-server", self.address)
+            if "has changed meanwhile" not in output:
+                break
         return f"{status}: {PROGRESS_LINE.sub('', output)}"
 
     def status(self, words):
