@@ -2,6 +2,7 @@
 # Counts the instructions that nodes run for a request and for a megabyte, with callgrind, and compares them with instructions.txt.
 # The kernel's work is not in them. They hardly depend on what else the machine does, unless the nodes get so little CPU time that their
 # timers and heartbeats add to each request.
+# alone
 #
 #   tests/bench/instructions.sh [FOLDER]     keeps the profile of each case there, for callgrind_annotate
 #
