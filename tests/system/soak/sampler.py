@@ -6,12 +6,21 @@ import os
 import re
 import threading
 import time
+from collections import Counter
 from pathlib import Path
 
 import rig
 from processes import Cluster, Node, Problem
 
 INTERVAL_S = 11  # no divisor of a round, so that samples fall on all parts of it
+
+
+def count_threads(pid: int) -> Counter[str]:
+    names: Counter[str] = Counter()
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # it has just ended
+            names[(task / "comm").read_text().strip()] += 1
+    return names
 
 
 def measure_node(node: Node) -> dict[str, float]:
@@ -26,6 +35,7 @@ def measure_node(node: Node) -> dict[str, float]:
         "memory_bytes": (status["RssAnon"] + status["VmSwap"]) * 1024,
         "descriptors": len(os.listdir(f"/proc/{pid}/fd")),
         "threads": status["Threads"],
+        **{f"threads_{name}": count for name, count in count_threads(pid).items()},
         "disk_bytes": sum(file.st_blocks for file in files) * 512,
         "files": len(files),
         **{name: value for name, value in metrics.items() if name.startswith("tier_")},
