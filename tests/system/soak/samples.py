@@ -22,12 +22,22 @@ TIERING_PHASE_MIN_S = 5 * 60  # after all nodes restart, uploads pause for 30 s
 QUARTER_MIN_SAMPLES = 10
 # Growth that counts as noise: a fraction of the earlier value or an amount, whichever is larger.
 NOISE = {"memory_bytes": (0.05, 2 << 20), "descriptors": (0, 8), "threads": (0, 2), "disk_bytes": (0.1, 2 << 20), "files": (0.05, 15)}
+# These pools start threads on demand, so their size follows the load. A node of the soak has three loops, of which two are shards.
+POOL_LIMITS = {"threads_commit": 3 * 32, "threads_store-copy": 2 * 10, "threads_store-read": 2 * 10}
+
+
+def judged_value(values: dict[str, float], measure: str) -> float:
+    """The threads of a pool count only as far as they exceed its limit."""
+    if measure != "threads":
+        return values[measure]
+    return values[measure] - sum(min(values.get(pool, 0), limit) for pool, limit in POOL_LIMITS.items())
 
 
 def judge_series(samples: list[Sample], source: str, measure: str) -> Verdict:
     """Compares the medians of the second and the last quarter. In the first quarter caches fill; medians ignore the peaks of faults."""
     size = len(samples) // 4
-    early, late = ([sample[source][measure] for sample in part if source in sample] for part in (samples[size : 2 * size], samples[-size:]))
+    quarters = samples[size : 2 * size], samples[-size:]
+    early, late = ([judged_value(sample[source], measure) for sample in part if source in sample] for part in quarters)
     name = f"{measure} of {source} is flat"
     if min(len(early), len(late)) < QUARTER_MIN_SAMPLES:
         return False, f"{name}: only {len(early)} and {len(late)} samples, and each quarter needs {QUARTER_MIN_SAMPLES}"

@@ -19,7 +19,7 @@ def made_up(source: str = "node0", **added: Callable[[float], float]) -> list[Sa
             values = STEADY | {"tier_copied_bytes_total": second / 60, "tier_fetched_bytes_total": second / 60}
             sample: Sample = {"time": second, "phase": phase, "spared": "node0"} | {name: dict(values) for name in (*NODES, "store")}
             if phase == "last":
-                sample[source] |= {measure: values[measure] + add(second / 60) for measure, add in added.items()}
+                sample[source] |= {measure: values.get(measure, 0) + add(second / 60) for measure, add in added.items()}
             samples.append(sample)
     return samples
 
@@ -38,6 +38,8 @@ def cases() -> Iterator[Verdict]:
     yield expect("100 KiB of memory a minute fail", made_up(memory_bytes=lambda m: m * 102400), "memory_bytes of node0")
     yield expect("a descriptor every other fault fails", made_up(descriptors=lambda m: m // 2), "descriptors of node0")
     yield expect("a thread every fifth fault fails", made_up(threads=lambda m: m // 5), "threads of node0")
+    yield expect("a pool that fills passes", made_up(threads=lambda m: m, threads_commit=lambda m: m))
+    yield expect("a pool beyond its limit fails", made_up(threads=lambda m: 3 * m, threads_commit=lambda m: 3 * m), "threads of node0")
     yield expect("a leak that starts late fails", made_up(memory_bytes=lambda m: max(m - 34, 0) * MIB), "memory_bytes of node0")
     yield expect("a leak under a sawtooth fails", made_up("node2", disk_bytes=lambda m: (m % 2 * 5 + m / 4) * MIB), "disk_bytes of node2")
     yield expect("a store that grows fails", made_up("store", disk_bytes=lambda m: m * MIB), "disk_bytes of store")
