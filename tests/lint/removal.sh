@@ -32,6 +32,8 @@ allowed=(
   cli/records/copy_progress.c:save_copy_progress
   # The console's files in memory: a request's body, and what a command has said.
   http/site.c:take_visit_body cli/console/page_command.c:take_command_messages
+  # The file in memory from which librdkafka reads a client's certificates.
+  cli/records/java_login.c:put_chain_into_file
   # The user has asked for a data directory that goes with the process.
   process/data_place.c:remove_throwaway_entry cli/command/local_cluster.c:remove_visited_path
 )
