@@ -28,8 +28,8 @@ struct copy {
     int64_t marked_end, marked_us; /* a source_end that is not reached yet, and its time */
 
     /* With one of these, nothing more is copied. */
-    enum link_fault fault;
     int64_t fault_offset;
+    enum link_fault fault;
     int32_t outgrown_by;                       /* an epoch of the source that leader_epoch must be raised above; otherwise -1 */
     int64_t wanted_gap_end, wanted_unsure_end; /* the controller must store them first; otherwise 0 */
     bool doubts_history;                       /* wanted_unsure_end is for the last batch, and not for missed tombstones */
