@@ -304,6 +304,7 @@ enum err config_load(struct config *config, const char *file, struct slice text)
 
 enum err config_override(struct config *config, const char *assignment)
 {
+    ASSERT(assignment);
     struct slice rest = slice_str(assignment), key;
     size_t size = size_before_secret(rest, "");
     struct slice shown = slice_make(assignment, size ? size : strcspn(assignment, ": \t"));
