@@ -23,6 +23,19 @@ static bool fetch_more_batches(struct batch_reader *reader)
     return fetched != NULL;
 }
 
+/* Returns whether the log now starts above the reader's offset. */
+static bool find_new_log_start(struct batch_reader *reader)
+{
+    struct arena *arena = client_arena(reader->cluster->client);
+    struct arena_mark mark = arena_mark(arena);
+    struct topic_offsets starts = {.name = reader->place.topic};
+    bool is_overtaken = link_cluster_offsets(reader->cluster, &starts, 1, OFFSETS_EARLIEST) && reader->place.partition < starts.count &&
+                        starts.of[reader->place.partition] > reader->place.offset;
+    if (is_overtaken) reader->new_start = starts.of[reader->place.partition];
+    arena_rewind(arena, mark);
+    return is_overtaken;
+}
+
 bool batch_reader_next(struct batch_reader *reader)
 {
     for (int tries = 0; reader->place.offset < reader->end && (!reader->bytes || reader->place.offset < reader->high_watermark);) {
@@ -32,7 +45,13 @@ bool batch_reader_next(struct batch_reader *reader)
             reader->place.offset = record_batch_next_offset(&reader->batch);
             return reader->batch.base_offset < reader->end;
         }
-        reader->has_failed = tries++ == READ_TRIES || (!fetch_more_batches(reader) && !link_cluster_load(reader->cluster));
+        if (tries > 0 && tries < READ_TRIES && find_new_log_start(reader)) {
+            reader->place.offset = reader->new_start;
+            reader->has_failed = !reader->skips_deleted;
+            tries = 0;
+        } else {
+            reader->has_failed = tries++ == READ_TRIES || (!fetch_more_batches(reader) && !link_cluster_load(reader->cluster));
+        }
         if (reader->has_failed) break;
     }
     return false;

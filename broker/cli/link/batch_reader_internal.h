@@ -9,10 +9,12 @@ struct batch_reader {
     /* The caller sets these, and leaves the rest zero. */
     struct link_cluster *cluster;
     struct log_place place;
-    int64_t end; /* it also stops at the high watermark */
+    int64_t end;        /* it also stops at the high watermark */
+    bool skips_deleted; /* if retention overtakes the reader, it goes on at the log's new start and does not fail */
 
     struct record_batch batch; /* valid until the next call */
     bool has_failed;           /* client_reason() says why */
+    int64_t new_start;         /* of the log, if retention has overtaken the reader; else 0 */
     int64_t high_watermark;
     struct buf *bytes;
     struct slice rest;

@@ -219,7 +219,7 @@ bool link_facts_compare_keys(struct link_run *run, struct link_facts *facts)
         struct log_place place = {topic->name, i, max_i64(log->source_start, log->start)};
         int64_t end = min_i64(log->source_end, log->end);
         if (topic->fate != TOPIC_COPIED) continue;
-        if (!link_compare(run, place, end, log->may_lack_records, &log->key_difference))
+        if (!link_compare(run, &place, end, log->may_lack_records, &log->key_difference))
             return link_run_fail(run, "the keys could not be compared");
         log->may_have_deleted_keys &= log->key_difference != NULL;
         log->may_lack_records &= log->key_difference != NULL;

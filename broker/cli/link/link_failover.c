@@ -49,7 +49,7 @@ static bool find_aborted_copies(struct failover_report *report, struct log_place
 
 static bool find_later_commits(struct failover_report *report, struct log_place place, const Skiff__LinkProgress *row)
 {
-    struct batch_reader reader = {&report->run->own, place, .end = place.offset};
+    struct batch_reader reader = {&report->run->own, place, .end = place.offset, .skips_deleted = true};
     const struct record_batch *batch = &reader.batch;
     reader.place.offset = max_i64(place.offset - SEARCHED_OFFSETS, row->log_start);
     while (batch_reader_next(&reader)) {

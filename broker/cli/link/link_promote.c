@@ -280,8 +280,8 @@ static void find_slow_producer(struct promotion *p, const struct linked_view *to
         if (each && each->high_watermark > each->log_start && (!row || each->idle_ms < row->idle_ms)) row = each;
     }
     if (!row || topic->linked->has_ended || row->idle_ms > 2 * (int64_t)RHYTHM_MS_MAX) return;
-    struct batch_reader reader = {
-        &run->own, {topic->name, row->index, max_i64(row->high_watermark - RHYTHM_OFFSETS, row->log_start)}, .end = row->high_watermark};
+    struct log_place place = {topic->name, row->index, max_i64(row->high_watermark - RHYTHM_OFFSETS, row->log_start)};
+    struct batch_reader reader = {&run->own, place, .end = row->high_watermark, .skips_deleted = true};
     while (count < RHYTHM_OFFSETS && batch_reader_next(&reader)) timestamps[count++] = reader.batch.max_timestamp;
     batch_reader_deinit(&reader);
     int64_t rhythm_ms = reader.has_failed || count == 0 ? 0 : verdict_rhythm_ms(timestamps, count);

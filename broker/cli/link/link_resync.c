@@ -13,9 +13,12 @@ static bool find_shared_end(struct link_run *run, struct log_place place, int64_
         struct batch_reader ours = {&run->own, place, .end = place.offset + 1}, theirs = {&run->source, place, .end = place.offset + 1};
         if (batch_reader_next(&ours) && batch_reader_next(&theirs) && copy_match_batches(&ours.batch, &theirs.batch) == BATCHES_EQUAL)
             *shared_end = low = ours.place.offset;
+        else if (ours.new_start > 0 || theirs.new_start > 0)
+            low = max_i64(ours.new_start, theirs.new_start);
+        else if (ours.has_failed || theirs.has_failed)
+            has_failed = true;
         else
             end = place.offset;
-        has_failed = ours.has_failed || theirs.has_failed;
         batch_reader_deinit(&ours);
         batch_reader_deinit(&theirs);
     }
@@ -36,7 +39,7 @@ static bool find_resync_cut(struct link_run *run, const struct linked_view *topi
     if (row->state == LINK_STUCK)
         return row->fault != LINK_DIVERGED || linked_view_is_compacted(topic) || find_shared_end(run, start, end, cut);
     /* Compaction may have removed the batch by which the link would have noticed another history. */
-    if (row->state == LINK_COPYING && !link_compare(run, start, end, may_regain_records(topic, start.partition), &difference))
+    if (row->state == LINK_COPYING && !link_compare(run, &start, end, may_regain_records(topic, start.partition), &difference))
         return link_run_fail(run, "nothing was changed");
     if (difference) link_print(run, "%s-%d: %s", topic->name, start.partition, difference);
     if (!difference && row->state == LINK_COPYING) link_clear_unsure_end(run, topic, start.partition, end);

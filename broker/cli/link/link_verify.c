@@ -160,7 +160,7 @@ static void compare_logs(struct comparison *c, struct batch_reader *ours, struct
  * Returns false if that read fails. */
 static bool check_lone_tombstones(struct comparison *c, const char *side, struct link_cluster *other, struct log_place place)
 {
-    struct batch_reader reader = {other, place, .end = place.offset};
+    struct batch_reader reader = {other, place, .end = place.offset, .skips_deleted = true};
     MAP_FOR_EACH (&c->lone, const struct lone_record, lone)
         if (lone->is_tombstone && lone->side == side) reader.end = max_i64(reader.end, lone->offset);
     while (c->differs_at < 0 && batch_reader_next(&reader)) {
@@ -193,8 +193,10 @@ static void judge_lone_records(struct comparison *c)
     }
 }
 
-bool link_compare(struct link_run *run, struct log_place place, int64_t end, bool needs_all, const char **difference)
+/* If this fails because retention has overtaken it, from->offset moves to that log's new start. */
+static bool try_comparison(struct link_run *run, struct log_place *from, int64_t end, bool needs_all, const char **difference)
 {
+    struct log_place place = *from;
     struct comparison c = {.start = place.offset, .end = end, .needs_all = needs_all, .differs_at = -1};
     struct batch_reader ours = {&run->own, place, .end = INT64_MAX}, theirs = {&run->source, place, .end = INT64_MAX};
     map_init(&c.lone, env_random64(client_env(run->client)));
@@ -209,7 +211,15 @@ bool link_compare(struct link_run *run, struct log_place place, int64_t end, boo
     batch_reader_deinit(&ours);
     batch_reader_deinit(&theirs);
     *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;
+    from->offset = max_i64(place.offset, max_i64(ours.new_start, theirs.new_start));
     return is_read;
+}
+
+bool link_compare(struct link_run *run, struct log_place *from, int64_t end, bool needs_all, const char **difference)
+{
+    for (int64_t tried = from->offset; !try_comparison(run, from, end, needs_all, difference); tried = from->offset)
+        if (from->offset == tried) return false;
+    return true;
 }
 
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition)
@@ -237,7 +247,7 @@ struct verification {
     const struct topic_offsets *starts, *ends;
     const bool *expired; /* of the current topic; NULL until it is needed */
     int64_t compared, uncopied, partitions;
-    bool is_partial; /* the source has deleted a topic, or --config compacts what the source keeps */
+    bool is_partial; /* the source has deleted a topic, records were deleted meanwhile, or --config compacts what the source keeps */
 };
 
 /* Returns what is wrong, or NULL. */
@@ -259,16 +269,18 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     if (v->ends[t].of[i] < end)
         return ARENA_TEXT(run->arena, "the source ends at offset %lld, the copy at %lld", (long long)v->ends[t].of[i], (long long)end);
     if (row->state == LINK_STUCK) return row->problem;
-    struct log_place place = {topic->name, i, max_i64(v->starts[t].of[i], row->log_start)};
+    int64_t start = max_i64(v->starts[t].of[i], row->log_start);
+    struct log_place place = {topic->name, i, start};
     const char *difference = NULL;
-    v->compared += max_i64(end - place.offset, 0);
     v->uncopied += v->ends[t].of[i] - end;
     bool may_lack = linked_view_may_lack_records(topic, i);
     bool is_meant_to = strstr(link_intended_retention(run, topic).policy, "compact") != NULL;
     v->is_partial |= may_lack && is_meant_to;
-    if (!link_compare(run, place, end, may_lack && !is_meant_to, &difference))
+    if (!link_compare(run, &place, end, may_lack && !is_meant_to, &difference))
         return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
     if (difference) return difference;
+    v->compared += max_i64(end - place.offset, 0);
+    v->is_partial |= place.offset > start;
     link_clear_unsure_end(run, topic, i, end);
     /* After the link's end, this cluster's retention is its own affair. */
     if (topic->linked->has_ended || row->log_start <= v->starts[t].of[i]) return NULL;

@@ -19,7 +19,7 @@ sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
 CASES = []
-OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x08", b"\0\x20"
+FETCH, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x08", b"\0\x20"
 
 
 def case(function):
@@ -83,6 +83,33 @@ def moved_coordinator():
     proxies[first].api_key, proxies[first].before_request = OFFSET_COMMIT, move
     matches("reverse finds a coordinator that has moved", "^0: .*reversed link", west.link("reverse dr --set-aside"))
     same("and sets its group back", 6, east.committed("billing", "orders")[0])
+    return east, west
+
+
+@case
+def retention_during_verify():
+    east = Cluster("overtaken-east")
+    (proxy,) = put_behind_proxies(east)
+    east, west = linked_pair("overtaken", east=east)
+    for topic in ("here", "there", "emptied"):
+        east.create(topic)
+        for letter in "abcd":
+            east.write(topic, batch(letter * 700000))  # so that each needs a fetch of its own
+    west.await_copy("dr", east, "here", "there", "emptied")
+    west.link("pause dr")  # so that only the command fetches
+    west.reaches("the link is paused", "dr", "paused")
+
+    def verify(cluster, topic, starts):
+        def delete():
+            if starts:
+                cluster.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, starts.pop(0))))
+
+        proxy.api_key, proxy.before_request = FETCH, delete
+        return west.link(f"verify dr --topic {topic}")
+
+    matches("verify goes on when the source deletes records", "^0: the copy matches.*: 2 offsets", verify(east, "there", [1, 2]))
+    matches("or all of them", "^0: the copy matches.*: 0 offsets", verify(east, "emptied", [4]))
+    matches("or when the copy does", "^0: the copy matches.*: 1 offsets", verify(west, "here", [3]))
     return east, west
 
 
