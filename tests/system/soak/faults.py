@@ -75,8 +75,10 @@ def delete_segments(target: Target) -> None:
 @contextlib.contextmanager
 def paused(process: subprocess.Popen[bytes]) -> Iterator[None]:
     process.send_signal(signal.SIGSTOP)
-    yield
-    process.send_signal(signal.SIGCONT)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
 
 
 def pause_node(target: Target) -> None:

@@ -126,7 +126,10 @@ class Node(rig.Node):
     def ensure_running(self) -> None:
         self.check_alive()
         if not self.should_run:
-            self.launch(TSAN_OPTIONS=f"log_path={os.path.abspath(self.name)}.tsan")
+            path = os.path.abspath(self.name)
+            heap_log = {"LD_PRELOAD": os.path.abspath("heap-log.so"), "HEAP_LOG": f"{path}.heap"} if self.server == rig.SERVER else {}
+            rig.write(f"{path}.heap", "")
+            self.launch(TSAN_OPTIONS=f"log_path={path}.tsan", **heap_log)
             self.should_run = True
 
     def kill(self) -> None:

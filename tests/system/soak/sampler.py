@@ -13,6 +13,7 @@ import rig
 from processes import Cluster, Node, Problem
 
 INTERVAL_S = 11  # no divisor of a round, so that samples fall on all parts of it
+HEAP_WINDOW_S = 30  # longer than the time between two samples, so that no low point is missed
 
 
 def count_threads(pid: int) -> Counter[str]:
@@ -33,6 +34,7 @@ def measure_node(node: Node) -> dict[str, float]:
     return {
         "pid": pid,
         "memory_bytes": (status["RssAnon"] + status["VmSwap"]) * 1024,
+        "heap_bytes": min(map(int, rig.read(f"{node.name}.heap").split("\n")[-HEAP_WINDOW_S - 1 : -1]), default=0),
         "descriptors": len(os.listdir(f"/proc/{pid}/fd")),
         "threads": status["Threads"],
         **{f"threads_{name}": count for name, count in count_threads(pid).items()},

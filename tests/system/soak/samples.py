@@ -21,9 +21,17 @@ LAST_PHASE_MIN_S = 20 * 60
 TIERING_PHASE_MIN_S = 5 * 60  # after all nodes restart, uploads pause for 30 s
 QUARTER_MIN_SAMPLES = 10
 # Growth that counts as noise: a fraction of the earlier value or an amount, whichever is larger.
-NOISE = {"memory_bytes": (0.05, 2 << 20), "descriptors": (0, 8), "threads": (0, 2), "disk_bytes": (0.1, 2 << 20), "files": (0.05, 15)}
+NOISE = {
+    "heap_bytes": (0, 1536 << 10),
+    "memory_bytes": (0.25, 2 << 20),
+    "descriptors": (0, 8),
+    "threads": (0, 2),
+    "disk_bytes": (0.1, 2 << 20),
+    "files": (0.05, 15),
+}
 # These pools start threads on demand, so their size follows the load. A node of the soak has three loops, of which two are shards.
-POOL_LIMITS = {"threads_commit": 3 * 32, "threads_store-copy": 2 * 10, "threads_store-read": 2 * 10}
+LOOP_POOLS = {"commit": 32, "journal": 4, "read": 2, "work": 9, "chore": 4, "resolve": 4, "handshake": 2, "download": 2}
+POOL_LIMITS = {f"threads_{name}": 3 * limit for name, limit in LOOP_POOLS.items()} | {"threads_store-copy": 20, "threads_store-read": 20}
 
 
 def judged_value(values: dict[str, float], measure: str) -> float:
@@ -41,10 +49,11 @@ def judge_series(samples: list[Sample], source: str, measure: str) -> Verdict:
     name = f"{measure} of {source} is flat"
     if min(len(early), len(late)) < QUARTER_MIN_SAMPLES:
         return False, f"{name}: only {len(early)} and {len(late)} samples, and each quarter needs {QUARTER_MIN_SAMPLES}"
-    before, after = median(early), median(late)
+    # The heap is lowest when the load pauses, which it does in both quarters.
+    before, after = (min(early), min(late)) if measure == "heap_bytes" else (median(early), median(late))
     fraction, amount = NOISE[measure]
     limit = before + max(before * fraction, amount)
-    return after <= limit, f"{name}: {before:,.0f}, then {after:,.0f} (limit {limit:,.0f})"
+    return 0 < after <= limit, f"{name}: {before:,.0f}, then {after:,.0f} (limit {limit:,.0f})"
 
 
 def judge_growth(samples: list[Sample]) -> Iterator[Verdict]:
@@ -57,7 +66,7 @@ def judge_growth(samples: list[Sample]) -> Iterator[Verdict]:
     if (seconds := last[-1]["time"] - last[0]["time"]) < LAST_PHASE_MIN_S:
         yield True, f"resource use is flat # SKIP the last phase took {seconds} s, and a trend needs {LAST_PHASE_MIN_S} s"
         return
-    for measure in ("memory_bytes", "descriptors", "threads"):
+    for measure in ("heap_bytes", "memory_bytes", "descriptors", "threads"):
         yield judge_series(last, spared, measure)
     for source in (*NODES, "store"):
         for measure in ("disk_bytes", "files"):

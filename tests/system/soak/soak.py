@@ -13,6 +13,8 @@ import samples
 from processes import Cluster, Node, Problem, Verifier, wait_for
 from sampler import Sampler
 
+REST_S = 15
+
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="soak.sh")
@@ -32,8 +34,8 @@ def parse_options() -> argparse.Namespace:
 
 
 class Soak:
-    def __init__(self, options: argparse.Namespace, cluster: Cluster) -> None:
-        self.options, self.cluster = options, cluster
+    def __init__(self, options: argparse.Namespace, cluster: Cluster, verifier: Verifier) -> None:
+        self.options, self.cluster, self.verifier = options, cluster, verifier
         self.random = random.Random(options.seed)
         self.spared = self.random.choice(cluster.nodes)
         self.sampler = Sampler(cluster, self.spared)
@@ -92,8 +94,21 @@ class Soak:
 
     def run_phase(self, name: str, kinds: list[faults.Fault], rounds: int) -> None:
         self.begin_phase(name, kinds)
-        for _ in range(rounds):
+        for done in range(rounds):
+            if name == "last" and done in (rounds * 3 // 8, rounds * 7 // 8):
+                self.step("the load pauses", self.pause_load)
             self.run_round()
+
+    def pause_load(self) -> None:
+        """Lets the sampler see the heap of the spared node without requests and cached records."""
+
+        def require_empty_cache() -> None:
+            if cached := self.spared.metrics()["tier_cache_bytes"]:
+                raise Problem(f"{self.spared.name} still caches {cached:.0f} bytes")
+
+        with faults.paused(self.verifier.process):
+            wait_for(require_empty_cache)
+            time.sleep(REST_S)
 
     def roll(self, name: str, kinds: list[faults.Fault], server: str) -> None:
         """A rolling restart into another program, with a fault after each node."""
@@ -124,7 +139,7 @@ def main() -> None:
     cluster = Cluster(options.subnet, options.namespaces, options.released)
     cluster.recover()
     verifier = Verifier(cluster)
-    soak = Soak(options, cluster)
+    soak = Soak(options, cluster, verifier)
     rig.write("samples.jsonl", "")
     soak.sampler.start()
     try:

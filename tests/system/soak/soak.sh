@@ -20,6 +20,7 @@ build_released af3dc46a || cannot_run "$why_not"
 
 mkdir -p "$root/build/soak"
 out=$(mktemp -d "$root/build/soak/$(date +%Y%m%d-%H%M%S)-XXXXXX") || exit 1
+must "the heap's logger is built" cc -shared -fPIC -pthread -o "$out/heap-log.so" "$root/tests/system/soak/heap_log.c"
 for i in 0 1 2; do
   volume=$out/node$i.volume
   must "node $i has a network namespace" add_machine "$i" infinity

@@ -8,7 +8,7 @@ sys.dont_write_bytecode = True
 from samples import NODES, Sample, Verdict, judge, report  # noqa: E402
 
 MIB = 1 << 20
-STEADY = {"pid": 7, "memory_bytes": 20 * MIB, "descriptors": 90, "threads": 12, "disk_bytes": 30 * MIB, "files": 200}
+STEADY = {"pid": 7, "heap_bytes": 6 * MIB, "memory_bytes": 20 * MIB, "descriptors": 90, "threads": 12, "disk_bytes": 30 * MIB, "files": 200}
 
 
 def made_up(source: str = "node0", **added: Callable[[float], float]) -> list[Sample]:
@@ -35,12 +35,15 @@ def cases() -> Iterator[Verdict]:
     yield expect("a cache that fills at first passes", made_up(memory_bytes=lambda m: min(m, 10) * MIB))
     yield expect("a sawtooth passes", made_up(disk_bytes=lambda m: m % 2 * 5 * MIB))
     yield expect("a peak at the end passes", made_up(descriptors=lambda m: 500 * (m > 42)))
-    yield expect("100 KiB of memory a minute fail", made_up(memory_bytes=lambda m: m * 102400), "memory_bytes of node0")
+    yield expect("100 KiB of heap a minute fail", made_up(heap_bytes=lambda m: m * 102400), "heap_bytes of node0")
+    yield expect("a heap that grows only under load passes", made_up(heap_bytes=lambda m: m * MIB * (int(m) not in (16, 38))))
+    yield expect("a heap that is not measured fails", made_up(heap_bytes=lambda _: -6 * MIB), "heap_bytes of node0")
+    yield expect("500 KiB of other memory a minute fail", made_up(memory_bytes=lambda m: m * 512000), "memory_bytes of node0")
     yield expect("a descriptor every other fault fails", made_up(descriptors=lambda m: m // 2), "descriptors of node0")
     yield expect("a thread every fifth fault fails", made_up(threads=lambda m: m // 5), "threads of node0")
     yield expect("a pool that fills passes", made_up(threads=lambda m: m, threads_commit=lambda m: m))
     yield expect("a pool beyond its limit fails", made_up(threads=lambda m: 3 * m, threads_commit=lambda m: 3 * m), "threads of node0")
-    yield expect("a leak that starts late fails", made_up(memory_bytes=lambda m: max(m - 34, 0) * MIB), "memory_bytes of node0")
+    yield expect("a leak that starts late fails", made_up(heap_bytes=lambda m: (max(m - 34, 0) + 9 * (int(m) % 22 != 16)) * MIB), "heap")
     yield expect("a leak under a sawtooth fails", made_up("node2", disk_bytes=lambda m: (m % 2 * 5 + m / 4) * MIB), "disk_bytes of node2")
     yield expect("a store that grows fails", made_up("store", disk_bytes=lambda m: m * MIB), "disk_bytes of store")
     yield expect("an empty object a minute fails", made_up("store", files=lambda m: m), "files of store")
