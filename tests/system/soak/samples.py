@@ -32,10 +32,13 @@ NOISE = {
 # These pools start threads on demand, so their size follows the load. A node of the soak has three loops, of which two are shards.
 LOOP_POOLS = {"commit": 32, "journal": 4, "read": 2, "work": 9, "chore": 4, "resolve": 4, "handshake": 2, "download": 2}
 POOL_LIMITS = {f"threads_{name}": 3 * limit for name, limit in LOOP_POOLS.items()} | {"threads_store-copy": 20, "threads_store-read": 20}
+STORE_THREAD_DESCRIPTORS = 3  # its connection, and libcurl's pair of sockets
 
 
 def judged_value(values: dict[str, float], measure: str) -> float:
-    """The threads of a pool count only as far as they exceed its limit."""
+    """The threads of a pool count only as far as they exceed its limit, and the descriptors that come and go with them do not count."""
+    if measure == "descriptors":
+        return values[measure] - STORE_THREAD_DESCRIPTORS * (values.get("threads_store-copy", 0) + values.get("threads_store-read", 0))
     if measure != "threads":
         return values[measure]
     return values[measure] - sum(min(values.get(pool, 0), limit) for pool, limit in POOL_LIMITS.items())

@@ -40,6 +40,9 @@ def cases() -> Iterator[Verdict]:
     yield expect("a heap that is not measured fails", made_up(heap_bytes=lambda _: -6 * MIB), "heap_bytes of node0")
     yield expect("500 KiB of other memory a minute fail", made_up(memory_bytes=lambda m: m * 512000), "memory_bytes of node0")
     yield expect("a descriptor every other fault fails", made_up(descriptors=lambda m: m // 2), "descriptors of node0")
+    filling = {"threads": lambda m: m // 3, "threads_store-read": lambda m: m // 3}
+    yield expect("the connections of new threads pass", made_up(descriptors=lambda m: m // 3 * 3, **filling))
+    yield expect("a leak beside them fails", made_up(descriptors=lambda m: m // 3 * 3 + m // 2, **filling), "descriptors of node0")
     yield expect("a thread every fifth fault fails", made_up(threads=lambda m: m // 5), "threads of node0")
     yield expect("a pool that fills passes", made_up(threads=lambda m: m, threads_commit=lambda m: m))
     yield expect("a pool beyond its limit fails", made_up(threads=lambda m: 3 * m, threads_commit=lambda m: 3 * m), "threads of node0")
