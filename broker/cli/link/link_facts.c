@@ -216,14 +216,16 @@ bool link_facts_compare_keys(struct link_run *run, struct link_facts *facts)
     for (int32_t i = 0; topic->is_in_step && i < topic->count; i++) {
         struct verdict_log *log = &topic->logs[i];
         if (!(log->may_have_deleted_keys || log->may_lack_records) || log->source_end == VERDICT_NONE || log->end == VERDICT_NONE) continue;
-        struct log_place place = {topic->name, i, max_i64(log->source_start, log->start)};
-        int64_t end = min_i64(log->source_end, log->end);
         if (topic->fate != TOPIC_COPIED) continue;
-        if (!link_compare(run, &place, end, log->may_lack_records, &log->key_difference))
+        const struct linked_view *view = link_view_find(&facts->view, topic->name);
+        struct compared_log compared = {view, i, log->source_start, min_i64(log->source_end, log->end)};
+        if (!link_compare(run, &compared, log->may_lack_records, &log->key_difference))
             return link_run_fail(run, "the keys could not be compared");
+        if (view->rows[i]->log_start > log->log_start) log->start = log->log_start = view->rows[i]->log_start;
+        log->source_start = compared.source_start;
         log->may_have_deleted_keys &= log->key_difference != NULL;
         log->may_lack_records &= log->key_difference != NULL;
-        if (!log->key_difference) link_clear_unsure_end(run, link_view_find(&facts->view, topic->name), i, end);
+        if (!log->key_difference) link_clear_unsure_end(run, view, i, compared.end);
     }
     return true;
 }

@@ -35,11 +35,12 @@ static bool may_regain_records(const struct linked_view *topic, int32_t partitio
 static bool find_resync_cut(struct link_run *run, const struct linked_view *topic, struct log_place start, int64_t end, int64_t *cut)
 {
     const Skiff__LinkProgress *row = topic->rows[start.partition];
+    struct compared_log log = {topic, start.partition, start.offset, end};
     const char *difference = NULL;
     if (row->state == LINK_STUCK)
         return row->fault != LINK_DIVERGED || linked_view_is_compacted(topic) || find_shared_end(run, start, end, cut);
     /* Compaction may have removed the batch by which the link would have noticed another history. */
-    if (row->state == LINK_COPYING && !link_compare(run, &start, end, may_regain_records(topic, start.partition), &difference))
+    if (row->state == LINK_COPYING && !link_compare(run, &log, may_regain_records(topic, start.partition), &difference))
         return link_run_fail(run, "nothing was changed");
     if (difference) link_print(run, "%s-%d: %s", topic->name, start.partition, difference);
     if (!difference && row->state == LINK_COPYING) link_clear_unsure_end(run, topic, start.partition, end);

@@ -92,10 +92,15 @@ bool link_reach_from_all_brokers(struct link_run *run, struct link_cluster *sour
 bool link_find_skiff_level(struct link_run *run, struct link_cluster *cluster, int32_t *level);
 /* link_promote.c: waits after LINK_END until the selected topics take records. */
 bool link_await_writable(struct link_run *run);
-/* link_verify.c: compares a partition between from->offset and `end`. *difference is NULL if there is none. With `needs_all`,
- * a later record of a key does not make up for one that the copy lacks. If either side deletes its oldest records meanwhile,
- * from->offset moves past them. False: a read has failed. */
-NODISCARD bool link_compare(struct link_run *run, struct log_place *from, int64_t end, bool needs_all, const char **difference);
+struct compared_log {
+    const struct linked_view *topic;
+    int32_t partition;
+    int64_t source_start, end;
+};
+/* link_verify.c: compares what both sides have of a partition, up to log->end. *difference is NULL if there is none. With `needs_all`,
+ * a later record of a key does not make up for one that the copy lacks. If retention overtakes the comparison, log->source_start rises,
+ * or the view gets a new row with the copy's new log start. False: a read has failed. */
+NODISCARD bool link_compare(struct link_run *run, struct compared_log *log, bool needs_all, const char **difference);
 struct link_retention {
     const char *policy, *ms, *bytes; /* NULL: unknown */
 };

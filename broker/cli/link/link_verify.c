@@ -146,10 +146,11 @@ static void compare_batch_pair(struct comparison *c, const struct record_batch *
 static void compare_logs(struct comparison *c, struct batch_reader *ours, struct batch_reader *theirs)
 {
     bool has_ours = batch_reader_next(ours), has_theirs = batch_reader_next(theirs);
-    while ((has_ours || has_theirs) && c->differs_at < 0 && !ours->has_failed && !theirs->has_failed) {
+    while ((has_ours || has_theirs) && !ours->has_failed && !theirs->has_failed) {
         int64_t our_base = has_ours ? ours->batch.base_offset : INT64_MAX, their_base = has_theirs ? theirs->batch.base_offset : INT64_MAX;
         if (min_i64(our_base, their_base) >= c->end && !needs_later_batches(c)) break;
         compare_batch_pair(c, our_base <= their_base ? &ours->batch : NULL, their_base <= our_base ? &theirs->batch : NULL);
+        if (c->differs_at >= 0) break;
         if (our_base <= their_base) has_ours = batch_reader_next(ours);
         if (their_base <= our_base) has_theirs = batch_reader_next(theirs);
     }
@@ -193,11 +194,25 @@ static void judge_lone_records(struct comparison *c)
     }
 }
 
-/* If this fails because retention has overtaken it, from->offset moves to that log's new start. */
-static bool try_comparison(struct link_run *run, struct log_place *from, int64_t end, bool needs_all, const char **difference)
+static int64_t shared_log_start(const struct compared_log *log)
 {
-    struct log_place place = *from;
-    struct comparison c = {.start = place.offset, .end = end, .needs_all = needs_all, .differs_at = -1};
+    return max_i64(log->source_start, log->topic->rows[log->partition]->log_start);
+}
+
+static void take_new_starts(struct link_run *run, struct compared_log *log, int64_t ours, int64_t theirs)
+{
+    log->source_start = max_i64(log->source_start, min_i64(theirs, log->end));
+    if (ours == 0) return;
+    Skiff__LinkProgress *row = arena_calloc(run->arena, 1, sizeof *row);
+    *row = *log->topic->rows[log->partition];
+    row->log_start = min_i64(ours, log->end);
+    log->topic->rows[log->partition] = row;
+}
+
+static bool try_comparison(struct link_run *run, struct compared_log *log, bool needs_all, const char **difference)
+{
+    struct log_place place = {log->topic->name, log->partition, shared_log_start(log)};
+    struct comparison c = {.start = place.offset, .end = log->end, .needs_all = needs_all, .differs_at = -1};
     struct batch_reader ours = {&run->own, place, .end = INT64_MAX}, theirs = {&run->source, place, .end = INT64_MAX};
     map_init(&c.lone, env_random64(client_env(run->client)));
     map_init(&c.unended, c.lone.seed);
@@ -211,14 +226,14 @@ static bool try_comparison(struct link_run *run, struct log_place *from, int64_t
     batch_reader_deinit(&ours);
     batch_reader_deinit(&theirs);
     *difference = c.differs_at >= 0 ? ARENA_TEXT(run->arena, "%s at offset %lld", c.difference, (long long)c.differs_at) : NULL;
-    from->offset = max_i64(place.offset, max_i64(ours.new_start, theirs.new_start));
+    take_new_starts(run, log, ours.new_start, theirs.new_start);
     return is_read;
 }
 
-bool link_compare(struct link_run *run, struct log_place *from, int64_t end, bool needs_all, const char **difference)
+bool link_compare(struct link_run *run, struct compared_log *log, bool needs_all, const char **difference)
 {
-    for (int64_t tried = from->offset; !try_comparison(run, from, end, needs_all, difference); tried = from->offset)
-        if (from->offset == tried) return false;
+    for (int64_t tried = shared_log_start(log); !try_comparison(run, log, needs_all, difference); tried = shared_log_start(log))
+        if (shared_log_start(log) == tried) return false;
     return true;
 }
 
@@ -247,7 +262,7 @@ struct verification {
     const struct topic_offsets *starts, *ends;
     const bool *expired; /* of the current topic; NULL until it is needed */
     int64_t compared, uncopied, partitions;
-    bool is_partial; /* the source has deleted a topic, records were deleted meanwhile, or --config compacts what the source keeps */
+    bool is_partial; /* the source has deleted a topic, or --config compacts what the source keeps */
 };
 
 /* Returns what is wrong, or NULL. */
@@ -269,26 +284,26 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     if (v->ends[t].of[i] < end)
         return ARENA_TEXT(run->arena, "the source ends at offset %lld, the copy at %lld", (long long)v->ends[t].of[i], (long long)end);
     if (row->state == LINK_STUCK) return row->problem;
-    int64_t start = max_i64(v->starts[t].of[i], row->log_start);
-    struct log_place place = {topic->name, i, start};
+    struct compared_log log = {topic, i, v->starts[t].of[i], end};
     const char *difference = NULL;
     v->uncopied += v->ends[t].of[i] - end;
     bool may_lack = linked_view_may_lack_records(topic, i);
     bool is_meant_to = strstr(link_intended_retention(run, topic).policy, "compact") != NULL;
     v->is_partial |= may_lack && is_meant_to;
-    if (!link_compare(run, &place, end, may_lack && !is_meant_to, &difference))
+    if (!link_compare(run, &log, may_lack && !is_meant_to, &difference))
         return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
     if (difference) return difference;
-    v->compared += max_i64(end - place.offset, 0);
-    v->is_partial |= place.offset > start;
+    v->compared += max_i64(end - shared_log_start(&log), 0);
+    if (row != topic->rows[i]) v->expired = NULL;
+    row = topic->rows[i];
     link_clear_unsure_end(run, topic, i, end);
     /* After the link's end, this cluster's retention is its own affair. */
-    if (topic->linked->has_ended || row->log_start <= v->starts[t].of[i]) return NULL;
-    v->uncopied += row->log_start - v->starts[t].of[i];
+    if (topic->linked->has_ended || row->log_start <= log.source_start) return NULL;
+    v->uncopied += row->log_start - log.source_start;
     if (!v->expired) v->expired = link_find_expired(run, topic, link_intended_retention(run, topic));
     if (v->expired[i]) return NULL;
     return ARENA_TEXT(run->arena, "it lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here",
-                      (long long)v->starts[t].of[i], (long long)row->log_start - 1);
+                      (long long)log.source_start, (long long)row->log_start - 1);
 }
 
 /* New topics and partitions are lag, like new records. Returns whether the source has any. */

@@ -91,11 +91,12 @@ def retention_during_verify():
     east = Cluster("overtaken-east")
     (proxy,) = put_behind_proxies(east)
     east, west = linked_pair("overtaken", east=east)
-    for topic in ("here", "there", "emptied"):
-        east.create(topic)
+    topics = {"there": -1, "emptied": -1, "both": -1, "early": -1, "expired": 10}
+    for topic, size in topics.items():
+        east.create(topic, f"retention.bytes={size}")
         for letter in "abcd":
             east.write(topic, batch(letter * 700000))  # so that each needs a fetch of its own
-    west.await_copy("dr", east, "here", "there", "emptied")
+    west.await_copy("dr", east, *topics)
     west.link("pause dr")  # so that only the command fetches
     west.reaches("the link is paused", "dr", "paused")
 
@@ -107,9 +108,33 @@ def retention_during_verify():
         proxy.api_key, proxy.before_request = FETCH, delete
         return west.link(f"verify dr --topic {topic}")
 
-    matches("verify goes on when the source deletes records", "^0: the copy matches.*: 2 offsets", verify(east, "there", [1, 2]))
-    matches("or all of them", "^0: the copy matches.*: 0 offsets", verify(east, "emptied", [4]))
-    matches("or when the copy does", "^0: the copy matches.*: 1 offsets", verify(west, "here", [3]))
+    matches("verify goes on when the source deletes records", "^0: the copy equals.*: 2 offsets", verify(east, "there", [1, 2]))
+    matches("or all of them", "^0: the copy equals.*: 0 offsets", verify(east, "emptied", [4]))
+    matches("or when the copy does", "^0: the copy matches.*: 1 offsets.* 3 more", verify(west, "expired", [3]))
+    matches("unless that was too early", "^1: .*lacks the source's oldest offsets, 0 to 2", verify(west, "early", [3]))
+    west.ask("DeleteRecords", 1, wire_cases.cut("both", (0, 2)))
+    matches("the copy does not lack what the source has just deleted", "^0: the copy equals", verify(east, "both", [3]))
+    return east, west
+
+
+@case
+def retention_during_promote():
+    west = Cluster("shortened-west")
+    (proxy,) = put_behind_proxies(west)
+    east = Cluster("shortened-east").start()
+    east.create("keys", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0")
+    west.start().create_link("dr", east, "--topic * --config cleanup.policy=compact,delete")  # so that each verdict compares
+    for letter in "abcd":
+        east.write("keys", batch(letter * 700000, key=letter.encode()))
+    west.await_copy("dr", east, "keys")
+    west.reaches("the copy has been compacted", "dr", "may lack records")
+    words, fetches = "promote dr --dry-run --quiet-seconds 2", itertools.count()  # with that option, only the comparisons fetch
+    assert eventually(lambda: west.link(words).startswith("0"))
+    proxy.api_key, proxy.before_request = FETCH, lambda: next(fetches)
+    west.link(words)
+    left = itertools.count(next(fetches) - 1, -1)
+    proxy.before_request = lambda: next(left) or west.ask("DeleteRecords", 1, wire_cases.cut("keys", (0, 4)))
+    matches("promote counts what the copy deletes before the last fetch", "^1: .*lacks the source's oldest", west.link(words))
     return east, west
 
 

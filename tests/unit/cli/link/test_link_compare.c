@@ -51,7 +51,9 @@ static void expect_difference(struct played_log ours, struct played_log theirs, 
     source = theirs;
     run.client = run.own.client = run.source.client = client_create_unconnected(1000);
     run.arena = client_arena(run.client);
-    ck_assert(link_compare(&run, (struct log_place){.topic = "keys"}, (int64_t)strlen(ours.records), false, &difference));
+    const Skiff__LinkProgress *row = &(Skiff__LinkProgress){.log_start = 0};
+    struct compared_log log = {&(struct linked_view){.name = "keys", .rows = &row}, .end = (int64_t)strlen(ours.records)};
+    ck_assert(link_compare(&run, &log, false, &difference));
     ck_assert_pstr_eq(difference, expected);
     client_destroy(run.client);
     buf_unref(fetched);
