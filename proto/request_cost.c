@@ -16,6 +16,11 @@
 #define REFUSED_BYTES_MAX   (256u << 10)
 #define FILTER_ENTRIES_MAX  1000 /* each is compared with all groups or transactions */
 
+#define FIELD_COPIES         5    /* A request that a broker forwards to the controller in its own process is copied most often. */
+#define COPIES_AFTER_FORWARD 2    /* The other copies exist by the time the controller decodes it. */
+#define WORK_BYTES_PER_ENTRY 1024 /* A costly handler, such as that of WriteTxnMarkers, takes about this much. */
+#define SMALL_FIELD_BYTES    ((size_t)2 << 20)
+
 /* ---- decoding ---- */
 
 /* How many copies of an entry make a difference to Kafka's answer. 0: all do. */
@@ -51,6 +56,21 @@ static size_t field_bytes_allowed(const struct request_cost *cost)
     return budget_size(BUDGET_REQUEST_FIELD_BYTES, cost->memory_limit_bytes, 1) + partitions * BYTES_PER_PARTITION;
 }
 
+/* Many entries only make the process release its free memory. They are no reason to refuse a request, because a node that is nearly full
+ * must still serve clients that use many partitions. */
+static bool has_memory_for_work(struct request_cost *cost, size_t field_bytes, size_t entries)
+{
+    size_t copies = cost->is_forwarded ? COPIES_AFTER_FORWARD : FIELD_COPIES;
+    size_t wanted = (copies * field_bytes) + (WORK_BYTES_PER_ENTRY * entries);
+    if (wanted <= copies * SMALL_FIELD_BYTES || !cost->spare_bytes) return true;
+    size_t allowed = max_size((size_t)cost->spare_bytes((int64_t)wanted) / copies, SMALL_FIELD_BYTES);
+    if (field_bytes <= allowed) return true;
+    cost->budget = BUDGET_REQUEST_FIELD_BYTES;
+    cost->size = allowed;
+    cost->is_short_of_memory = true;
+    return false;
+}
+
 enum err request_decode(struct request_cost *cost, struct slice body, struct arena *arena, void **message)
 {
     enum kmsg kmsg = api_request(cost->api_key);
@@ -63,7 +83,8 @@ enum err request_decode(struct request_cost *cost, struct slice body, struct are
     enum err err = codec_decode_limited(kmsg, cost->api_version, body, &left, arena, *message);
     cost->budget = left.has_too_many_bytes ? BUDGET_REQUEST_FIELD_BYTES : BUDGET_REQUEST_ENTRIES;
     cost->size = left.has_too_many_bytes ? all.field_bytes : all.entries;
-    return err;
+    if (err != ERR_OK) return err;
+    return has_memory_for_work(cost, all.field_bytes - left.field_bytes, all.entries - left.entries) ? ERR_OK : ERR_LIMIT;
 }
 
 /* ---- repeats ---- */
@@ -131,6 +152,11 @@ size_t request_response_budget(struct request_cost *cost, const void *message)
 static struct slice explain_cost(const struct request_cost *cost, struct arena *arena)
 {
     const char *api = api_name(cost->api_key);
+    if (cost->is_short_of_memory)
+        return arena_printf(arena,
+                            "This %s has more than %zu bytes without its records, and the node is too short of memory for that: split it, "
+                            "or give the node more memory.",
+                            api, cost->size);
     if (cost->budget == BUDGET_REQUEST_ENTRIES)
         return arena_printf(arena, "This %s has more than %zu list entries: split it.", api, cost->size);
     if (cost->budget == BUDGET_REQUEST_FIELD_BYTES)

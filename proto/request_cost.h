@@ -7,6 +7,8 @@
  *  3. An entry may stand for something large, which the response then contains. So a handler ends when the response passes its budget. If
  *     the request names something twice, that budget is small.
  *
+ *  4. Handlers copy a request's fields. A large request is refused if the process has no memory left for those copies.
+ *
  * No state: any thread. */
 #ifndef SKIFF_PROTO_REQUEST_COST_H
 #define SKIFF_PROTO_REQUEST_COST_H
@@ -21,9 +23,12 @@ struct request_cost {
     int64_t memory_limit_bytes; /* 0: none */
     int64_t partition_count;    /* of the cluster */
     uint64_t seed;
+    int64_t (*spare_bytes)(int64_t wanted); /* see struct server_limits */
+    bool is_forwarded;                      /* by a broker to this controller */
     /* Out: the limit that the request has passed, or that its response has. */
     enum budget budget;
     size_t size;
+    bool is_short_of_memory; /* so that the limit is lower than usual */
 };
 
 /* *message is the API's request struct, in the arena. ERR_LIMIT: see request_refuse_cost(). */

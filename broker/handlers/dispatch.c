@@ -43,7 +43,8 @@ static struct request_cost cost_of_request(const struct dispatch *dispatch, cons
                                  .api_version = request->api_version,
                                  .memory_limit_bytes = dispatch->config->memory_limit_bytes,
                                  .partition_count = dispatch->image->partition_count,
-                                 .seed = image_seed(dispatch->image)};
+                                 .seed = image_seed(dispatch->image),
+                                 .spare_bytes = dispatch->server ? dispatch->server->limits.spare_bytes : NULL};
 }
 
 /* Whether a short name in the request may stand for much in the response. */

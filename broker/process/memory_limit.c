@@ -3,6 +3,7 @@
 #include "broker/process/cgroup.h"
 #include "broker/server/broker_options.h"
 #include "common/checked.h"
+#include "common/mem.h"
 #include "common/str.h"
 
 #include <ctype.h>
@@ -48,11 +49,19 @@ static int64_t anonymous_memory(void)
     return (pages[RESIDENT] - pages[OF_FILES]) * sysconf(_SC_PAGESIZE);
 }
 
-int64_t memory_limit_spare_bytes(void)
+static int64_t spare_memory(int64_t limit)
 {
-    int64_t limit = lower_limit(cgroup_memory_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT), machine_memory());
     int64_t used = anonymous_memory();
     return limit > 0 && used >= 0 ? max_i64(limit - (limit / MARGIN_PARTS) - used, 0) : INT64_MAX;
+}
+
+int64_t memory_limit_spare_bytes(int64_t wanted)
+{
+    int64_t limit = lower_limit(cgroup_memory_limit(CGROUP_MEMBERSHIP, CGROUP_MOUNT), machine_memory());
+    int64_t spare = spare_memory(limit);
+    if (spare >= wanted) return spare;
+    mem_give_back();
+    return spare_memory(limit);
 }
 
 void memory_limit_apply(struct config *config, const struct logger *logger)

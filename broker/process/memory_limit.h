@@ -9,7 +9,8 @@
  * follows from it. */
 void memory_limit_apply(struct config *config, const struct logger *logger);
 /* What the process can still take before the kernel ends it, less a margin for the kernel's own memory. -Xmx does not count here, since
- * nothing enforces it. INT64_MAX if that is unknown. Any thread. */
-int64_t memory_limit_spare_bytes(void);
+ * nothing enforces it. INT64_MAX if that is unknown. If less than `wanted` is left, the free memory that malloc keeps first goes back to
+ * the system, because neither a large block nor another thread can use it. Any thread. */
+int64_t memory_limit_spare_bytes(int64_t wanted);
 
 #endif

@@ -35,7 +35,7 @@ struct broker_node_options {
     void (*count_descriptors)(int64_t *used, int64_t *max);
     /* How busy a shard's loop has been lately. Called on that loop. Optional. */
     int32_t (*busy_percent)(struct env *env);
-    int64_t (*spare_bytes)(void); /* see struct server_limits */
+    int64_t (*spare_bytes)(int64_t wanted); /* see struct server_limits */
     /* For the logins of links. Optional. */
     credentials_reader *read_credentials;
     /* Makes the loop of one more shard, during broker_node_open(). It must run only after that, and end before the node is destroyed. */

@@ -496,10 +496,19 @@ void controller_on_forward(struct operation *operation)
     forwarded->request = request;
     forwarded->is_direct = operation->request->api_key != PRIVATE_API_FORWARD;
     operation->message = forwarded;
+    cost.is_forwarded = !forwarded->is_direct;
     enum err err = request_decode(&cost, pb_slice(request->body), &operation->arena, &forwarded->kafka);
-    if (err == ERR_LIMIT && !forwarded->is_direct)
-        budget_reached(env_budgets(operation->controller->env), cost.budget, "a forwarded %s of %.200s is refused: the limit here is %zu",
-                       api_name(api->key), request->principal, cost.size);
+    if (err == ERR_LIMIT && forwarded->is_direct) {
+        struct request *direct = operation->request;
+        struct controller_node *node = operation->controller;
+        operation_forget(operation);
+        controller_refuse_cost(node, direct, &cost);
+        return;
+    }
+    if (err == ERR_LIMIT)
+        budget_reached(env_budgets(operation->controller->env), cost.budget, "a forwarded %s of %.200s is refused: the limit here is %zu%s",
+                       api_name(api->key), request->principal, cost.size,
+                       cost.is_short_of_memory ? " while this node is short of memory" : "");
     if (err != ERR_OK) {
         forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;

@@ -111,7 +111,8 @@ struct request_cost controller_cost_of(const struct controller_node *node, int16
                                  .api_version = api_version,
                                  .memory_limit_bytes = node->config.settings.file ? node->config.settings.file->memory_limit_bytes : 0,
                                  .partition_count = node->image.partition_count,
-                                 .seed = image_seed(&node->image)};
+                                 .seed = image_seed(&node->image),
+                                 .spare_bytes = node->config.limits.spare_bytes};
 }
 
 void controller_refuse_cost(struct controller_node *node, struct request *request, const struct request_cost *cost)
@@ -142,6 +143,7 @@ void controller_refuse_tool(struct controller_node *node, struct request *reques
     struct frame_request frame;
     struct arena arena;
     void *decoded = NULL;
+    cost.spare_bytes = NULL; /* A lack of memory must not hide `error`, which the client may retry. */
     arena_init(&arena, SIZE_MAX);
     enum err err =
         frame_parse_request(buf_slice(request->frame), &frame) ? ERR_CORRUPT : request_decode(&cost, frame.body, &arena, &decoded);

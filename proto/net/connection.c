@@ -400,9 +400,9 @@ static bool may_grow(struct assembler *assembler, size_t capacity)
         relief_on_waiting(connection);
         return false;
     }
-    int64_t (*spare_bytes)(void) = connection->server->limits.spare_bytes;
-    size_t have = assembler->unfinished ? assembler->unfinished->size : 0;
-    return capacity <= LARGE_FRAME_BYTES || !spare_bytes || (int64_t)(capacity - have) <= spare_bytes();
+    int64_t (*spare_bytes)(int64_t) = connection->server->limits.spare_bytes;
+    int64_t wanted = (int64_t)(capacity - (assembler->unfinished ? assembler->unfinished->size : 0));
+    return capacity <= LARGE_FRAME_BYTES || !spare_bytes || wanted <= spare_bytes(wanted);
 }
 
 static void refuse_for_lack_of_memory(struct connection *connection)

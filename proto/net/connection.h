@@ -159,7 +159,7 @@ struct server_limits {
     uint32_t connections_per_ip_max; /* max.connections.per.ip, for addresses that server->overrides does not name */
     uint32_t connections_per_s_max;  /* max.connection.creation.rate */
     /* Optional. The memory that the process can still take. The budgets together exceed the node's memory, so a large frame asks. */
-    int64_t (*spare_bytes)(void);
+    int64_t (*spare_bytes)(int64_t wanted);
 };
 #define CONNECTION_RATE_UNLIMITED INT32_MAX
 

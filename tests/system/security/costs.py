@@ -1,5 +1,6 @@
 """See costs.sh. The APIs are those that the node announces, so a new one is in the test by itself."""
 import os
+import pathlib
 import re
 import resource
 import sys
@@ -11,8 +12,8 @@ import costly_routes
 import kmsg
 from caller import Closed, logged_in, to_base64
 from core_speed import CoreSpeed
-from large_requests import NAME, PARTITIONS, Requests
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, read, same
+from large_requests import LONG, NAME, PARTITIONS, Requests
+from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, read, same
 from visitor import RegistryNode
 from wire_peer import APIS, SCHEMA, TOOL_APIS, error_codes, header
 
@@ -227,6 +228,25 @@ def try_turns(bench, costly):
     check("one user's costly batches do not hold up those of another", waited < total / 2, f"{waited:.0f} of {total:.0f} ms")
 
 
+def try_full_node(limit_file):
+    """The control group shrinks until the request still fits, but its copies do not."""
+    bench = Bench("full")
+    requests = Requests("DeleteAcls", 1, {})
+    (path,) = requests.lists()
+    request = {"Filters": requests.distinct(path[0], 250, LONG)}
+    used = int(re.search(r"RssAnon:\s*(\d+)", read(f"/proc/{bench.pid}/status"))[1]) << 10
+    for listener in ("SASL", "CONTROLLER"):
+        admin = bench.connect("admin", listener)
+        limit_file.write_text(str(used + (24 << 20)))
+        matches(f"a full node refuses a large request at {listener}", "too short of memory",
+                str(admin.ask("DeleteAcls", 1, request)["FilterResults"][0]["ErrorMessage"]))
+    limit_file.write_text(str(used + (60 << 20)))
+    answer = bench.connect("admin").ask("DeleteAcls", 1, request)
+    same("the node serves that request when it has more memory", {0}, {code for _, code in error_codes(answer)})
+    limit_file.write_text(str(MEMORY_MB << 20))
+    bench.node.stop()
+
+
 def destructiveness(api):
     """What reads comes first, and what removes comes last, so that the state stays large."""
     return 0 if re.search("Describe|List|Fetch|Metadata|History", api) else 2 if re.search("Delete|EndTxn|Markers", api) else 1
@@ -245,6 +265,8 @@ def main():
         try_batches(Bench("batches", RegistryNode))
     if chosen == ["Batches"]:
         finish()
+    if limit_file := os.environ.get("COSTS_LIMIT_FILE"):
+        try_full_node(pathlib.Path(limit_file))
     bench = Bench()
     bench.world = build_world(bench.connect("admin"))
     served = [(listener, *row) for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))

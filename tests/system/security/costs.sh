@@ -9,7 +9,7 @@
 . "$root/tests/support/cgroup.sh"
 export PYTHONPATH=$PYTHONPATH:$root/tests/system/registry
 if make_group $((512 << 20)); then
-  export COSTS_GROUP=$group
+  export COSTS_GROUP=$group COSTS_LIMIT_FILE=$group/$limit_file
   trap leave_with_group EXIT
 else
   echo "# no control group can be made, so only the node's resident memory is checked"

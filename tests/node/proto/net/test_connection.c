@@ -552,7 +552,11 @@ START_TEST(frames_above_a_shards_part_share_the_memory_of_the_node)
 }
 END_TEST
 
-static int64_t spare_ten_megabytes(void) { return 10 << 20; }
+static int64_t spare_ten_megabytes(int64_t wanted)
+{
+    (void)wanted;
+    return 10 << 20;
+}
 
 START_TEST(a_frame_for_which_the_process_has_no_memory_left_is_refused)
 {
