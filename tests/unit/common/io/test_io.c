@@ -790,9 +790,11 @@ static void on_tick(struct env_timer *timer, int64_t now_us)
     struct ticks *ticks = CONTAINER_OF(timer, struct ticks, timer);
     ck_assert_int_ge(now_us, ticks->due_us);
     env_at_turn_end(ticks->loop.env, &ticks->turn_end);
-    if (++ticks->fired == 20) io_stop(ticks->loop.io);
     ticks->due_us = now_us + 300;
-    env_timer_set(ticks->loop.env, timer, ticks->due_us);
+    if (++ticks->fired == 20)
+        io_stop(ticks->loop.io);
+    else
+        env_timer_set(ticks->loop.env, timer, ticks->due_us);
 }
 
 START_TEST(timers_fire_no_earlier_and_turn_ends_run)
