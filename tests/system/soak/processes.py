@@ -128,6 +128,10 @@ class Node(rig.Node):
         if not self.should_run:
             path = os.path.abspath(self.name)
             heap_log = {"LD_PRELOAD": os.path.abspath("heap-log.so"), "HEAP_LOG": f"{path}.heap"} if self.server == rig.SERVER else {}
+            if heap_log:
+                # This also limits a leader's cache of recent batches, which otherwise holds up to 16 MiB while the load pauses.
+                # The clients' max.request.size must still fit.
+                self.settings["queued.max.request.bytes"] = self.settings["socket.request.max.bytes"] = 512 << 10
             rig.write(f"{path}.heap", "")
             self.launch(TSAN_OPTIONS=f"log_path={path}.tsan", **heap_log)
             self.should_run = True
@@ -158,7 +162,8 @@ class Cluster:
         self.nodes = [Node(i, f"{subnet}.{i + 1}", pid, server, self.store) for i, pid in enumerate(namespace_pids)]
         for node in self.nodes:
             node.settings["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.address('CONTROLLER')}" for voter in self.nodes)
-        client = rig.properties("client.properties", {"security.protocol": "SSL", "ssl.truststore.location": os.path.abspath("ca.crt")})
+        tls = {"security.protocol": "SSL", "ssl.truststore.location": os.path.abspath("ca.crt")}
+        client = rig.properties("client.properties", {**tls, "max.request.size": 500_000})
         self.client_options = ["--bootstrap-server", ",".join(node.address("CLIENTS") for node in self.nodes), "--command-config", client]
 
     def tool(self, *arguments: str) -> str:
