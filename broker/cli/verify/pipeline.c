@@ -133,8 +133,11 @@ static void run_transactions(struct pipeline *pipeline)
 
 void workload_pipeline(struct verifier *v, int32_t index)
 {
-    /* The flush sends the batches: see take_due_records() for why there should be few. */
-    const char *const settings[] = {"transactional.id", v->pipeline, "transaction.timeout.ms", "60000", "linger.ms", "600", NULL};
+    /* The flush sends the batches: see take_due_records() for why there should be few.
+     * After three failed lookups of the group coordinator, send_offsets_to_transaction() ignores its timeout and waits until any connection
+     * opens or closes. Closing idle connections makes it try again. */
+    const char *const settings[] = {
+        "transactional.id", v->pipeline, "transaction.timeout.ms", "60000", "linger.ms", "600", "connections.max.idle.ms", "15000", NULL};
     struct pipeline pipeline = {.v = v, .consumer = verifier_open_consumer(v, v->pipeline, false)};
     (void)index;
     if (!pipeline.consumer) return;

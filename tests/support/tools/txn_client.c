@@ -62,10 +62,11 @@ static int reset_connection(int fd, void *unused)
 static rd_kafka_t *open_client(rd_kafka_type_t type, const char *role)
 {
     const char *const shared[][2] = {{"bootstrap.servers", bootstrap}, {"reconnect.backoff.max.ms", "200"}, {"log_level", "2"}};
-    const char *const own[][4][2] = {
+    const char *const own[][5][2] = {
         [RD_KAFKA_PRODUCER] = {{"transactional.id", role},
                                {"linger.ms", "0"},
                                {"retry.backoff.ms", "20"},
+                               {"connections.max.idle.ms", "20000"}, /* docs/use/transactions.md says why */
                                {"socket.nagle.disable", "true"}},
         [RD_KAFKA_CONSUMER] = {{"group.id", role},
                                {"enable.auto.commit", "false"},
@@ -76,7 +77,7 @@ static rd_kafka_t *open_client(rd_kafka_type_t type, const char *role)
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
         if (rd_kafka_conf_set(conf, shared[i][0], shared[i][1], reason, sizeof reason)) fail(reason);
-    for (size_t i = 0; i < sizeof *own / sizeof **own; i++)
+    for (size_t i = 0; i < sizeof *own / sizeof **own && own[type][i][0]; i++)
         if (rd_kafka_conf_set(conf, own[type][i][0], own[type][i][1], reason, sizeof reason)) fail(reason);
     const char *const timers[] = {"socket.timeout.ms", "socket.connection.setup.timeout.ms", "topic.metadata.refresh.interval.ms"};
     for (size_t i = 0; patience_ms && i < sizeof timers / sizeof *timers; i++)
