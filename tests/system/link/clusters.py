@@ -13,6 +13,9 @@ from wire_peer import Peer, ask_any
 
 TRANSACTIONAL = 16  # in a batch's attributes
 PROGRESS_LINE = re.compile(r"(?m)^.* \(\d+ s(, about \d+ (s|min) left)?\)\n")
+# A record of __transaction_state: a transactional id of Kafka Streams, the length of the value, four fields, and the status.
+STREAMS_STATUS = re.compile(rb"(?s)(counter-[-0-9a-f]{36}-\d)[\x80-\xff]*[\x00-\x7f].{16}(.)")
+EMPTY, COMPLETE_COMMIT, COMPLETE_ABORT = 0, 4, 5
 
 
 def batch(*values, **fields):
@@ -178,6 +181,17 @@ class Cluster:
         """Committed values, read by librdkafka."""
         return self.run("console-consumer", "--topic", topic, "--from-beginning", "--isolation-level", "read_committed",
                         "--max-messages", count, "--timeout-ms", 60000, *options).splitlines()[:-1]
+
+    def await_end_of_streams_transactions(self):
+        """A link cannot see an open transaction that has no record yet, but the marker of its timeout makes the source grow."""
+        topic = "__transaction_state"  # Kafka 2.8 has no ListTransactions.
+
+        def have_ended():
+            log = b"".join(data for i in range(len(self.partitions(topic))) for data in self.batches(topic, i))
+            statuses = dict(STREAMS_STATUS.findall(log)).values()
+            return statuses and all(ord(status) in (EMPTY, COMPLETE_COMMIT, COMPLETE_ABORT) for status in statuses)
+
+        assert eventually(have_ended, 300)
 
     # ---- groups ----
 

@@ -76,6 +76,7 @@ assert counted(old) == fed
 feed(old, "gzip")
 streams.kill()
 feed(old, "none")
+old.await_end_of_streams_transactions()
 with verifier.moving():
     new.promote("old")
     same("the group is where it stopped", old.committed("counter", "numbers"), new.committed("counter", "numbers"))

@@ -320,6 +320,7 @@ stopped_at = len(producers["numbers"].records)
 assert eventually(lambda: len(producers["numbers"].records) > stopped_at + 20)  # input that the applications find only at Skiff
 for client in (*producers.values(), payments):
     client.stop()
+kafka.await_end_of_streams_transactions()
 promote()
 kafka.kill()
 
