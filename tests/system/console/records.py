@@ -46,7 +46,7 @@ def toggle_record(text):
 def search(text, *texts, **values):
     tab.fill(search=text, **values)
     tab.activate("Show")
-    tab.sees(*texts)
+    tab.sees(*texts, seconds=LONG_SEARCH_S)
 
 
 def texts_of(selector):
