@@ -69,7 +69,9 @@ static void on_background_due(struct env_timer *timer, int64_t now_us)
     for (int i = 0; i < BACKGROUND_LOGS_MAX && bytes < BACKGROUND_BYTES && !list_is_empty(logs); i++) {
         struct disk_log *log = disk_log_to_sync(list_first(logs));
         bytes += plog_unflushed_bytes(log->log);
+        bool opens_files = plog_flush_opens(log->log) > 0;
         join_background_flush(log, &set);
+        if (opens_files && plog_flush_uses_reserve(log->log)) break;
     }
     if (is_turn) background->turn_us = now_us + BACKGROUND_TURN_US / (bytes < BACKGROUND_BYTES ? 1 : BACKGROUND_LOGS_MAX);
     if (!list_is_empty(&background->flushing)) {

@@ -134,6 +134,7 @@ static void fill_round(struct log_dir *dir, struct file_set *set)
         if (opens > 0 && opened > opened_max && !list_is_empty(&dir->flushing)) continue;
         opened += opens;
         join_round(log, set);
+        if (opens > 0 && plog_flush_uses_reserve(log->log)) opened_max = 0;
     }
 }
 

@@ -134,7 +134,7 @@ bool plog_is_unfinished_work(const char *name);
 bool plog_is_padding(int64_t position, struct slice rest);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
- * is written. All logs share two commits. plog_may_close() must be true for each. */
+ * is written. All logs share two commits, unless descriptors are short. plog_may_close() must be true for each. */
 NODISCARD enum err plog_close_together(struct plog *const *logs, size_t count);
 /* False while a flush, a truncation or a file of the log is under way, or it needs a write-back. */
 bool plog_may_close(const struct plog *log);
@@ -359,6 +359,8 @@ NODISCARD enum err plog_save(struct plog *log, struct file_set *set);
 size_t plog_journal_bytes(const struct plog *log);
 /* How many descriptors the next flush takes for files that an earlier process has left unflushed. */
 uint32_t plog_flush_opens(const struct plog *log);
+/* Whether the flush that has begun holds one of the last descriptors. Then no further log should open files for the same commit. */
+bool plog_flush_uses_reserve(const struct plog *log);
 /* Those that were appended since the last flush began. */
 uint32_t plog_unflushed_batches(const struct plog *log);
 /* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */

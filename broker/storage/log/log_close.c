@@ -78,17 +78,31 @@ bool plog_may_close(const struct plog *log)
     return !plog_is_busy(log) && !log->is_flushing && !log->epochs_write && !log->cleaning && !plog_is_journaled(log);
 }
 
+/* Closes the first logs, and says in *taken how many. Unflushed logs and connections may have left descriptors for only one. */
+static enum err close_first_logs(struct plog *const *logs, struct closing *closings, size_t count, size_t *taken)
+{
+    struct file_set set;
+    enum err err = ERR_OK;
+    size_t begun = 0;
+    file_set_init(&set);
+    for (bool is_short = false; !err && !is_short && begun < count; begun++) {
+        err = begin_closing(logs[begun], &closings[begun], &set);
+        is_short = plog_flush_uses_reserve(logs[begun]);
+    }
+    enum err committed = commit_closings(logs, closings, begun, &set);
+    for (size_t i = 0; i < begun; i++)
+        if (end_closing(logs[i], &closings[i], committed) != ERR_OK) err = ERR_IO;
+    file_set_deinit(&set);
+    *taken = begun;
+    return err;
+}
+
 enum err plog_close_together(struct plog *const *logs, size_t count)
 {
     struct closing *closings = mem_calloc(count, sizeof *closings);
-    struct file_set set;
     enum err err = ERR_OK;
-    file_set_init(&set);
-    for (size_t i = 0; !err && i < count; i++) err = begin_closing(logs[i], &closings[i], &set);
-    enum err committed = count > 0 ? commit_closings(logs, closings, count, &set) : ERR_OK;
-    for (size_t i = 0; i < count; i++)
-        if (end_closing(logs[i], &closings[i], committed) != ERR_OK) err = ERR_IO;
-    file_set_deinit(&set);
+    for (size_t first = 0, taken = 0; !err && first < count; first += taken)
+        err = close_first_logs(logs + first, closings + first, count - first, &taken);
     mem_free(closings);
     return err;
 }

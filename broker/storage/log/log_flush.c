@@ -74,6 +74,13 @@ uint32_t plog_flush_opens(const struct plog *log)
     return count;
 }
 
+bool plog_flush_uses_reserve(const struct plog *log)
+{
+    for (uint32_t i = 0; i < log->flushing.file_count; i++)
+        if (log->flushing.files[i]->is_from_reserve) return true;
+    return false;
+}
+
 uint32_t plog_unflushed_batches(const struct plog *log) { return log->unflushed_batches; }
 
 void plog_enter_flush(struct plog *log, struct plog_flush *flush)
