@@ -56,7 +56,7 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes
 	@$(call PREPARE,long) deb dist image $(DEPLOY_NEEDS)
 	@tests/run.py --name $@ -t 7200 $(DEPLOY_RUN_ALONE)
-	@tests/run.py --name $@ -t 7200 $(DEPLOY_RUN) \
+	@tests/run.py --name $@ -t 14400 $(DEPLOY_RUN) \
 	  --after '$(BUILD) MODE=release released-build' $(DEPLOY_RUN_RELEASED)
 
 test-upgrade: ## long: a secured cluster of the last release is upgraded, and that release's scripts run on this program

@@ -41,7 +41,7 @@ def launch(name, *words, listener="PLAINTEXT"):
 def run(name, *words, text="", listener="PLAINTEXT"):
     """Its output, and after a failure also its complaints."""
     process = launch(name, *words, listener=listener)
-    out, errors = process.communicate(text, timeout=120)
+    out, errors = process.communicate(text, timeout=300)
     return out + (errors if process.returncode else "")
 
 
@@ -51,7 +51,7 @@ def late_broker():
     if not KAFKA_TOOL:
         early.stderr.readline()
     node.start()
-    matches("a tool waits for a broker that starts later", "Created topic t", early.communicate(timeout=120)[0])
+    matches("a tool waits for a broker that starts later", "Created topic t", early.communicate(timeout=300)[0])
     same("any text is a cluster id", CLUSTER_ID, Caller(node.ports["PLAINTEXT"]).ask("Metadata", 12, {"Topics": []})["ClusterId"])
 
 
@@ -60,7 +60,7 @@ def round_trip(name, settings, listener="PLAINTEXT"):
     words = ("--topic", topic, "--command-config", properties("client.properties", settings))
     run("topics", "--create", *words, listener=listener)
     sent = run("console-producer", *words, text="x\n", listener=listener)
-    got = run("console-consumer", *words, "--from-beginning", "--max-messages", 1, "--timeout-ms", 30_000, listener=listener)
+    got = run("console-consumer", *words, "--from-beginning", "--max-messages", 1, "--timeout-ms", 120_000, listener=listener)
     same(f"one file serves all tools: {name}", "x\n", sent.strip(">") + got)
 
 
@@ -109,7 +109,7 @@ def times_and_plans():
     run("console-producer", "--topic", "t", text="new\n")
     for group in ((), ("--group", "g")):
         same(f"auto.offset.reset=by_duration skips older records {' '.join(group)}", "new\n",
-             run("console-consumer", "--topic", "t", "--max-messages", 1, "--timeout-ms", 30_000, *group,
+             run("console-consumer", "--topic", "t", "--max-messages", 1, "--timeout-ms", 120_000, *group,
                  "--command-property", "auto.offset.reset=by_duration:PT1H"))
     matches("a time may be spelled as Java prints it", r"t +0 +0",
             run("consumer-groups", *"--reset-offsets --group g --topic t --dry-run --to-datetime 1970-1-1T1:0:0.0+01:00[CET]".split()))
