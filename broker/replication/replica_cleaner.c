@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define CLEANINGS_MAX        16 /* at a time, whatever log.cleaner.threads says */
+#define DESCRIPTORS_AGAIN_US 100000
 #define EXACT_MOMENT_KEPT_MS 3600000
 #define LOOK_MS_MIN          10
 #define LOOKS_AFTER_ERROR    20 /* a log that could not be cleaned is left alone for so many times log.cleaner.backoff.ms */
@@ -281,13 +282,15 @@ static int compare_due(const void *left, const void *right)
 static void on_cleaner_look(struct env_timer *timer, int64_t now_us)
 {
     struct cleaner *cleaner = CONTAINER_OF(timer, struct cleaner, look);
-    bool makes_list = cleaner->due_count == 0;
+    bool makes_list = cleaner->due_count == 0, lacks_descriptors = false;
     cleaner->has_progressed = false;
     cleaner->dirtiest = 0;
     cleaner->most_overdue_ms = 0;
     cleaner->uncleanable = cleaner->unagreed = 0;
     for (const struct replica *replica = NULL; (replica = replica_next(cleaner->manager, replica)) != NULL;) {
-        double urgency = replica_is_cleanable(replica) ? look_at_dirt(cleaner, replica) : 0;
+        if (!replica_is_cleanable(replica)) continue;
+        lacks_descriptors |= !disks_may_append(cleaner->manager->disks);
+        double urgency = look_at_dirt(cleaner, replica);
         if (urgency <= 0 || !makes_list) continue;
         if (cleaner->due_count == 0)
             cleaner->due = mem_realloc(cleaner->due, replica_manager_count(cleaner->manager), sizeof *cleaner->due);
@@ -295,7 +298,8 @@ static void on_cleaner_look(struct env_timer *timer, int64_t now_us)
         cleaner->due_count++;
     }
     if (cleaner->due_count > 1) qsort(cleaner->due, cleaner->due_count, sizeof *cleaner->due, compare_due);
-    env_timer_set(cleaner->manager->env, timer, now_us + look_interval_us(cleaner));
+    int64_t wait_us = min_i64(look_interval_us(cleaner), lacks_descriptors ? DESCRIPTORS_AGAIN_US : INT64_MAX);
+    env_timer_set(cleaner->manager->env, timer, now_us + wait_us);
     start_due_cleanings(cleaner);
 }
 

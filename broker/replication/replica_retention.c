@@ -12,7 +12,7 @@ static struct retention_part *retention_part(const struct replica *replica) { re
 struct retention {
     struct replica_manager *manager;
     struct env_timer retention, producers;
-    struct list to_retain; /* replicas whose log start was moved up */
+    struct list to_retain; /* replicas whose log start was moved up, or that lacked descriptors */
     /* One replica at a time reads the age of a segment from the disk. */
     struct plog_care care;
     struct topic_id_partition confirming;
@@ -141,6 +141,7 @@ static void retain(const struct replica *replica)
     const struct replica_manager *m = replica->manager;
     struct plog *log = replica_used_log(replica);
     if (!log || m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(log)) return;
+    if (!disks_may_append(m->disks)) replica_retain_soon(replica); /* only closed segments can go now */
     const struct image_tier *tier = replica_tier_state(replica);
     if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
         disk_log_want_durable_start(replica->disk);
@@ -235,10 +236,12 @@ void replica_retain_cancel(const struct replica *replica)
     if (list_is_linked(&retention_part(replica)->to_retain)) list_remove(&retention_part(replica)->to_retain);
 }
 
+/* If descriptors are short, the rest waits for the turn in which the flushes end. */
 void replica_retain_queued(struct replica_manager *m)
 {
-    struct list_node *node = NULL;
-    while ((node = list_pop_front(&m->retention->to_retain)) != NULL) retain(CONTAINER_OF(node, struct replica, parts.retention.to_retain));
+    struct list *queue = &m->retention->to_retain;
+    while (!list_is_empty(queue) && disks_may_append(m->disks))
+        retain(CONTAINER_OF(list_pop_front(queue), struct replica, parts.retention.to_retain));
 }
 
 enum kafka_error replica_manager_advance_start(struct replica_manager *m, struct uuid topic_id, int32_t partition, int64_t offset)

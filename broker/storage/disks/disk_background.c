@@ -71,7 +71,7 @@ static void on_background_due(struct env_timer *timer, int64_t now_us)
         bytes += plog_unflushed_bytes(log->log);
         bool opens_files = plog_flush_opens(log->log) > 0;
         join_background_flush(log, &set);
-        if (opens_files && plog_flush_uses_reserve(log->log)) break;
+        if (opens_files && plog_holds_reserve(log->log)) break;
     }
     if (is_turn) background->turn_us = now_us + BACKGROUND_TURN_US / (bytes < BACKGROUND_BYTES ? 1 : BACKGROUND_LOGS_MAX);
     if (!list_is_empty(&background->flushing)) {

@@ -7,8 +7,6 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
-/* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
-#define RESERVE_OPENS_SHARE 64
 #define RECOVERED_FILES_SHARE 2 /* the part that journaled logs may have later */
 /* Each log with files costs blocks, and time at each start and stop. So a directory with more logs leaves the further ones blank. */
 #define AHEAD_LOGS_MAX     1000
@@ -134,7 +132,7 @@ static void fill_round(struct log_dir *dir, struct file_set *set)
         if (opens > 0 && opened > opened_max && !list_is_empty(&dir->flushing)) continue;
         opened += opens;
         join_round(log, set);
-        if (opens > 0 && plog_flush_uses_reserve(log->log)) opened_max = 0;
+        if (opens > 0 && plog_holds_reserve(log->log)) opened_max = 0;
     }
 }
 
@@ -185,7 +183,7 @@ static bool is_any_flush_pending(const struct disks *disks)
 
 bool disks_may_append(struct disks *disks)
 {
-    if (disks->logs.reserve_opens <= disks->options.open_files_max / RESERVE_OPENS_SHARE) return true;
+    if (disks->logs.reserve_opens <= disks->logs.reserve_max) return true;
     if (!disks->is_freeing_descriptors) {
         budget_reached(
             env_budgets(disks->env), BUDGET_OPEN_FILES,
@@ -193,7 +191,7 @@ bool disks_may_append(struct disks *disks)
         for (size_t i = 0; i < disks->dir_count; i++)
             LIST_FOR_EACH (&disks->dirs[i]->attached, node) {
                 struct disk_log *log = disk_log_in_dir(node);
-                if (plog_flushed_end(log->log) < plog_end(log->log)) disk_log_flush(log);
+                if (plog_flushed_end(log->log) < plog_end(log->log) || plog_holds_idle_files(log->log)) disk_log_flush(log);
             }
     }
     disks->is_freeing_descriptors = is_any_flush_pending(disks);

@@ -7,6 +7,9 @@
 
 #include <stdio.h>
 
+/* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
+#define RESERVE_OPENS_SHARE 64
+
 /* ---- finding ---- */
 
 const char *log_dir_path(const struct log_dir *dir) { return dir->path; }
@@ -53,6 +56,7 @@ void log_dir_each_unclaimed(struct log_dir *dir, void (*each)(void *context, str
     LIST_FOR_EACH (&dir->unclaimed, node) {
         const struct disk_log *log = disk_log_in_dir(node);
         each(context, log->log, log->high_watermark);
+        if (plog_holds_reserve(log->log)) return; /* an unclaimed log is not flushed, so it keeps the files that it has opened */
     }
 }
 
@@ -296,6 +300,7 @@ struct disks *disks_create(struct env *env, const struct disks_options *options)
     env_timer_init(&disks->kept.timer, disks_on_rename_timer);
     disks->journaled_max = options->journal_bytes == 0 ? 0 : options->open_files_max / 2;
     plog_shared_init(&disks->logs, env, options->open_files_max - disks->journaled_max, options->tail_bytes_max);
+    disks->logs.reserve_max = options->open_files_max / RESERVE_OPENS_SHARE;
     disks->logs.direct.flush_bytes_min = options->direct_bytes_min;
     disks->logs.direct.held_bytes_max = 2 * options->tail_bytes_max;
     disks->logs.journal_append_max = options->journal_bytes == 0 ? 0 : (size_t)options->journal_append_max;

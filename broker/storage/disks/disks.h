@@ -232,8 +232,8 @@ int64_t disk_log_high_watermark(const struct disk_log *log);
 void disk_log_flush(struct disk_log *log);
 /* Flushes it some time, for records that nobody waits for. */
 void disk_log_flush_in_background(struct disk_log *log);
-/* A log holds its files open from an append to the next flush. False: descriptors run out, and all logs are being flushed: ask again soon.
- */
+/* A log holds its files open from an append or a roll to the next flush. False: descriptors run out, and all logs are being flushed: ask
+ * again soon. */
 NODISCARD bool disks_may_append(struct disks *disks);
 /* The age of the oldest disk operation for which the flush of a log waits; 0: none waits. */
 int64_t disks_flush_wait_us(const struct disks *disks);

@@ -361,8 +361,16 @@ enum err plog_roll(struct plog *log)
     enum err err = log->is_failed ? ERR_IO : segment_close(active, &log->unsynced);
     if (!err) err = plog_write_snapshot(log);
     if (err) return plog_check(log, err);
+    log->shared->reserve_opens += plog_holds_reserve(log);
     (void)plog_push_segment(log, end);
     return ERR_OK;
+}
+
+enum err plog_roll_early(struct plog *log)
+{
+    bool must_wait = plog_active(log)->size > 0 && log->shared->reserve_opens > log->shared->reserve_max;
+    if (must_wait) env_mark(log->shared->env, "a roll waited for descriptors");
+    return must_wait ? ERR_AGAIN : plog_roll(log);
 }
 
 void plog_epochs_changed(struct plog *log, int64_t offset) { log->epochs_missing = min_i64(log->epochs_missing, offset); }

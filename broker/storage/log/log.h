@@ -39,7 +39,8 @@ struct plog_shared {
     bool is_space_short;       /* set by the owner when a disk is nearly full: then no space is reserved ahead of the appends */
     size_t journal_append_max; /* set by the owner: a flush of more bytes than this does not go through the journal; 0: none does */
     size_t fresh_bytes;        /* log_journal.c */
-    uint32_t reserve_opens;    /* appends that opened a file when few descriptors were left; the owner sets it back */
+    uint32_t reserve_opens;    /* appends and rolls that opened a file when few descriptors were left; the owner sets it back */
+    uint32_t reserve_max;      /* set by the owner: with more reserve_opens, retention and compaction close no active segment */
     int64_t last_generation;
     struct {                     /* log_direct.c */
         int64_t flush_bytes_min; /* set by the owner, who must then flush after each append; 0: no append is direct */
@@ -359,8 +360,10 @@ NODISCARD enum err plog_save(struct plog *log, struct file_set *set);
 size_t plog_journal_bytes(const struct plog *log);
 /* How many descriptors the next flush takes for files that an earlier process has left unflushed. */
 uint32_t plog_flush_opens(const struct plog *log);
-/* Whether the flush that has begun holds one of the last descriptors. Then no further log should open files for the same commit. */
-bool plog_flush_uses_reserve(const struct plog *log);
+/* Whether the log keeps one of the last descriptors until a flush ends. Then no further log should open files for the same commit. */
+bool plog_holds_reserve(const struct plog *log);
+/* Whether only a flush can close files of the log, although it has no unflushed records. A roll without an append leaves it so. */
+bool plog_holds_idle_files(const struct plog *log);
 /* Those that were appended since the last flush began. */
 uint32_t plog_unflushed_batches(const struct plog *log);
 /* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */

@@ -87,7 +87,7 @@ static enum err close_first_logs(struct plog *const *logs, struct closing *closi
     file_set_init(&set);
     for (bool is_short = false; !err && !is_short && begun < count; begun++) {
         err = begin_closing(logs[begun], &closings[begun], &set);
-        is_short = plog_flush_uses_reserve(logs[begun]);
+        is_short = plog_holds_reserve(logs[begun]);
     }
     enum err committed = commit_closings(logs, closings, begun, &set);
     for (size_t i = 0; i < begun; i++)

@@ -140,7 +140,7 @@ uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, 
     log->awaits_age = false;
     if (log->is_failed || log->is_deleted || plog_is_busy(log)) return 0;
     clock_trust_look(&log->shared->clock, now_ms, env_now_us(log->shared->env));
-    if (is_active_dead(log) && !plog_is_write_stalled(log) && plog_roll(log) == ERR_IO) return 0;
+    if (is_active_dead(log) && !plog_is_write_stalled(log) && plog_roll_early(log) == ERR_IO) return 0;
     if (cause.reason != REMOVE_IN_STORE) high_watermark = spare_ending_batches(log, retention_ms, retention_bytes, high_watermark);
     int64_t excess = retention_bytes >= 0 ? plog_size(log) - retention_bytes : -1;
     uint32_t count = 0;
@@ -152,7 +152,7 @@ uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, 
     }
     /* If the active segment may be removed, too, it is closed first, as in Kafka. */
     bool takes_all = count + 1 == log->segment_count && plog_end(log) <= high_watermark && plog_active(log)->size > 0 &&
-                     is_expendable(log, plog_active(log), retention_ms, excess) && plog_roll(log) == ERR_OK;
+                     is_expendable(log, plog_active(log), retention_ms, excess) && plog_roll_early(log) == ERR_OK;
     count += takes_all;
     if (count > 0 && create_active(log) != ERR_OK) count = 0;
     if (count > 0) plog_stop_cleaning_below(log, log->segments[count]->base_offset);

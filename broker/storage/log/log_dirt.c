@@ -58,7 +58,8 @@ struct plog_dirt plog_look_for_dirt(struct plog *log, const struct plog_clean_po
     /* After a truncation or a start, a cleaned segment may be the active one. Its tombstones go only when it is closed again. */
     bool is_cleaned = plog_active(log)->base_offset < max_i64(dirt.dirty_end, min_i64(policy->wanted_end, plog_end(log)));
     bool is_large = policy->active_bytes_max > 0 && plog_active(log)->size > policy->active_bytes_max;
-    if ((is_cleaned || is_large || overdue_ms_of(log, plog_active(log), policy->max_lag_ms) > 0) && plog_roll(log) != ERR_OK) return dirt;
+    bool rolls = is_cleaned || is_large || overdue_ms_of(log, plog_active(log), policy->max_lag_ms) > 0;
+    if (rolls && plog_roll_early(log) != ERR_OK) return dirt;
     find_stable_end(log, high_watermark, &dirt);
     if (dirt.stable_end < dirt.dirty_end) return dirt;
     weigh_dirt(log, policy, &dirt);

@@ -74,12 +74,16 @@ uint32_t plog_flush_opens(const struct plog *log)
     return count;
 }
 
-bool plog_flush_uses_reserve(const struct plog *log)
+static bool has_file_from_reserve(const struct file_set *set)
 {
-    for (uint32_t i = 0; i < log->flushing.file_count; i++)
-        if (log->flushing.files[i]->is_from_reserve) return true;
+    for (uint32_t i = 0; i < set->file_count; i++)
+        if (set->files[i]->is_from_reserve) return true;
     return false;
 }
+
+bool plog_holds_reserve(const struct plog *log) { return has_file_from_reserve(&log->unsynced) || has_file_from_reserve(&log->flushing); }
+
+bool plog_holds_idle_files(const struct plog *log) { return log->unsynced.file_count > 0 && log->flushed_end == plog_end(log); }
 
 uint32_t plog_unflushed_batches(const struct plog *log) { return log->unflushed_batches; }
 

@@ -187,6 +187,8 @@ NODISCARD enum err plog_add_unsynced(struct plog *log, struct file_set *set);
 NODISCARD enum err plog_open_active(struct plog *log, struct env_file **file);
 /* Closes the active segment and begins the next one. Does nothing if the active segment is empty. */
 NODISCARD enum err plog_roll(struct plog *log);
+/* For a roll that no append needs, and that may be due in all logs at once. ERR_AGAIN: descriptors are short. */
+NODISCARD enum err plog_roll_early(struct plog *log);
 /* Notes that leader-epoch-checkpoint is out of date from `offset` on. */
 void plog_epochs_changed(struct plog *log, int64_t offset);
 

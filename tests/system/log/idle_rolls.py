@@ -1,0 +1,93 @@
+"""See idle_rolls.sh."""
+
+import os
+from pathlib import Path
+
+import wire_cases
+from clusters import Cluster, batch
+from rig import check, eventually, finish, same
+
+FILES, PARTITIONS = 512, 200
+OFTEN = {"log.retention.check.interval.ms": 200}
+
+
+def start(name, partitions=PARTITIONS, settings=(), topic=()):
+    """A node whose topic t has two records with the same key in each partition."""
+    cluster = Cluster(name, 1, {"replica.high.watermark.checkpoint.interval.ms": 500, **dict(settings)})
+    cluster.nodes[0].launcher = ("prlimit", f"--nofile={FILES}")
+    cluster.start().create("t", *topic, partitions=partitions)
+    write_everywhere(cluster, partitions)
+    write_everywhere(cluster, partitions)
+    return cluster
+
+
+def write_everywhere(cluster, partitions):
+    request = wire_cases.produce(None, 7, b"", "t") | {"TimeoutMs": 60_000}
+    request["TopicData"][0]["PartitionData"] = [{"Index": i, "Records": batch("x")} for i in range(partitions)]
+    results = cluster.peers[0].must("Produce", 7, request)["Responses"][0]["PartitionResponses"]
+    assert [result["ErrorCode"] for result in results] == [0] * partitions, results
+
+
+def configure(cluster, settings):
+    cluster.run("configs", "--alter", "--topic", "t", "--add-config", settings)
+
+
+def count_segments(node, base_offset):
+    return len(list(Path(node.settings["log.dirs"]).glob(f"t-*/{base_offset:020}.log")))
+
+
+def holds_closed_files(node):
+    names = [str(link.readlink()) for link in Path(f"/proc/{node.process.pid}/fd").iterdir()]
+    return any("/t-" in name and ("index" in name or ".snapshot" in name) for name in names)
+
+
+def judge(cluster, what, is_done, partitions=PARTITIONS):
+    node = cluster.nodes[0]
+    eventually(lambda: node.process.poll() is not None or is_done(node), 120)
+    check(f"{what} reaches every partition", node.process.poll() is None and is_done(node), node.log()[-1000:])
+    if node.process.poll() is None:
+        check(f"{what} leaves no index or snapshot open", eventually(lambda: not holds_closed_files(node)))
+        write_everywhere(cluster, partitions)
+        same(f"after {what} the offsets go on", {3}, {cluster.end("t", i) for i in range(partitions)})
+        cluster.stop()
+
+
+def has_lost_first_segments(node):
+    return count_segments(node, 0) == 0
+
+
+def test_retention(name, partitions):
+    cluster = start(name, partitions, OFTEN)
+    configure(cluster, "retention.ms=1")
+    judge(cluster, f"the retention of {partitions} partitions", has_lost_first_segments, partitions)
+
+
+def test_delete_records():
+    """The next check of retention is five minutes away, so the partitions that had to wait must be taken up without it."""
+    cluster = start("deleted")
+    cluster.peers[0].ask("DeleteRecords", 1, wire_cases.cut("t", *[(i, 2) for i in range(PARTITIONS)]))
+    judge(cluster, "DeleteRecords", has_lost_first_segments)
+
+
+def test_compaction():
+    cluster = start("compacted", topic=["cleanup.policy=compact"])
+    configure(cluster, "max.compaction.lag.ms=1")
+    judge(cluster, "compaction", lambda node: node.log().count("compacted up to offset 2") >= PARTITIONS)
+
+
+def test_tiering():
+    """The store's threads open files of their own, and the default number of them would need half of this small reserve."""
+    os.mkdir("store")
+    store = {"remote.log.storage.system.enable": "true", "remote.log.storage.url": Path("store").absolute().as_uri()}
+    tasks = {"remote.log.manager.task.interval.ms": 200, "remote.log.manager.copier.thread.pool.size": 2}
+    cluster = start("tiered", settings=OFTEN | store | tasks, topic=["remote.storage.enable=true"])
+    configure(cluster, "local.retention.ms=1")
+    judge(cluster, "tiering", has_lost_first_segments)
+
+
+test_retention("few", 5)
+test_retention("many", PARTITIONS)
+test_delete_records()
+test_compaction()
+test_tiering()
+finish()
