@@ -34,6 +34,13 @@ static void slow_down_disk(const struct cluster_node *node, struct config *confi
 }
 const struct sim_feature with_slow_disks = {"slow-disks", 15, .override = slow_down_disk};
 
+static void reserve_descriptors(const struct cluster_node *node, struct config *config)
+{
+    (void)config;
+    sim_disk_reserve_descriptors(node->node, 8 + (uint32_t)(node->cluster->session_timeout_ms % 13));
+}
+const struct sim_feature with_few_descriptors = {"few-descriptors", 10, .override = reserve_descriptors};
+
 /* Some seeds move a replica there and back before its broker knows of it. */
 static void draw_moves(struct cluster *cluster, struct prng *prng)
 {

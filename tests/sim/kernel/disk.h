@@ -63,7 +63,7 @@ struct disk {
     uint64_t operations, crash_at;
     enum sim_disk_outcome outcome;
     int64_t commit_least_us, commit_mean_us, stall_until_us;
-    uint32_t commits_to_fail, writes_to_fail, reads_to_fail, cold_per_million;
+    uint32_t commits_to_fail, writes_to_fail, reads_to_fail, cold_per_million, reserve_from;
     int64_t capacity, used;
     bool keeps_reservations, ignores_case, copies_on_write;
     struct list saved; /* disk_copy.c */

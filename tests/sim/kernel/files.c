@@ -127,6 +127,13 @@ static enum err find_or_create(struct sim_node *node, const char *path, bool cre
     return end_change(node, ERR_OK);
 }
 
+static uint32_t count_open_files(struct sim_node *node)
+{
+    uint32_t count = 0;
+    LIST_FOR_EACH (&node->files, link) count++;
+    return count;
+}
+
 enum err sim_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
 {
     struct sim_node *node = node_of(env);
@@ -142,6 +149,7 @@ enum err sim_file_open(struct env *env, const char *path, unsigned flags, struct
         if ((err = end_change(node, ERR_OK)) != ERR_OK) return err;
     }
     *out = &handle_create(node, inode, flags, path)->file;
+    (*out)->is_from_reserve = node->disk.reserve_from > 0 && count_open_files(node) > node->disk.reserve_from;
     return ERR_OK;
 }
 
@@ -581,6 +589,7 @@ void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_
     node->disk.commit_least_us = least_us;
     node->disk.commit_mean_us = mean_us;
 }
+void sim_disk_reserve_descriptors(struct sim_node *node, uint32_t from) { node->disk.reserve_from = from; }
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us) { node->disk.stall_until_us = until_us; }
 void sim_env_stall_commits(struct env *env, int64_t until_us) { sim_env_of(env)->stall_until_us = until_us; }
 

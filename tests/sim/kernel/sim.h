@@ -153,6 +153,8 @@ uint64_t sim_disk_operations(const struct sim_node *node);
 void sim_disk_crash_at(struct sim_node *node, uint64_t operation);
 /* Completion times of env_commit: least + exponential part. Default 100 us + 300 us. */
 void sim_disk_set_commit_latency(struct sim_node *node, int64_t least_us, int64_t mean_us);
+/* A file that is opened while so many are open is from the reserve (env.h). No open fails for it. 0: off. */
+void sim_disk_reserve_descriptors(struct sim_node *node, uint32_t from);
 /* Commits asked for from now on complete no earlier than this time. */
 void sim_disk_stall_commits(struct sim_node *node, int64_t until_us);
 /* The same for one loop, as if its files had a disk of their own. */
