@@ -240,20 +240,29 @@ static void handle_recreated_topics(struct range_reader *reader, bool begins_aga
     }
 }
 
-/* All records of a partition that has appeared since the opening are new. */
+static bool has_seen_new_partitions(const struct range_reader *reader)
+{
+    MAP_FOR_EACH (&reader->list->seen, const struct seen_topic, seen) {
+        const struct read_topic *topic = map_get(&reader->topics, slice_str(seen->topic.name));
+        if (seen->topic.partition_count > (topic ? topic->count : 0)) return true;
+    }
+    return false;
+}
+
+/* All records of a partition that has appeared since the opening are new. librdkafka's request waits behind the fetch on its connection,
+ * and no record is printed meanwhile. So it gets much time only if it is known to bring something. */
 static void follow_new_partitions(struct range_reader *reader)
 {
     const struct rdkafka *rd = &reader->console->rd;
     const rd_kafka_metadata_t *metadata = NULL;
     int32_t known_count = reader->count;
-    reader->refresh_at_us = console_now_us() + TOPIC_LIST_REFRESH_US;
-    if (!reader->follows || rd->metadata(reader->handle, reader->list->is_regex, NULL, &metadata, REFRESH_TIMEOUT_MS)) return;
+    int timeout_ms = has_seen_new_partitions(reader) ? (int)min_i64(reader->timeout_ms, INT32_MAX) : REFRESH_TIMEOUT_MS;
+    if (rd->metadata(reader->handle, reader->list->is_regex, NULL, &metadata, timeout_ms)) return;
     for (const rd_kafka_metadata_topic_t *topic = metadata->topics; topic < metadata->topics + metadata->topic_cnt; topic++)
         if (map_get(&reader->topics, slice_str(topic->topic)) || topic_list_matches(reader->list, topic->topic))
             add_read_ranges(reader, topic->topic, topic->partition_cnt);
     rd->metadata_destroy(metadata);
     for (int32_t i = known_count; i < reader->count; i++) start_read_range(reader, &reader->ranges[i]);
-    handle_recreated_topics(reader, true);
 }
 
 static void give_up_stalled_ranges(struct range_reader *reader)
@@ -403,7 +412,11 @@ rd_kafka_message_t *range_reader_next(struct range_reader *reader, int timeout_m
     const struct rdkafka *rd = &reader->console->rd;
     if (console_now_us() >= reader->refresh_at_us) {
         (void)rd->poll(reader->handle, 0);
-        follow_new_partitions(reader);
+        if (reader->follows) {
+            handle_recreated_topics(reader, true);
+            follow_new_partitions(reader);
+        }
+        reader->refresh_at_us = console_now_us() + TOPIC_LIST_REFRESH_US;
     }
     if (reader->needs_new_consumer && !replace_range_consumer(reader)) return NULL;
     rd_kafka_message_t *message = rd->consume_queue(reader->queue, timeout_ms);

@@ -8,22 +8,24 @@
 #define TOPIC_IDS_TIMEOUT_MS 1000 /* no record is printed meanwhile */
 
 /* Returns whether the topic has had another id. A missing topic has none, nor has any topic of Kafka before 2.8. */
-static bool update_topic_id(struct topic_list *list, struct console *console, const char *name, struct uuid id)
+static bool update_seen_topic(struct topic_list *list, struct console *console, const char *name, int32_t partition_count, struct uuid id)
 {
-    if (uuid_is_zero(id)) return false;
-    struct uuid *known = map_get(&list->ids, slice_str(name));
-    bool has_changed = known && !uuid_equal(*known, id);
-    if (!known) {
-        known = arena_alloc(&console->arena, sizeof *known);
-        map_put(&list->ids, arena_copy(&console->arena, slice_str(name)), known);
+    struct seen_topic *seen = map_get(&list->seen, slice_str(name));
+    if (!seen) {
+        seen = arena_alloc(&console->arena, sizeof *seen);
+        seen->topic.name = CONSOLE_TEXT(console, "%s", name);
+        map_put(&list->seen, slice_str(seen->topic.name), seen);
     }
-    *known = id;
+    seen->topic.partition_count = partition_count;
+    if (uuid_is_zero(id)) return false;
+    bool has_changed = !uuid_is_zero(seen->id) && !uuid_equal(seen->id, id);
+    seen->id = id;
     return has_changed;
 }
 
 static void add_listed_topic(struct topic_list *list, struct console *console, const char *name, int32_t partition_count, struct uuid id)
 {
-    (void)update_topic_id(list, console, name, id);
+    (void)update_seen_topic(list, console, name, partition_count, id);
     ARRAY_GROW_IN(&console->arena, list->at, list->count, list->capacity, 4);
     list->at[list->count++] = (struct listed_topic){name, partition_count};
 }
@@ -63,7 +65,7 @@ bool topic_list_open(struct topic_list *list, struct topic_access *access, struc
     struct names words = {.arena = &console->arena}, patterns = {.arena = &console->arena};
     for (size_t i = 0; i < console->command->word_count; i++) names_add(&words, console->command->words[i]);
     names_sort(&words);
-    map_init(&list->ids, 0);
+    map_init(&list->seen, 0);
     list->is_regex = cli_has(console->command, "--regex");
     for (size_t i = 0; i < words.count; i++) names_add(&patterns, list->is_regex ? words.at[i] : pattern_of_name(console, words.at[i]));
     if (list->is_regex || words.count > 1) list->pattern = names_join(&patterns, "|");
@@ -107,9 +109,10 @@ struct names topic_list_find_recreated(struct topic_list *list, const struct top
         (void)admin_metadata(access->client, CLIENT_ANY_NODE, names, count, &response);
     client_set_timeout(access->client, timeout_ms);
     for (int32_t i = 0; response && i < response->topics_count; i++) {
-        const char *name = arena_text(arena, response->topics[i].name);
+        const struct metadata_response_topics *told = &response->topics[i];
+        const char *name = arena_text(arena, told->name);
         if (list->is_regex && !topic_list_matches(list, name)) continue;
-        if (update_topic_id(list, console, name, response->topics[i].topic_id)) NAMES_ADD(&recreated, "%s", name);
+        if (update_seen_topic(list, console, name, told->partitions_count, told->topic_id)) NAMES_ADD(&recreated, "%s", name);
     }
     arena_rewind(arena, mark);
     return recreated;
@@ -117,6 +120,6 @@ struct names topic_list_find_recreated(struct topic_list *list, const struct top
 
 void topic_list_close(struct topic_list *list)
 {
-    map_deinit(&list->ids);
+    map_deinit(&list->seen);
     if (list->is_compiled) regfree(&list->expression);
 }

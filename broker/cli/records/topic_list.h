@@ -15,6 +15,12 @@ struct listed_topic {
     int32_t partition_count;
 };
 
+/* What a broker last said of a wanted topic. */
+struct seen_topic {
+    struct listed_topic topic;
+    struct uuid id;
+};
+
 /* All zero before it is opened. Its memory is in the console's arena. */
 struct topic_list {
     struct listed_topic *at;
@@ -23,14 +29,15 @@ struct topic_list {
     const char *pattern; /* that matches them; NULL if one word names one topic */
     bool is_compiled;
     regex_t expression;
-    struct map ids; /* name -> struct uuid, as last seen */
+    struct map seen; /* name -> struct seen_topic */
 };
 
 /* Connects, too. A missing topic, or a pattern that matches none, is an error. */
 NODISCARD bool topic_list_open(struct topic_list *list, struct topic_access *access, struct console *console);
 /* Whether a topic that has appeared since is wanted. */
 bool topic_list_matches(const struct topic_list *list, const char *topic);
-/* The topics that have got another id since the last call. librdkafka knows a topic only by its name, and goes on at the old offsets. */
+/* Updates `seen`, and returns the topics that have got another id since the last call. librdkafka knows a topic only by its name, and goes
+ * on at the old offsets. */
 struct names topic_list_find_recreated(struct topic_list *list, const struct topic_access *access, struct console *console,
                                        rd_kafka_t *consumer);
 /* For a sentence: the topic, or the pattern. */

@@ -208,6 +208,25 @@ def test_recreated_topic_with_a_lower_leader_epoch():
         reader.terminate()
 
 
+def test_reader_with_long_fetches():
+    """librdkafka's own requests for metadata then wait for a fetch to end."""
+    create("polled")
+    send("polled", 0, ["old"])
+    with start_consumer(User(node, **{"fetch.max.wait.ms": "3000"}), "polled") as reader:
+        deadline = threading.Timer(90, reader.kill)
+        deadline.start()
+        assert reader.stdout.readline() == "old\n"
+        admin.lines("topic", "delete", "polled", "--yes")
+        create("polled")
+        send("polled", 0, ["first", "second"])
+        check("a reader with long fetches reads a recreated topic from its beginning", "first\n" in reader.stdout)
+        admin.lines("topics", "--alter", "--topic", "polled", "--partitions", 2)
+        send("polled", 1, ["added"])
+        check("and it reads an added partition", "added\n" in reader.stdout)
+        deadline.cancel()
+        reader.terminate()
+
+
 def test_recreated_topic_without_the_truststore():
     create("untrusted")
     send("untrusted", 0, ["old"])
@@ -330,6 +349,7 @@ for test in (
     test_lost_records,
     test_overtaken_reader,
     test_recreated_topic,
+    test_reader_with_long_fetches,
     test_recreated_topic_without_the_truststore,
     test_group_stops_at_end,
     test_transactions,
