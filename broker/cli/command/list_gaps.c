@@ -5,7 +5,7 @@
 #include "proto/codec_build.h"
 #include "proto/errors.h"
 
-#define UNUSED_NAME        "0-skiff-any-other-name"
+#define UNUSED_NAME        "?skiff-any-other-name" /* no topic can have this character, so no ACL has it in a prefix */
 #define TOPICS_PER_REQUEST 500
 
 /* ---- what the user may not describe ---- */

@@ -1,6 +1,7 @@
 """See list_gaps.sh."""
 
 import json
+import string
 import subprocess
 
 from clusters import Cluster, Transaction, batch
@@ -106,6 +107,17 @@ def test_topics_that_are_open_without_an_acl():
         same(f"after `{words}` there is a warning exactly if the topic is hidden", (is_hidden, is_hidden), seen)
 
 
+def test_prefix_that_hides_all_other_topics():
+    strict = Cluster("strict", 1, SETTINGS, protocols={"SASL": "SASL_PLAINTEXT"}).start()
+    operator = ("-b", strict.nodes[0].address("SASL"), *OPERATOR[2:])
+    prefixes = [word for first in string.ascii_lowercase + string.digits + "._-" for word in ("--topic", first)]
+    strict.run(*"topic create Wages".split())
+    strict.run(*"acl add operator --operation Describe --cluster".split())
+    strict.run(*"acl add operator --operation Describe --prefix".split(), *prefixes)
+    matches("no allowed prefix is taken for all topics", "may not Describe all topics", skiff("cluster wait", operator))
+    strict.stop()
+
+
 def test_stopped_node():
     lists = "group list", "consumer-groups --list", "txn list"
     check("whole lists have no warning", not any("left out" in skiff(words, ADMIN) for words in lists))
@@ -157,6 +169,7 @@ matches("a controller that may not be asked is not called inactive", "Only broke
 test_hidden_transaction()
 test_hidden_topics()
 test_topics_that_are_open_without_an_acl()
+test_prefix_that_hides_all_other_topics()
 for name, each in zip(("partition", "topic"), growing, strict=True):
     matches(f"a group that began at the end reads all of a new {name}", "^0 .*first\n", end_reader(each))
 test_stopped_node()
