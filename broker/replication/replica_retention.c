@@ -7,11 +7,13 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
+#define DESCRIPTORS_AGAIN_US 10000
+
 static struct retention_part *retention_part(const struct replica *replica) { return REPLICA_PART(replica, retention); }
 
 struct retention {
     struct replica_manager *manager;
-    struct env_timer retention, producers;
+    struct env_timer retention, producers, descriptors;
     struct list to_retain; /* replicas whose log start was moved up, or that lacked descriptors */
     /* One replica at a time reads the age of a segment from the disk. */
     struct plog_care care;
@@ -141,7 +143,7 @@ static void retain(const struct replica *replica)
     const struct replica_manager *m = replica->manager;
     struct plog *log = replica_used_log(replica);
     if (!log || m->is_closing || replica->partition.role == PARTITION_OFFLINE || plog_is_busy(log)) return;
-    if (!disks_may_append(m->disks)) replica_retain_soon(replica); /* only closed segments can go now */
+    if (!disks_may_append(m->disks)) replica_retain_soon(replica); /* not all may go now */
     const struct image_tier *tier = replica_tier_state(replica);
     if (tier->is_on && plog_advance_start(log, min_i64(tier->start, replica_deletable_end(replica))))
         disk_log_want_durable_start(replica->disk);
@@ -236,12 +238,19 @@ void replica_retain_cancel(const struct replica *replica)
     if (list_is_linked(&retention_part(replica)->to_retain)) list_remove(&retention_part(replica)->to_retain);
 }
 
-/* If descriptors are short, the rest waits for the turn in which the flushes end. */
+static void on_descriptors_timer(struct env_timer *timer, int64_t now_us)
+{
+    (void)now_us;
+    replica_manager_schedule(CONTAINER_OF(timer, struct retention, descriptors)->manager);
+}
+
 void replica_retain_queued(struct replica_manager *m)
 {
     struct list *queue = &m->retention->to_retain;
     while (!list_is_empty(queue) && disks_may_append(m->disks))
         retain(CONTAINER_OF(list_pop_front(queue), struct replica, parts.retention.to_retain));
+    if (!list_is_empty(queue) && !m->is_closing)
+        env_timer_set(m->env, &m->retention->descriptors, env_now_us(m->env) + DESCRIPTORS_AGAIN_US);
 }
 
 enum kafka_error replica_manager_advance_start(struct replica_manager *m, struct uuid topic_id, int32_t partition, int64_t offset)
@@ -266,6 +275,7 @@ struct retention *retention_create(struct replica_manager *m)
     retention->care.done = on_age_confirmed;
     env_timer_init(&retention->retention, on_retention);
     env_timer_init(&retention->producers, on_producer_check);
+    env_timer_init(&retention->descriptors, on_descriptors_timer);
     env_timer_set(m->env, &retention->retention, saturating_add_i64(now_us, m->options.retention_check_ms * 1000));
     env_timer_set(m->env, &retention->producers, saturating_add_i64(now_us, m->options.producer_check_ms * 1000));
     return retention;
@@ -275,6 +285,7 @@ void retention_stop(struct retention *retention)
 {
     env_timer_clear(retention->manager->env, &retention->retention);
     env_timer_clear(retention->manager->env, &retention->producers);
+    env_timer_clear(retention->manager->env, &retention->descriptors);
     plog_care_cancel(&retention->care);
     front_cuts_stop(retention->cuts);
 }

@@ -181,9 +181,17 @@ static bool is_any_flush_pending(const struct disks *disks)
     return false;
 }
 
+static bool does_any_log_commit(const struct disks *disks)
+{
+    for (size_t i = 0; i < disks->dir_count; i++)
+        LIST_FOR_EACH (&disks->dirs[i]->attached, node)
+            if (disks->dirs[i]->is_online && plog_commits_by_itself(disk_log_in_dir(node)->log)) return true;
+    return false;
+}
+
 bool disks_may_append(struct disks *disks)
 {
-    if (disks->logs.reserve_opens <= disks->logs.reserve_max) return true;
+    if (!plog_shared_lacks_descriptors(&disks->logs)) return true;
     if (!disks->is_freeing_descriptors) {
         budget_reached(
             env_budgets(disks->env), BUDGET_OPEN_FILES,
@@ -194,7 +202,7 @@ bool disks_may_append(struct disks *disks)
                 if (plog_flushed_end(log->log) < plog_end(log->log) || plog_holds_idle_files(log->log)) disk_log_flush(log);
             }
     }
-    disks->is_freeing_descriptors = is_any_flush_pending(disks);
+    disks->is_freeing_descriptors = is_any_flush_pending(disks) || does_any_log_commit(disks);
     if (!disks->is_freeing_descriptors) disks->logs.reserve_opens = 0;
     return !disks->is_freeing_descriptors;
 }

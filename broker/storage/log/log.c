@@ -368,7 +368,7 @@ enum err plog_roll(struct plog *log)
 
 enum err plog_roll_early(struct plog *log)
 {
-    bool must_wait = plog_active(log)->size > 0 && log->shared->reserve_opens > log->shared->reserve_max;
+    bool must_wait = plog_active(log)->size > 0 && plog_shared_lacks_descriptors(log->shared);
     if (must_wait) env_mark(log->shared->env, "a roll waited for descriptors");
     return must_wait ? ERR_AGAIN : plog_roll(log);
 }

@@ -39,8 +39,8 @@ struct plog_shared {
     bool is_space_short;       /* set by the owner when a disk is nearly full: then no space is reserved ahead of the appends */
     size_t journal_append_max; /* set by the owner: a flush of more bytes than this does not go through the journal; 0: none does */
     size_t fresh_bytes;        /* log_journal.c */
-    uint32_t reserve_opens;    /* appends and rolls that opened a file when few descriptors were left; the owner sets it back */
-    uint32_t reserve_max;      /* set by the owner: with more reserve_opens, retention and compaction close no active segment */
+    uint32_t reserve_opens;    /* how often a log kept a file open when few descriptors were left; the owner sets it back */
+    uint32_t reserve_max;      /* set by the owner: with more reserve_opens, retention and compaction neither roll nor empty a log */
     int64_t last_generation;
     struct {                     /* log_direct.c */
         int64_t flush_bytes_min; /* set by the owner, who must then flush after each append; 0: no append is direct */
@@ -59,6 +59,7 @@ struct plog_shared {
     size_t delaying_logs; /* those with plog_delayed_bytes() */
     struct removal_counts removed;
 };
+static inline bool plog_shared_lacks_descriptors(const struct plog_shared *shared) { return shared->reserve_opens > shared->reserve_max; }
 /* At most files_max open descriptors, and tail_bytes_max bytes of recent appends in memory. */
 void plog_shared_init(struct plog_shared *shared, struct env *env, uint32_t files_max, size_t tail_bytes_max);
 void plog_shared_deinit(struct plog_shared *shared);
@@ -364,6 +365,8 @@ uint32_t plog_flush_opens(const struct plog *log);
 bool plog_holds_reserve(const struct plog *log);
 /* Whether only a flush can close files of the log, although it has no unflushed records. A roll without an append leaves it so. */
 bool plog_holds_idle_files(const struct plog *log);
+/* Whether a file is open for a commit of the log's own, which writes its epochs or keeps its producers. It ends without a flush. */
+bool plog_commits_by_itself(const struct plog *log);
 /* Those that were appended since the last flush began. */
 uint32_t plog_unflushed_batches(const struct plog *log);
 /* In place of plog_flush_begin(): adds an entry. The caller writes the frame, and reports to plog_flush_done(). */

@@ -150,6 +150,8 @@ uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, 
         if (!is_expendable(log, segment, retention_ms, excess)) break;
         excess -= segment->size;
     }
+    /* A log that becomes empty opens files for its new segment and its epochs. */
+    if (count > 0 && count + 1 == log->segment_count && plog_active(log)->size == 0 && plog_shared_lacks_descriptors(log->shared)) count--;
     /* If the active segment may be removed, too, it is closed first, as in Kafka. */
     bool takes_all = count + 1 == log->segment_count && plog_end(log) <= high_watermark && plog_active(log)->size > 0 &&
                      is_expendable(log, plog_active(log), retention_ms, excess) && plog_roll_early(log) == ERR_OK;

@@ -249,6 +249,7 @@ void plog_write_epochs_in(struct plog *log, struct file_replace_group *group)
     if (err) mem_free(write);
     if (err == ERR_LIMIT || plog_check(log, err)) return; /* without space or a descriptor, the next checkpoint tries again */
     log->epochs_write = write;
+    log->shared->reserve_opens += plog_epochs_use_reserve(log);
     log->epochs_missing = INT64_MAX;
     plog_ref(log);
 }

@@ -200,6 +200,12 @@ void plog_run_removals(struct plog *log)
     file_set_deinit(&set);
 }
 
+bool plog_commits_by_itself(const struct plog *log)
+{
+    struct list_node *first = log->is_removing ? list_first(&log->removals) : NULL;
+    return log->epochs_write || (first && CONTAINER_OF(first, struct removal, node)->kind == REMOVAL_PRODUCERS);
+}
+
 void plog_resume_removals(struct plog *log, int64_t now_us)
 {
     if (log->is_failed && !log->is_removing && log->truncation == TRUNCATION_REMOVE)

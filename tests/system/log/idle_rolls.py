@@ -7,33 +7,30 @@ import wire_cases
 from clusters import Cluster, batch
 from rig import check, eventually, finish, same
 
-FILES, PARTITIONS = 512, 200
+FILES, PARTITIONS, VERY_MANY = 512, 200, 1200
 OFTEN = {"log.retention.check.interval.ms": 200}
 
 
 def start(name, partitions=PARTITIONS, settings=(), topic=()):
-    """A node whose topic t has two records with the same key in each partition."""
+    """A node whose topic t has two records of an idempotent producer, with the same key, in each partition."""
     cluster = Cluster(name, 1, {"replica.high.watermark.checkpoint.interval.ms": 500, **dict(settings)})
     cluster.nodes[0].launcher = ("prlimit", f"--nofile={FILES}")
     cluster.start().create("t", *topic, partitions=partitions)
-    write_everywhere(cluster, partitions)
-    write_everywhere(cluster, partitions)
+    producer = cluster.ask("InitProducerId", 1, {"TransactionalId": None, "TransactionTimeoutMs": 1000})["ProducerId"]
+    for sequence in 0, 1:
+        write_everywhere(cluster, partitions, pid=producer, epoch=0, sequence=sequence)
     return cluster
 
 
-def write_everywhere(cluster, partitions):
+def write_everywhere(cluster, partitions, **producer):
     request = wire_cases.produce(None, 7, b"", "t") | {"TimeoutMs": 60_000}
-    request["TopicData"][0]["PartitionData"] = [{"Index": i, "Records": batch("x")} for i in range(partitions)]
+    request["TopicData"][0]["PartitionData"] = [{"Index": i, "Records": batch("x", **producer)} for i in range(partitions)]
     results = cluster.peers[0].must("Produce", 7, request)["Responses"][0]["PartitionResponses"]
     assert [result["ErrorCode"] for result in results] == [0] * partitions, results
 
 
 def configure(cluster, settings):
     cluster.run("configs", "--alter", "--topic", "t", "--add-config", settings)
-
-
-def count_segments(node, base_offset):
-    return len(list(Path(node.settings["log.dirs"]).glob(f"t-*/{base_offset:020}.log")))
 
 
 def holds_closed_files(node):
@@ -43,7 +40,7 @@ def holds_closed_files(node):
 
 def judge(cluster, what, is_done, partitions=PARTITIONS):
     node = cluster.nodes[0]
-    eventually(lambda: node.process.poll() is not None or is_done(node), 120)
+    eventually(lambda: node.process.poll() is not None or is_done(node), 240)
     check(f"{what} reaches every partition", node.process.poll() is None and is_done(node), node.log()[-1000:])
     if node.process.poll() is None:
         check(f"{what} leaves no index or snapshot open", eventually(lambda: not holds_closed_files(node)))
@@ -52,8 +49,12 @@ def judge(cluster, what, is_done, partitions=PARTITIONS):
         cluster.stop()
 
 
+def count_compacted(node):
+    return node.log().count("compacted up to offset 2")
+
+
 def has_lost_first_segments(node):
-    return count_segments(node, 0) == 0
+    return not any(Path(node.settings["log.dirs"]).glob(f"t-*/{0:020}.log"))
 
 
 def test_retention(name, partitions):
@@ -64,15 +65,25 @@ def test_retention(name, partitions):
 
 def test_delete_records():
     """The next check of retention is five minutes away, so the partitions that had to wait must be taken up without it."""
-    cluster = start("deleted")
-    cluster.peers[0].ask("DeleteRecords", 1, wire_cases.cut("t", *[(i, 2) for i in range(PARTITIONS)]))
-    judge(cluster, "DeleteRecords", has_lost_first_segments)
+    cluster = start("deleted", VERY_MANY)
+    cluster.peers[0].ask("DeleteRecords", 1, wire_cases.cut("t", *[(i, 2) for i in range(VERY_MANY)]))
+    judge(cluster, "DeleteRecords", has_lost_first_segments, VERY_MANY)
 
 
 def test_compaction():
     cluster = start("compacted", topic=["cleanup.policy=compact"])
     configure(cluster, "max.compaction.lag.ms=1")
-    judge(cluster, "compaction", lambda node: node.log().count("compacted up to offset 2") >= PARTITIONS)
+    judge(cluster, "compaction", lambda node: count_compacted(node) >= PARTITIONS)
+
+
+def test_retention_after_compaction():
+    """No roll is due any more. But without a checkpoint, each log must write its leader epochs when it becomes empty."""
+    settings = OFTEN | {"replica.high.watermark.checkpoint.interval.ms": 3_600_000}
+    cluster = start("both", VERY_MANY, settings, ["cleanup.policy=compact,delete"])
+    configure(cluster, "max.compaction.lag.ms=1")
+    assert eventually(lambda: count_compacted(cluster.nodes[0]) >= VERY_MANY, 300)
+    configure(cluster, "retention.ms=1")
+    judge(cluster, "retention after compaction", has_lost_first_segments, VERY_MANY)
 
 
 def test_tiering():
@@ -89,5 +100,6 @@ test_retention("few", 5)
 test_retention("many", PARTITIONS)
 test_delete_records()
 test_compaction()
+test_retention_after_compaction()
 test_tiering()
 finish()
