@@ -492,6 +492,7 @@ static bool cut_last_epoch(const struct replica *replica, const char *why)
     int32_t last = plog_last_epoch(replica->log), found = -1;
     int64_t start = 0;
     if (last > 0) plog_epoch_end(replica->log, last - 1, &found, &start);
+    if (replica_may_precede_link_cut(replica) && start < replica_lowest_cut(replica)) start = 0;
     if (disk_log_is_truncating(replica->disk) || !replica_may_drop(replica, start)) return false;
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: %s, %d: truncated at %lld", REPLICA_NAME(replica), why, last,
              (long long)start);
@@ -597,7 +598,9 @@ static bool has_start_of_other_history(const struct replica *replica, int64_t le
 {
     const struct partition *p = &replica->partition;
     if (p->log_start < p->log_end || leader_start < 0 || partition_is_vouched_for(p)) return false;
-    return replica_is_start_doubtful(replica, p->log_start, plog_last_epoch(replica->log), leader_start) &&
+    bool may_lack_new_records =
+        p->log_start > max_i64(leader_start, replica_tier_state(replica)->end) && replica_may_precede_link_cut(replica);
+    return (may_lack_new_records || replica_is_start_doubtful(replica, p->log_start, plog_last_epoch(replica->log), leader_start)) &&
            !disk_log_is_truncating(replica->disk);
 }
 

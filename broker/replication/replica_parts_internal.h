@@ -105,6 +105,7 @@ struct missing_part {
 
 struct compare_part {
     struct comparison *comparison;
+    bool is_confirmed; /* its log is known to have the partition's history, although the broker has NOTE_OLD_COPY */
 };
 
 struct replica_parts {

@@ -6,6 +6,7 @@
 #include "common/ip_text.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
+#include "controller/control/link_old_copies.h"
 #include "controller/control/move_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/replica_claims.h"
@@ -250,6 +251,7 @@ void cluster_register_broker(struct control *control, const Skiff__RegisterBroke
         return;
     }
     const struct image_broker *before = image_broker_get(control->image, request->broker_id);
+    link_old_copies_on_registration(control, before, request);
     if (before)
         judge_previous_replicas(control, before, request);
     else
@@ -282,6 +284,7 @@ void cluster_fence_broker(struct control *control, int32_t broker_id)
 {
     const struct image_broker *broker = image_broker_get(control->image, broker_id);
     if (!broker || broker->fenced) return;
+    link_old_copies_on_leaving(control, broker_id);
     replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR, NULL, 0);
     records_add_broker_change(control->records, broker, true, broker->in_controlled_shutdown);
     records_cut(control->records);
@@ -305,6 +308,7 @@ void cluster_unfence_broker(struct control *control, int32_t broker_id)
 static void shut_down(struct control *control, const struct image_broker *broker)
 {
     control->records->announce = true;
+    link_old_copies_on_leaving(control, broker->id);
     replication_broker_leaves(control, broker->id, BROKER_LEAVES_ISR, NULL, 0);
     records_add_broker_change(control->records, broker, false, true);
     records_cut(control->records);

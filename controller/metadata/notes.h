@@ -20,6 +20,7 @@
 #define NOTE_SHARE_DUE NOTE_PREFIX "share.due" /* the balancer has yet to give it its share */
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */
 #define NOTE_DEMOTION  NOTE_PREFIX "demotion"  /* demotion.h */
+#define NOTE_OLD_COPY  NOTE_PREFIX "old.copy"  /* link_old_copies.h */
 #define NOTE_REMOVED   NOTE_PREFIX "removed"   /* it was drained and removed; the id of its first log directory */
 /* -- of a topic -- */
 #define NOTE_PINNED       NOTE_PREFIX "pinned"   /* an operator has chosen brokers for it */

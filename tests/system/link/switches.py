@@ -184,6 +184,48 @@ def replica_that_misses_a_cut():
 
 
 @case
+def disk_from_before_a_resync():
+    """The new records have the leader epoch and the offsets of the old ones."""
+    east, west = linked_pair("snapshot", west=Cluster("snapshot-west", 3))
+    counts = {"longer": 3, "shorter": 1, "emptied": 3}
+    for topic in counts:
+        east.create(topic)
+        for value in "former-0", "former-1":
+            east.write(topic, batch(value))
+        assert west.has_copy_of(east, topic)
+    node = west.nodes[2]
+    data = Path(node.settings["log.dirs"])
+
+    def stored(topic):
+        return b"".join(segment.read_bytes() for segment in sorted(data.glob(f"{topic}-0/*.log")))
+
+    def restart(meanwhile):
+        node.stop()
+        meanwhile()
+        node.start()
+        assert eventually(lambda: all(len(west.partitions(topic)[0]["IsrNodes"]) == 3 for topic in counts))
+
+    def put_snapshot_back():
+        shutil.rmtree(data)
+        shutil.move("snapshot", data)
+
+    west.ask("DeleteRecords", 1, wire_cases.cut("emptied", (0, 2)))
+    assert eventually(lambda: not stored("emptied"))
+    restart(lambda: shutil.copytree(data, "snapshot"))
+    east.ask("DeleteTopics", 3, wire_cases.delete(None, 3, *counts))
+    for topic, count in counts.items():
+        east.create(topic)
+        for i in range(count):
+            east.write(topic, batch(f"later-{i}"))
+    assert eventually(lambda: west.link("resync dr").startswith("0: ") and all(west.batches(t) == east.batches(t) for t in counts), 120)
+    restart(put_snapshot_back)
+    for topic, count in counts.items():
+        values = re.findall(rb"(?:former|later)-\d", stored(topic))
+        same(f"a disk from before a resync gets the new records of the {topic} topic", [b"later-%d" % i for i in range(count)], values)
+    return east, west
+
+
+@case
 def open_transaction_at_the_old_site():
     east, west = linked_pair("open")
     unfinished = Transaction(east, "unfinished", "orders")
