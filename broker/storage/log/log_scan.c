@@ -153,6 +153,13 @@ static enum err scan_batches(struct recovery *recovery, struct segment *segment,
     return err;
 }
 
+/* If the segment that had the recovery point is deleted, the file may still have an epoch that a truncation has cut off since. No scan
+ * would correct it, and the batches of lower epochs behind it would count as damage. */
+static int64_t trusted_epochs_end(const struct recovery *recovery, const struct segment *segment)
+{
+    return segment == recovery->log->segments[0] && recovery->recovery_point <= segment->base_offset ? 0 : segment->base_offset;
+}
+
 /* Reads a segment. The first one that is not trusted is read only from its last save on. */
 static enum err scan_segment(struct recovery *recovery, struct segment *segment, bool follows_epochs, struct damage *damage)
 {
@@ -165,7 +172,7 @@ static enum err scan_segment(struct recovery *recovery, struct segment *segment,
         segment_index_deinit(&segment->index);
         /* The scan finds the epochs of this segment again, so those from the file are dropped. But not if the segment is empty: then the
          * file may have the epoch of the last deleted record. */
-        if (follows_epochs && file_size > 0) (void)epoch_cache_cut_end(&log->epochs, segment->base_offset);
+        if (follows_epochs && file_size > 0) (void)epoch_cache_cut_end(&log->epochs, trusted_epochs_end(recovery, segment));
     }
     if (!err && is_first) err = plog_replay_with_scan(log, segment->next_offset);
     return err ? err : scan_batches(recovery, segment, file_size, follows_epochs, damage);

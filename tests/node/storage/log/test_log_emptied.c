@@ -134,6 +134,37 @@ START_TEST(a_log_that_begins_elsewhere_has_no_epoch)
 }
 END_TEST
 
+/* The file still has an epoch that was cut off, and the segments that would have corrected it are deleted. */
+START_TEST(l_torn_an_outdated_epoch_below_the_first_segment_is_no_damage)
+{
+    struct bench bench;
+    struct bench_op wait = bench_op_make();
+    bench_begin(&bench, 2);
+    bench_start_with_log(&bench);
+    append(&bench, 1);
+    append(&bench, 5);
+    CHECK(bench_flush(&bench));
+    plog_write_epochs(bench.log);
+    sim_run_for(bench.sim, SIM_SECOND);
+    plog_truncate_to(bench.log, 200, &wait.op);
+    ck_assert(bench_wait(&bench, &wait) && wait.err == ERR_OK);
+    model_truncate(&bench.model, 200);
+    append(&bench, 2);
+    CHECK(plog_roll(bench.log) == ERR_OK);
+    append(&bench, 2);
+    CHECK(bench_flush(&bench));
+    CHECK(plog_advance_start(bench.log, 400));
+    CHECK(plog_delete_old_segments(bench.log, -1, -1, env_wall_ms(bench.host.env), 600) > 0);
+    sim_run_for(bench.sim, SIM_SECOND);
+    for (int again = 0; again < 2; again++) {
+        restart(&bench, (enum restart)_i);
+        ck_assert_int_eq(plog_end(bench.log), 600);
+        ck_assert_int_eq(plog_epoch_at(bench.log, 400), 2);
+    }
+    bench_end(&bench);
+}
+END_TEST
+
 /* The name of its only file says where the log ends. The checkpoint may be older. */
 START_TEST(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut)
 {
@@ -486,6 +517,7 @@ int main(void)
         TEST_LOOP(q_missing_a_deleted_segment_around_the_checkpoints_start_has_expired, 9, 11),
         TEST_LOOP(an_emptied_log_keeps_its_last_epoch, 0, 8),
         TEST_LOOP(a_log_that_begins_elsewhere_has_no_epoch, 0, 4),
+        TEST_LOOP(l_torn_an_outdated_epoch_below_the_first_segment_is_no_damage, STOPS, LOSES_POWER + 1),
         TEST_LOOP(an_emptied_log_that_forgets_its_epoch_keeps_its_end_in_a_power_cut, 0, SIM_DISK_OUTCOME_COUNT),
         TEST_LOOP(l_torn_a_log_that_could_not_start_over_is_not_called_damaged, 0, 2),
         TEST(l_torn_a_log_that_starts_over_twice_is_not_called_damaged),
