@@ -1,7 +1,6 @@
 /* Q-COMPARE. Two histories of the metadata may each have given the same leader epoch to a leader. Their replicas then have different
  * records under one offset and epoch, and truncation by epochs does not see it. So after `skiff recover` has ended a rollback, a follower
- * compares its last batch with the leader's before it fetches. If they differ, it sets that epoch aside and compares again. The same
- * holds for the linked logs on an old copy of a disk (link_old_copies.h). */
+ * compares its last batch with the leader's before it fetches. If they differ, it sets that epoch aside and compares again. */
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_link_internal.h"
 #include "broker/replication/replica_peers_internal.h"
@@ -82,7 +81,6 @@ void replica_answer_batch(const struct replica *replica, struct request *request
     answer.base_offset = batch.base_offset;
     answer.last_offset_delta = batch.last_offset_delta;
     answer.crc = batch.crc;
-    answer.is_shorter = question->offset >= p->log_end;
     response.body_case = SKIFF__REPLICA_RESPONSE__BODY_BATCH;
     response.batch = &answer;
     peer_respond(request, &response);
@@ -91,8 +89,7 @@ void replica_answer_batch(const struct replica *replica, struct request *request
 /* ---- the follower ---- */
 
 /* Where the leader has a later epoch or no record, the next fetch truncates or starts over as usual. A batch that only one side has
- * compacted counts as different, which costs a copy and loses nothing. So does one beyond the end of a linked log, because the leader may
- * copy other records of the same epoch before that fetch. */
+ * compacted counts as different, which costs a copy and loses nothing. */
 static void on_leaders_batch(struct peer_call *call, const void *message, int64_t now_us)
 {
     struct comparison *comparison = CONTAINER_OF(call, struct comparison, call);
@@ -104,8 +101,6 @@ static void on_leaders_batch(struct peer_call *call, const void *message, int64_
     bool is_equal = other->base_offset == own->base_offset && other->last_offset_delta == own->last_offset_delta && other->crc == own->crc;
     bool may_fetch =
         other->epoch == own->partition_leader_epoch ? is_equal : other->epoch < 0 || other->epoch > own->partition_leader_epoch;
-    if (other->is_shorter && replica_may_precede_link_cut(comparison->replica)) may_fetch = false;
-    compare_part(comparison->replica)->is_confirmed |= may_fetch && is_equal;
     comparison->verdict = may_fetch ? BATCH_MAY_FETCH : BATCH_DIFFERS;
     replica_fetcher_end_delay(comparison->replica);
 }
@@ -127,21 +122,12 @@ static void ask_for_leaders_batch(struct comparison *comparison)
     (void)replica_send_peer_request(&comparison->call, replica, p->leader_id, &request); /* if not, the fetcher comes again */
 }
 
-bool replica_may_precede_link_cut(const struct replica *replica)
-{
-    const struct replica_manager *m = replica->manager;
-    if (!replica->settings->linked || compare_part(replica)->is_confirmed || MUTANT("old_copy_outlives_cut")) return false;
-    return note_of_broker(m->image, m->options.node_id, NOTE_OLD_COPY) != NULL;
-}
-
-/* A member of the ISR has compared already. After a rollback, a linked partition has the source's records and epochs in both histories. */
+/* A member of the ISR has compared already. A linked partition has the source's records and epochs in both histories. */
 static bool must_compare(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    if (p->log_start == p->log_end || isr_has(p->isr, p->local)) return false;
-    if (replica_may_precede_link_cut(replica)) return true;
     return plog_last_epoch(replica->log) < salvage_first_epoch(p->leader_epoch) && salvage_follows_rollback(replica->manager->image) &&
-           !replica_is_linked(replica) && !MUTANT("equal_epochs_are_believed");
+           p->log_start < p->log_end && !isr_has(p->isr, p->local) && !replica_is_linked(replica) && !MUTANT("equal_epochs_are_believed");
 }
 
 enum batch_verdict replica_compare_last_batch(const struct replica *replica)
@@ -150,7 +136,6 @@ enum batch_verdict replica_compare_last_batch(const struct replica *replica)
     struct comparison *comparison = compare_part(replica)->comparison;
     bool is_current = comparison && comparison->leader_epoch == p->leader_epoch && comparison->truncations == p->truncations;
     if (!is_current) replica_compare_forget(replica);
-    if (replica_may_precede_link_cut(replica)) compare_part(replica)->is_confirmed = p->log_end == 0 || isr_has(p->isr, p->local);
     if (!must_compare(replica)) return BATCH_MAY_FETCH;
     if (!is_current) {
         comparison = compare_part(replica)->comparison = mem_alloc(sizeof *comparison);

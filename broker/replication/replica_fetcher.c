@@ -115,15 +115,26 @@ static struct rate_limit *fetcher_throttle_of(const struct replica *replica)
 
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica);
 
+/* X-OLD-COPY. A replica that is vouched for has been copied anew already. */
+static bool may_precede_link_cut(const struct replica *replica)
+{
+    const struct replica_manager *m = replica->manager;
+    if (fetcher_part(replica)->was_blank || partition_is_vouched_for(&replica->partition) || MUTANT("old_copy_outlives_cut")) return false;
+    if (!note_of_broker(m->image, m->options.node_id, NOTE_OLD_COPY)) return false;
+    const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
+    return topic && image_configs_get(&topic->configs, NOTE_WAS_CUT);
+}
+
 static void make_ready_or_busy(const struct replica *replica)
 {
+    fetcher_part(replica)->was_blank |= replica->partition.log_end == 0;
     if (fetcher_part(replica)->is_left_out) recall_forgotten(fetcher_part(replica)->fetcher, replica);
     fetcher_part(replica)->is_left_out = false;
     struct rate_limit *throttle = fetcher_throttle_of(replica);
     int64_t held_us = throttle ? rate_limit_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
     if (!partition_can_fetch(&replica->partition)) {
         set_fetcher_state(replica, REPLICA_FETCH_BUSY);
-    } else if (replica_compare_last_batch(replica) != BATCH_MAY_FETCH) {
+    } else if (may_precede_link_cut(replica) || replica_compare_last_batch(replica) != BATCH_MAY_FETCH) {
         delay(replica);
     } else if (held_us > 0) {
         fetcher_part(replica)->delayed_until_us = env_now_us(replica->manager->env) + held_us;
@@ -140,7 +151,15 @@ static bool cut_last_epoch(const struct replica *replica, const char *why);
 /* Truncations begin here and not in make_ready_or_busy(), whose callers may be in the middle of a step of the partition. */
 static void end_delay(const struct replica *replica)
 {
-    bool differs = partition_can_fetch(&replica->partition) && replica_compare_last_batch(replica) == BATCH_DIFFERS;
+    bool is_old = partition_can_fetch(&replica->partition) && may_precede_link_cut(replica);
+    if (is_old && !disk_log_is_truncating(replica->disk) && replica_may_drop(replica, 0)) {
+        log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
+                 "%s: this node has started on an old copy of its disk, and a link may have cut the partition since",
+                 REPLICA_NAME(replica));
+        replica_begin_anew(replica);
+        return;
+    }
+    bool differs = !is_old && partition_can_fetch(&replica->partition) && replica_compare_last_batch(replica) == BATCH_DIFFERS;
     if (!differs || !cut_last_epoch(replica, "the leader has other records in our last epoch")) make_ready_or_busy(replica);
 }
 
@@ -492,7 +511,6 @@ static bool cut_last_epoch(const struct replica *replica, const char *why)
     int32_t last = plog_last_epoch(replica->log), found = -1;
     int64_t start = 0;
     if (last > 0) plog_epoch_end(replica->log, last - 1, &found, &start);
-    if (replica_may_precede_link_cut(replica) && start < replica_lowest_cut(replica)) start = 0;
     if (disk_log_is_truncating(replica->disk) || !replica_may_drop(replica, start)) return false;
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica", "%s: %s, %d: truncated at %lld", REPLICA_NAME(replica), why, last,
              (long long)start);
@@ -598,9 +616,7 @@ static bool has_start_of_other_history(const struct replica *replica, int64_t le
 {
     const struct partition *p = &replica->partition;
     if (p->log_start < p->log_end || leader_start < 0 || partition_is_vouched_for(p)) return false;
-    bool may_lack_new_records =
-        p->log_start > max_i64(leader_start, replica_tier_state(replica)->end) && replica_may_precede_link_cut(replica);
-    return (may_lack_new_records || replica_is_start_doubtful(replica, p->log_start, plog_last_epoch(replica->log), leader_start)) &&
+    return replica_is_start_doubtful(replica, p->log_start, plog_last_epoch(replica->log), leader_start) &&
            !disk_log_is_truncating(replica->disk);
 }
 

@@ -48,6 +48,7 @@ struct fetcher_part {
     bool is_left_out;       /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
     uint32_t failures;      /* in a row */
     int64_t empty_in_epoch; /* 1 + the leader epoch in which the empty log has got its first records from a leader; 0: unknown */
+    bool was_blank;         /* its log has ended at 0 in this process, so nothing in it is from an old copy */
 };
 
 struct admin_part {
@@ -105,7 +106,6 @@ struct missing_part {
 
 struct compare_part {
     struct comparison *comparison;
-    bool is_confirmed; /* its log is known to have the partition's history, although the broker has NOTE_OLD_COPY */
 };
 
 struct replica_parts {

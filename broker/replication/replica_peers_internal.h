@@ -24,8 +24,6 @@ struct peers *replica_peers_create(const struct peer_network *network);
 enum batch_verdict { BATCH_UNKNOWN, BATCH_MAY_FETCH, BATCH_DIFFERS };
 /* For a follower that is about to fetch. With BATCH_UNKNOWN the leader is being asked, and its answer ends the fetcher's delay. */
 enum batch_verdict replica_compare_last_batch(const struct replica *replica);
-/* X-OLD-COPY. Whether the log may be from before a link's cut, and has not been compared yet. */
-bool replica_may_precede_link_cut(const struct replica *replica);
 void replica_compare_forget(const struct replica *replica);
 void replica_answer_batch(const struct replica *replica, struct request *request, const Skiff__BatchRequest *question);
 

@@ -4,6 +4,7 @@
 #include "common/mutant.h"
 #include "controller/control/link_acl_control.h"
 #include "controller/control/link_offsets_control.h"
+#include "controller/control/link_old_copies.h"
 #include "controller/control/link_topics.h"
 #include "controller/control/note_control.h"
 #include "controller/metadata/features.h"
@@ -121,14 +122,17 @@ static struct refusal check_listed_cuts(struct control *control, const struct im
 static void begin_listed_cuts(struct control *control, const struct image_topic *topic, Skiff__LinkedTopic *linked,
                               const Skiff__LinkTopicChange *change)
 {
+    bool cuts = false;
     for (size_t i = 0; i < change->n_partitions; i++) {
         const Skiff__LinkPartitionChange *entry = change->partitions[i];
+        cuts |= !is_settlement(entry);
         Skiff__LinkedPartition *stored = linked->partitions[entry->index];
         if (!is_settlement(entry))
             enter_link_state(control, topic, linked, entry->index, LINK_CUTTING, entry->to->offset);
         else if (stored->unsure_end == entry->to->unsure_end)
             stored->unsure_end = 0;
     }
+    if (cuts) link_old_copies_on_cut(control, topic);
     linked->source_id = change->source_id;
     linked_topic_write(control, topic, linked);
 }

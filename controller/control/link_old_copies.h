@@ -1,11 +1,13 @@
-/* X-OLD-COPY. An old copy of a broker's disk may be from before a `resync`. Its linked logs then have the source's former records under
- * the same leader epochs, so truncation does not find them. NOTE_OLD_COPY makes that broker compare these logs with their leaders'. */
+/* X-OLD-COPY. An old copy of a broker's disk may be from before a link's cut. Truncation cannot repair its log: the source's new records
+ * may have the same leader epochs as the former ones, and compaction may have removed values for the sake of records that were cut off. So
+ * a broker with NOTE_OLD_COPY copies its logs of the topics with NOTE_WAS_CUT anew. */
 #ifndef SKIFF_CONTROLLER_CONTROL_LINK_OLD_COPIES_H
 #define SKIFF_CONTROLLER_CONTROL_LINK_OLD_COPIES_H
 
 #include "controller/control/control.h"
 #include "gen/controller_rpc.pb-c.h"
 
+void link_old_copies_on_cut(struct control *control, const struct image_topic *topic);
 /* `before` is NULL for a broker without a registration. */
 void link_old_copies_on_registration(struct control *control, const struct image_broker *before,
                                      const Skiff__RegisterBrokerRequest *request);

@@ -15,6 +15,7 @@
 /* After the name of a link in the last three: that note as of the last failover. No link's name has this character. */
 #define NOTE_AT_FAILOVER "/failover"
 #define NOTE_LINKED      NOTE_PREFIX "linked"    /* of a topic */
+#define NOTE_WAS_CUT     NOTE_PREFIX "was.cut"   /* of a topic in which a link has cut a log; it outlives the link */
 #define NOTE_READ_ONLY   NOTE_PREFIX "read.only" /* of a topic whose copy in another cluster is promoted: the name of that link */
 
 #define LINKS_MAX             32

@@ -185,13 +185,13 @@ def replica_that_misses_a_cut():
 
 @case
 def disk_from_before_a_resync():
-    """The new records have the leader epoch and the offsets of the old ones."""
+    """The new records have the leader epoch and the offsets of the old ones, and both histories end with the same batch."""
     east, west = linked_pair("snapshot", west=Cluster("snapshot-west", 3))
-    counts = {"longer": 3, "shorter": 1, "emptied": 3}
+    counts, last = {"longer": 3, "shorter": 1, "emptied": 2, "equal": 2}, batch("last")
     for topic in counts:
         east.create(topic)
-        for value in "former-0", "former-1":
-            east.write(topic, batch(value))
+        for records in batch("former-0"), batch("former-1"), last:
+            east.write(topic, records)
         assert west.has_copy_of(east, topic)
     node = west.nodes[2]
     data = Path(node.settings["log.dirs"])
@@ -209,7 +209,7 @@ def disk_from_before_a_resync():
         shutil.rmtree(data)
         shutil.move("snapshot", data)
 
-    west.ask("DeleteRecords", 1, wire_cases.cut("emptied", (0, 2)))
+    west.ask("DeleteRecords", 1, wire_cases.cut("emptied", (0, 3)))
     assert eventually(lambda: not stored("emptied"))
     restart(lambda: shutil.copytree(data, "snapshot"))
     east.ask("DeleteTopics", 3, wire_cases.delete(None, 3, *counts))
@@ -217,11 +217,16 @@ def disk_from_before_a_resync():
         east.create(topic)
         for i in range(count):
             east.write(topic, batch(f"later-{i}"))
+        east.write(topic, last)
     assert eventually(lambda: west.link("resync dr").startswith("0: ") and all(west.batches(t) == east.batches(t) for t in counts), 120)
+    west.promote("dr")
+    matches("the link is deleted", "^0: ", west.link("delete dr"))
     restart(put_snapshot_back)
     for topic, count in counts.items():
         values = re.findall(rb"(?:former|later)-\d", stored(topic))
         same(f"a disk from before a resync gets the new records of the {topic} topic", [b"later-%d" % i for i in range(count)], values)
+    restart(lambda: None)
+    check("and the next restart copies nothing anew", "beginning anew" not in node.log()[node.log_start :])
     return east, west
 
 
