@@ -116,6 +116,7 @@ static struct plog_dirt dirt_of(const struct replica *replica)
     struct plog_dirt dirt = plog_look_for_dirt(replica_use_log(replica), &policy, end);
     int64_t moment_end = cleaning_urgency(replica, &dirt) > 0 ? find_exact_moment_end(replica) : end;
     if (moment_end < end) dirt = plog_look_for_dirt(replica_use_log(replica), &policy, moment_end);
+    replica_flush_idle_files(replica);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "compaction", ERR_IO);
     if (dirt.needs_flush) disk_log_flush(replica->disk);
     return dirt;

@@ -63,6 +63,11 @@ void replica_flush_when_due(const struct replica *replica)
     }
 }
 
+void replica_flush_idle_files(const struct replica *replica)
+{
+    if (plog_holds_idle_files(replica->log)) disk_log_flush_in_background(replica->disk);
+}
+
 static void on_flush_end(void *owner)
 {
     replica_produce_on_flush(owner);

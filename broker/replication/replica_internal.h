@@ -223,6 +223,8 @@ int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_byte
 struct disks *replica_create_disks(struct replica_manager *manager);
 /* Begins the flush that the flush policy or flush.messages asks for, or plans a later one. */
 void replica_flush_when_due(const struct replica *replica);
+/* To be called after work that may roll the log without an append. If a flush is under way, the next check of retention tries again. */
+void replica_flush_idle_files(const struct replica *replica);
 void replica_flush_cancel(const struct replica *replica);
 /* Takes the replica offline. The caller tells the controller. */
 void replica_fail(const struct replica *replica);

@@ -22,9 +22,10 @@ struct retention {
     struct front_cuts *cuts;
 };
 
-/* Tells the state machine of the partition where the log starts now. */
+/* Tells the state machine of the partition where the log starts now. A roll may also have left files to flush. */
 static void tell_start(const struct replica *replica)
 {
+    replica_flush_idle_files(replica);
     if (plog_is_failed(replica->log))
         disk_log_on_error(replica->disk, "deleting old segments", ERR_IO);
     else if (plog_start(replica->log) > replica->partition.log_start)

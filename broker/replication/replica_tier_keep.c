@@ -218,6 +218,7 @@ static void close_due_segment(const struct tier_keeper *keeper)
     int64_t idle_ms = settings->local_retention_ms == -2 ? settings->retention_ms : settings->local_retention_ms;
     if (settings->log.is_compacted && !settings->is_deleted_by_age) idle_ms = -1;
     if (log && disks_may_append(replica->manager->disks)) plog_close_when_due(log, is_open_segment_needed(keeper) ? 0 : idle_ms);
+    replica_flush_idle_files(replica);
     if (plog_is_failed(replica->log)) disk_log_on_error(replica->disk, "closing a segment", ERR_IO);
 }
 

@@ -298,10 +298,8 @@ static void notice_failed_logs(struct used_logs used)
 static void take_checkpoint(struct log_dir *dir)
 {
     struct used_logs used = find_used_logs(dir);
-    for (size_t i = 0; dir->is_online && i < used.count; i++) {
+    for (size_t i = 0; dir->is_online && i < used.count; i++)
         if (plog_end_idle_direct(used.logs[i]->log)) disk_log_flush(used.logs[i]);
-        if (plog_holds_idle_files(used.logs[i]->log)) disk_log_flush_in_background(used.logs[i]);
-    }
     notice_failed_logs(used);
     log_dir_want_sweep(dir);
     struct file_replace_group *group = log_dir_is_slow(dir) ? file_replace_group_open(&dir->replaces, dir->env) : NULL;

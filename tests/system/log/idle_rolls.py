@@ -13,7 +13,7 @@ OFTEN = {"log.retention.check.interval.ms": 200}
 
 def start(name, partitions=PARTITIONS, settings=(), topic=()):
     """A node whose topic t has two records of an idempotent producer, with the same key, in each partition."""
-    cluster = Cluster(name, 1, {"replica.high.watermark.checkpoint.interval.ms": 500, **dict(settings)})
+    cluster = Cluster(name, 1, settings)
     cluster.nodes[0].launcher = ("prlimit", f"--nofile={FILES}")
     cluster.start().create("t", *topic, partitions=partitions)
     producer = cluster.ask("InitProducerId", 1, {"TransactionalId": None, "TransactionTimeoutMs": 1000})["ProducerId"]
