@@ -115,7 +115,7 @@ static struct rate_limit *fetcher_throttle_of(const struct replica *replica)
 
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica);
 
-/* X-OLD-COPY. A replica that is vouched for has been copied anew already. */
+/* X-RECOPY. A replica that is vouched for has been copied anew already. */
 static bool may_precede_link_cut(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;

@@ -1,4 +1,4 @@
-/* X-OLD-COPY. An old copy of a broker's disk may be from before a link's cut. Truncation cannot repair its log: the source's new records
+/* X-RECOPY. An old copy of a broker's disk may be from before a link's cut. Truncation cannot repair its log: the source's new records
  * may have the same leader epochs as the former ones, and compaction may have removed values for the sake of records that were cut off. So
  * a broker with NOTE_OLD_COPY copies its logs of the topics with NOTE_WAS_CUT anew. */
 #ifndef SKIFF_CONTROLLER_CONTROL_LINK_OLD_COPIES_H

@@ -185,7 +185,7 @@ def replica_that_misses_a_cut():
 
 @case
 def disk_from_before_a_resync():
-    """The new records have the leader epoch and the offsets of the old ones, and both histories end with the same batch."""
+    """X-RECOPY. The new records have the leader epoch and the offsets of the old ones, and both histories end with the same batch."""
     east, west = linked_pair("snapshot", west=Cluster("snapshot-west", 3))
     counts, last = {"longer": 3, "shorter": 1, "emptied": 2, "equal": 2}, batch("last")
     for topic in counts:
