@@ -122,7 +122,7 @@ static void play_at_standby(struct sites *s, const char *value)
     struct offset_commit_request_partitions offset = {.committed_leader_epoch = -1};
     struct offset_commit_request_topics topic = {.name = SLICE_LITERAL(TOPIC_IN), .partitions = &offset, .partitions_count = 1};
     struct offset_commit_request commit;
-    struct buf *batch = fixture_batch(value);
+    struct buf *batch = batch_of_value(1, env_wall_ms(s->clients.env), value);
     struct produce_request_partition_data partition = {.records = buf_slice(batch)};
     struct produce_request_topic_data written = {.name = SLICE_LITERAL(TOPIC_IN), .partition_data = &partition, .partition_data_count = 1};
     struct produce_request produce = {.acks = -1, .timeout_ms = 1000, .topic_data = &written, .topic_data_count = 1};
