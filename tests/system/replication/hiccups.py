@@ -18,8 +18,14 @@ PATIENT = {**SMALL, "broker.session.timeout.ms": 600000, "replica.lag.time.max.m
 
 
 def numbers_in(cluster, topic, *options):
+    """A broker that fears its demotion disconnects its clients, and kcat may give up then."""
     command = ["kcat", "-q", "-b", cluster.bootstrap, "-C", "-e", "-t", topic, *options]
-    return [int(line) for line in subprocess.run(command, capture_output=True, timeout=60, check=True).stdout.split()]
+    for _ in range(3):
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        if done.returncode == 0:
+            return [int(line) for line in done.stdout.split()]
+        print(f"kcat has failed: {done.stderr}", file=sys.stderr)
+    raise AssertionError(f"kcat cannot read {topic}")
 
 
 @contextlib.contextmanager
