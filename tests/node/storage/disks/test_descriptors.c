@@ -68,7 +68,7 @@ START_TEST(recovered_logs_are_flushed_with_descriptors_for_one_log)
         CHECK(plog_flush_opens(rig->logs[i].bench.log) > 0);
         (_i ? disk_log_flush_in_background : disk_log_flush)(rig->logs[i].disk);
     }
-    CHECK(rig_pass(rig, 4 * SIM_SECOND));
+    CHECK(rig_pass(rig, INT64_C(4) * SIM_SECOND));
     for (int i = 0; i < RIG_LOGS; i++) ck_assert_int_eq(plog_flushed_end(rig->logs[i].bench.log), 1);
     rig_destroy(rig);
 }
