@@ -20,20 +20,25 @@
 #define FILE_MODE       0640
 #define DIRECTORY_MODE  0750
 #define SLICES_PER_CALL 64
-#define RESERVED_SHARE  8
 #define SECTOR_MAX      ((size_t)64 << 10)
 /* 5 s in all: less than log.flush.stall.ms. */
 #define DESCRIPTOR_PAUSE_NS   10000000
 #define DESCRIPTOR_PAUSES_MAX 500
+/* Logs keep their files until a flush, which may be a minute away. So they must find descriptors short well before connections do, or an
+ * idle node would refuse its clients. */
+#define FILES_RESERVE_SHARE       4
+#define CONNECTIONS_RESERVE_SHARE 8
 
 /* ---- opening ------------------------------------------------------------------------------------------------------- */
 
 /* The limit is read each time, because an operator may change it. */
-bool io_is_reserved_descriptor(int fd)
+static bool is_in_last_share(int fd, rlim_t share)
 {
     struct rlimit limit;
-    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)fd >= limit.rlim_cur - limit.rlim_cur / RESERVED_SHARE;
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)fd >= limit.rlim_cur - limit.rlim_cur / share;
 }
+
+bool io_is_reserved_descriptor(int fd) { return is_in_last_share(fd, CONNECTIONS_RESERVE_SHARE); }
 
 enum err io_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
 {
@@ -50,7 +55,7 @@ enum err io_file_open(struct env *env, const char *path, unsigned flags, struct 
     struct io_file *file = mem_alloc(sizeof *file);
     file->file.ops = io_ops();
     atomic_init(&file->file.references, 1);
-    file->file.is_from_reserve = io_is_reserved_descriptor(fd);
+    file->file.is_from_reserve = is_in_last_share(fd, FILES_RESERVE_SHARE);
     file->fd = fd;
     *out = &file->file;
     return ERR_OK;

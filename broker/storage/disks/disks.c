@@ -7,7 +7,8 @@
 
 #include <stdio.h>
 
-/* The reserve of descriptors is a quarter of open_files_max, and a log that rolls holds up to six until its flush. */
+/* Descriptors are short for files a quarter of open_files_max before they are for connections, and a log that rolls holds up to six until
+ * its flush. */
 #define RESERVE_OPENS_SHARE 64
 
 /* ---- finding ---- */

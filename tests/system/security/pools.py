@@ -11,7 +11,7 @@ import urllib.request
 
 import kmsg
 import wire_cases
-from caller import logged_in
+from caller import Closed, logged_in
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
 from wire_peer import SCHEMA, error_codes, header
 
@@ -101,10 +101,20 @@ def one_request():
 
 
 def open_files():
-    data = [{"Name": "t", "PartitionData": [{"Index": p, "Records": wire_cases.batch()} for p in range(PARTITIONS)]}]
-    same("one Produce writes to more partitions than there are descriptors", 0,
-         error(greedy, "Produce", 9, TransactionalId=None, Acks=-1, TimeoutMs=60_000, TopicData=data))
+    def produce(partitions):
+        data = [{"Name": "t", "PartitionData": [{"Index": p, "Records": wire_cases.batch()} for p in partitions]}]
+        return error(greedy, "Produce", 9, TransactionalId=None, Acks=-1, TimeoutMs=60_000, TopicData=data)
+
+    def is_accepted():
+        try:
+            connect("modest").socket.close()
+        except Closed:
+            return False
+        return True
+    same("one Produce writes to more partitions than there are descriptors", 0, produce(range(PARTITIONS)))
     is_reported("open_files")
+    same("a new connection is accepted, however many logs wait for their flush", [],
+         [p for p in range(PARTITIONS) if produce([p]) or not is_accepted()])
 
 
 def unread_responses():
