@@ -87,7 +87,7 @@ static bool begin_direct(struct plog *log, struct segment *active)
 static bool prepare_direct(struct plog *log, struct segment *active, int64_t bytes)
 {
     int64_t end = active->size + bytes + padding_after(active->size + bytes);
-    if (!active->direct && !env_can_write_direct(active->file)) return false;
+    if (!active->direct && (active->file->is_from_reserve || !env_can_write_direct(active->file))) return false;
     if (!MUTANT("direct_without_reservation") && segment_reserve_to(active, end, log->config.segment_bytes) != ERR_OK) return false;
     return active->direct || begin_direct(log, active);
 }

@@ -113,6 +113,8 @@ size_t plog_journal_bytes(const struct plog *log)
 {
     if (fresh_bytes(log) == 0 || !plog_may_flush(log)) return 0;
     if (log->journal->fresh_offset != log->flushed_end && !MUTANT("journal_entry_after_gap")) return 0;
+    /* An entry keeps the file open until its write-back, but a descriptor from the reserve must be free again after the flush. */
+    if (!plog_is_journaled(log) && plog_active(log)->file && plog_active(log)->file->is_from_reserve) return 0;
     return file_set_is_empty(&log->unsynced) ? fresh_bytes(log) : 0;
 }
 

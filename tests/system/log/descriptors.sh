@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# More busy partitions than file descriptors: while they end their direct writes, and when they are read after a crash.
+# More busy partitions than file descriptors: while they end their direct writes, when they are read after a crash, and beside many
+# connections.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+. "$root/tests/system/net/crowd.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
 count_records() { timeout 60 kcat -q -b "$bootstrap" -C -e -t many -X fetch.wait.max.ms=10 -f '\n' | wc -l; }
@@ -32,4 +34,15 @@ cluster kill 0
 must "the node starts after a crash before the checkpoint" cluster restart 0 --wait
 check "and has all records" await 60 has_records 48000
 check "still no directory went offline" lacks 'taking it offline' node_log 0
+
+# A log with entries in the journal keeps its file open, and the connections leave fewer descriptors than the journal may have.
+cluster stop 0
+must "the node starts without open segments" cluster restart 0 --wait
+files=("/proc/$(node_pid 0)/fd"/*)
+address=$(address_of 0)
+crowd_start idle idle $((208 - ${#files[@]}))
+check "each partition takes records beside many connections" produce_rounds
+crowd_end idle
+check "all are there" await 60 has_records 72000
+check "and no directory went offline beside the connections" lacks 'taking it offline' node_log 0
 ((failures == 0))
