@@ -14,22 +14,35 @@
 #include <stdio.h>
 
 #define ASIDE_AGAIN_US 1000000
+/* A copy holds two descriptors and a buffer, and thousands of partitions may be cut at once. So the copies take turns. */
+#define ASIDE_FILES_SHARE 32
+#define ASIDE_COPIES_MAX  64
 
 struct replica_aside {
+    struct list_node node; /* in a list of struct aside_turns, or in none */
     const struct replica *replica;
     const struct log_dir *dir; /* of the copy: the log may move meanwhile */
     struct plog_aside *copy;   /* under way, or NULL */
-    int64_t from, end;
-    uint32_t truncations; /* of the partition when the copy began */
+    int64_t from, end, bytes;
+    uint32_t truncations; /* of the partition when the copy was asked for */
+    int32_t leader_epoch; /* likewise */
     bool is_unconfirmed, is_durable, has_told_failure;
     int64_t again_us;
 };
 static struct aside_part *aside_part(const struct replica *replica) { return REPLICA_PART(replica, aside); }
 
+static void end_aside_turn(struct replica_aside *aside)
+{
+    aside->replica->manager->asides.copying_count -= aside->copy != NULL;
+    aside->copy = NULL;
+    list_remove(&aside->node);
+}
+
 void replica_aside_forget(const struct replica *replica)
 {
     struct replica_aside *aside = aside_part(replica)->aside;
     if (aside && aside->copy) plog_aside_cancel(aside->copy);
+    if (aside && list_is_linked(&aside->node)) end_aside_turn(aside);
     mem_free(aside);
     aside_part(replica)->aside = NULL;
 }
@@ -147,45 +160,72 @@ static void tell_set_aside(const struct replica_aside *aside, const char *path)
         REPLICA_NAME(replica), (long long)aside->from, (long long)aside->end - 1, path);
 }
 
+static void begin_waiting_copies(struct replica_manager *m);
+
 static void on_set_aside(void *user, enum err err, const char *path)
 {
     struct replica_aside *aside = user;
     const struct replica *replica = aside->replica;
-    aside->copy = NULL;
+    struct replica_manager *m = replica->manager;
+    end_aside_turn(aside);
     aside->is_durable = !err;
     if (err) {
         tell_aside_failure(aside, err_text(err));
         if (err == ERR_IO) disk_log_on_error(replica->disk, "setting records aside", err);
-        return;
+    } else {
+        disks_note_aside(m->disks, aside->dir, strrchr(path, '/') + 1);
+        tell_set_aside(aside, path);
+        replica_fetcher_end_delay(replica);
+        if (aside->dir == replica->dir) disk_log_count_written(replica->disk, aside->bytes);
     }
-    disks_note_aside(replica->manager->disks, aside->dir, strrchr(path, '/') + 1);
-    tell_set_aside(aside, path);
-    replica_fetcher_end_delay(replica);
+    begin_waiting_copies(m);
 }
 
-static void begin_setting_aside(struct replica_aside *aside, int64_t from, int64_t end, bool is_unconfirmed)
+/* The copies that are under way have not written all their bytes yet. */
+static int64_t room_for_copy(const struct replica *replica)
+{
+    int64_t room = log_dir_room(replica->dir);
+    LIST_FOR_EACH (&replica->manager->asides.copying, node) {
+        const struct replica_aside *other = CONTAINER_OF(node, struct replica_aside, node);
+        if (other->dir == replica->dir) room -= other->bytes;
+    }
+    return max_i64(room, 0);
+}
+
+static void begin_setting_aside(struct replica_aside *aside)
 {
     const struct replica *replica = aside->replica;
     const struct partition *p = &replica->partition;
     char text[TOPIC_NAME_MAX + 512], id[UUID_TEXT_SIZE];
-    int64_t bytes = 0, room = log_dir_room(replica->dir);
+    int64_t from = aside->from, end = aside->end, room = room_for_copy(replica);
     aside->dir = replica->dir;
-    aside->from = from;
-    aside->end = end;
-    aside->truncations = p->truncations;
-    aside->is_unconfirmed = is_unconfirmed;
-    aside->is_durable = false;
     uuid_text(replica->target.topic_id, id);
     (void)snprintf(text, sizeof text, "Offsets %lld to %lld of %s (topic id %s). Those below %lld were known to be committed.",
                    (long long)from, (long long)end - 1, REPLICA_NAME(replica), id, (long long)min_i64(p->high_watermark, end));
-    if (is_unconfirmed)
+    if (aside->is_unconfirmed)
         (void)snprintf(text + strlen(text), sizeof text - strlen(text), PLOG_ASIDE_UNCONFIRMED "%s %d %d %lld %lld %d", id,
                        replica->target.partition, plog_epoch_at(replica->log, from), (long long)p->high_watermark, (long long)end,
                        plog_last_epoch(replica->log));
-    aside->copy = plog_aside_begin(replica_use_log(replica), from, end, text, room, &bytes, on_set_aside, aside);
-    if (aside->copy) return;
-    (void)snprintf(text, sizeof text, "they have %lld bytes, and there is room for %lld", (long long)bytes, (long long)room);
+    aside->copy = plog_aside_begin(replica_use_log(replica), from, end, text, room, &aside->bytes, on_set_aside, aside);
+    if (aside->copy) {
+        list_push_back(&replica->manager->asides.copying, &aside->node);
+        replica->manager->asides.copying_count++;
+        return;
+    }
+    (void)snprintf(text, sizeof text, "they have %lld bytes, and there is room for %lld", (long long)aside->bytes, (long long)room);
     tell_aside_failure(aside, text);
+}
+
+/* A replica whose log or leader has changed meanwhile loses its turn. It asks again if it still needs a copy. */
+static void begin_waiting_copies(struct replica_manager *m)
+{
+    size_t copies_max = max_size(1, min_size(ASIDE_COPIES_MAX, m->options.open_files_max / ASIDE_FILES_SHARE));
+    for (struct list_node *node; !m->is_closing && m->asides.copying_count < copies_max && (node = list_pop_front(&m->asides.waiting));) {
+        struct replica_aside *aside = CONTAINER_OF(node, struct replica_aside, node);
+        const struct replica *replica = aside->replica;
+        bool is_current = aside->truncations == replica->partition.truncations && aside->leader_epoch == replica->partition.leader_epoch;
+        if (is_current && aside->from >= plog_start(replica->log) && !plog_is_busy(replica->log)) begin_setting_aside(aside);
+    }
 }
 
 /* For a log that has nothing from `from` on. It begins again at the leader's log start, or behind what the object store has. */
@@ -216,8 +256,15 @@ static bool set_range_aside(const struct replica *replica, int64_t from, int64_t
     }
     if (!aside) aside = aside_part(replica)->aside = mem_alloc(sizeof *aside);
     aside->replica = replica;
-    if (!aside->copy && env_now_us(replica->manager->env) >= aside->again_us && !plog_is_busy(replica->log))
-        begin_setting_aside(aside, from, end, is_unconfirmed);
+    if (aside->copy || env_now_us(replica->manager->env) < aside->again_us || plog_is_busy(replica->log)) return false;
+    aside->from = from;
+    aside->end = end;
+    aside->truncations = p->truncations;
+    aside->leader_epoch = p->leader_epoch;
+    aside->is_unconfirmed = is_unconfirmed;
+    aside->is_durable = false;
+    if (!list_is_linked(&aside->node)) list_push_back(&replica->manager->asides.waiting, &aside->node);
+    begin_waiting_copies(replica->manager);
     return false;
 }
 

@@ -17,7 +17,7 @@
  *   replica_fetcher.c     the connections to leaders elsewhere             struct replica_fetchers
  *   replica_peers.c       questions to other replicas                      struct peers
  *   replica_repair.c      repairs damaged logs from other replicas         struct repairs
- *   replica_aside.c       keeps records that a leader lacks                nothing
+ *   replica_aside.c       keeps records that a leader lacks                struct aside_turns
  *   replica_report.c      tells the controller where logs end              struct log_reporter
  *   replica_missing.c     deals with oldest segments that are missing      nothing
  *   replica_scrub.c       looks for damage                                 struct scrubber
@@ -62,6 +62,12 @@ struct replica {
 /* A file may change its own part of a replica, though it has the replica as const. */
 #define REPLICA_PART(replica_, name) (&((struct replica *)(uintptr_t)(replica_))->parts.name)
 
+/* The copies of records that replicas set aside. */
+struct aside_turns {
+    struct list copying, waiting; /* struct replica_aside */
+    size_t copying_count;
+};
+
 /* All files of this room may read this. Only replica_manager.c changes it. Each pointer at the end leads to the state of one file. */
 struct replica_manager {
     struct env *env;
@@ -91,6 +97,7 @@ struct replica_manager {
     struct pending_markers *markers;  /* replica_markers.c */
     struct cleaner *cleaner;          /* replica_cleaner.c */
     struct repairs *repairs;          /* replica_repair.c */
+    struct aside_turns asides;        /* replica_aside.c */
     struct log_reporter *reporter;    /* replica_report.c */
     struct scrubber *scrubber;        /* replica_scrub.c */
     struct tiers *tiers;              /* replica_tier.c */
@@ -216,8 +223,8 @@ int64_t replica_trim_dir(void *manager, struct log_dir *dir, int64_t wanted_byte
 
 /* ---- replica_disk.c ---- */
 
-/* A follower sends this as the partition's limit of bytes when its log directory is full. The leader then answers with offsets, but without
- * records. */
+/* A follower sends this as the partition's limit of bytes when its log directory is full, or when its log is an old copy. The leader then
+ * answers with offsets, but without records. */
 #define FETCH_WITHOUT_SPACE (-1)
 
 struct disks *replica_create_disks(struct replica_manager *manager);

@@ -520,6 +520,8 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->settings = settings_cache_create();
     m->disks = replica_create_disks(m);
     m->repairs = repairs_create(m);
+    list_init(&m->asides.copying);
+    list_init(&m->asides.waiting);
     m->scrubber = scrubber_create(m);
     m->fetchers = replica_fetchers_create(env);
     m->peers = replica_peers_create(&m->network);
