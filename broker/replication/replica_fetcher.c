@@ -115,26 +115,15 @@ static struct rate_limit *fetcher_throttle_of(const struct replica *replica)
 
 static void recall_forgotten(struct replica_fetcher *f, const struct replica *replica);
 
-/* X-RECOPY. A replica that is vouched for has been copied anew already. */
-static bool may_precede_link_cut(const struct replica *replica)
-{
-    const struct replica_manager *m = replica->manager;
-    if (fetcher_part(replica)->was_blank || partition_is_vouched_for(&replica->partition) || MUTANT("old_copy_outlives_cut")) return false;
-    if (!note_of_broker(m->image, m->options.node_id, NOTE_OLD_COPY)) return false;
-    const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
-    return topic && image_configs_get(&topic->configs, NOTE_WAS_CUT);
-}
-
 static void make_ready_or_busy(const struct replica *replica)
 {
-    fetcher_part(replica)->was_blank |= replica->partition.log_end == 0;
     if (fetcher_part(replica)->is_left_out) recall_forgotten(fetcher_part(replica)->fetcher, replica);
     fetcher_part(replica)->is_left_out = false;
     struct rate_limit *throttle = fetcher_throttle_of(replica);
     int64_t held_us = throttle ? rate_limit_wait_us(throttle, env_now_us(replica->manager->env)) : 0;
     if (!partition_can_fetch(&replica->partition)) {
         set_fetcher_state(replica, REPLICA_FETCH_BUSY);
-    } else if (may_precede_link_cut(replica) || replica_compare_last_batch(replica) != BATCH_MAY_FETCH) {
+    } else if (replica_compare_last_batch(replica) != BATCH_MAY_FETCH) {
         delay(replica);
     } else if (held_us > 0) {
         fetcher_part(replica)->delayed_until_us = env_now_us(replica->manager->env) + held_us;
@@ -151,15 +140,7 @@ static bool cut_last_epoch(const struct replica *replica, const char *why);
 /* Truncations begin here and not in make_ready_or_busy(), whose callers may be in the middle of a step of the partition. */
 static void end_delay(const struct replica *replica)
 {
-    bool is_old = partition_can_fetch(&replica->partition) && may_precede_link_cut(replica);
-    if (is_old && !disk_log_is_truncating(replica->disk) && replica_may_drop(replica, 0)) {
-        log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
-                 "%s: this node has started on an old copy of its disk, and a link may have cut the partition since",
-                 REPLICA_NAME(replica));
-        replica_begin_anew(replica);
-        return;
-    }
-    bool differs = !is_old && partition_can_fetch(&replica->partition) && replica_compare_last_batch(replica) == BATCH_DIFFERS;
+    bool differs = partition_can_fetch(&replica->partition) && replica_compare_last_batch(replica) == BATCH_DIFFERS;
     if (!differs || !cut_last_epoch(replica, "the leader has other records in our last epoch")) make_ready_or_busy(replica);
 }
 
@@ -246,6 +227,20 @@ static struct fetch_call *free_fetcher_call(struct replica_fetcher *f)
     UNREACHABLE();
 }
 
+/* X-RECOPY. A replica that is vouched for has been copied anew already. */
+static bool may_precede_link_cut(const struct replica *replica)
+{
+    const struct replica_manager *m = replica->manager;
+    if (replica->partition.log_end == 0 || partition_is_vouched_for(&replica->partition) || MUTANT("old_copy_outlives_cut")) return false;
+    if (!note_of_broker(m->image, m->options.node_id, NOTE_OLD_COPY)) return false;
+    const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
+    return topic && image_configs_get(&topic->configs, NOTE_WAS_CUT);
+}
+
+/* An old copy fetches without taking records, so the leader does not propose it for the ISR. After one ordinary fetch it may do so at any
+ * time, and the log must stay. */
+static bool is_old_copy(const struct replica *replica) { return !fetcher_part(replica)->is_log_trusted; }
+
 /* The leader must not propose such a follower for the ISR: the controller would refuse that again and again. */
 static bool takes_no_records(const struct replica *replica) { return replica_lacks_space(replica) || disk_log_is_stalled(replica->disk); }
 
@@ -256,6 +251,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
     int32_t bytes_max = replica->manager->options.fetch_partition_bytes;
     if (throttle) bytes_max = rate_limit_cut(throttle, bytes_max);
     ASSERT(partition_can_fetch(p));
+    if (is_old_copy(replica) && !may_precede_link_cut(replica)) fetcher_part(replica)->is_log_trusted = true;
     struct told_start start = replica_missing_told_start(replica, replica_tier_told_start(replica, fetcher_part(replica)->leader_start));
     *out = (struct fetch_request_partitions){
         .partition = replica->target.partition,
@@ -264,7 +260,7 @@ static void name_replica(const struct replica *replica, uint64_t serial, struct 
         .last_fetched_epoch = plog_last_epoch(replica->log),
         .log_start_offset = start.offset,
         .skiff_kept_offsets = start.kept_offsets,
-        .partition_max_bytes = takes_no_records(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
+        .partition_max_bytes = takes_no_records(replica) || is_old_copy(replica) ? FETCH_WITHOUT_SPACE : bytes_max,
         .high_watermark = INT64_MAX,
     };
     fetcher_part(replica)->asked_leader_epoch = p->leader_epoch;
@@ -406,7 +402,8 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
     /* A leader knows exactly where only its own epoch began, and only while it has that offset. */
     if (leader->epoch == p->leader_epoch - 1 && (leader->end_offset > leader_start || MUTANT("former_leader_trusts_log_start")))
         replica_produce_confirm(replica, leader->epoch, min_i64(leader->end_offset, part->high_watermark));
-    if (replica_refuses_truncation(replica, max_i64(target, leader_start), part->high_watermark)) {
+    /* What the leader lacks of an old copy may have been cut off by a link, so it is no reason to accuse the leader. */
+    if (!is_old_copy(replica) && replica_refuses_truncation(replica, max_i64(target, leader_start), part->high_watermark)) {
         delay(replica);
         return;
     }
@@ -421,9 +418,10 @@ static void on_divergence(const struct replica *replica, const struct fetch_resp
      * must not be missing. */
     bool is_other =
         leader->end_offset < p->log_start || p->log_start == p->log_end || (target <= p->log_start && !partition_is_vouched_for(p));
-    /* Compaction has removed values for the sake of later ones that an unclean election has lost. The leader may still have them. */
+    /* Compaction has removed values for the sake of later ones that an unclean election or a link's cut has lost. The leader may still have
+     * them. */
     is_other |= target > leader_start && target < replica_lowest_cut(replica) && !partition_is_vouched_for(p) &&
-                replica_follows_unclean_election(replica) && !MUTANT("follower_cuts_compacted_log");
+                (replica_follows_unclean_election(replica) || is_old_copy(replica)) && !MUTANT("follower_cuts_compacted_log");
     if (is_other && !disk_log_is_truncating(replica->disk) && replica_may_drop(replica, 0)) {
         replica_begin_anew(replica);
         return;
@@ -629,6 +627,23 @@ static bool is_recreated_for_missing_segments(const struct replica *replica, con
     return answer == START_OVER;
 }
 
+/* The leader's log continues the old copy. So it has every record of that, or what a link has put in its place, and the old copy need not
+ * be set aside. The exception is a leader whose first segments are missing. */
+static void replace_old_copy(const struct replica *replica, const struct fetch_response_partitions *part)
+{
+    bool is_leader_whole = part->skiff_missing_from < 0;
+    bool is_idle = !partition_is_vouched_for(&replica->partition) && !disk_log_is_truncating(replica->disk);
+    if (!is_idle || (!is_leader_whole && !replica_may_drop(replica, 0))) {
+        delay(replica);
+        return;
+    }
+    env_mark(replica->manager->env, "a follower replaced the old copy of a log that a link has cut");
+    log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
+             "%s: this node has started on an old copy of its disk, and a link may have cut the partition since: copying it anew",
+             REPLICA_NAME(replica));
+    replica_recreate(replica, is_leader_whole ? (struct removal_cause){.reason = REMOVE_OLD_COPY} : replica_take_drop_cause(replica));
+}
+
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,
                                     const struct fetch_response_partitions *part, int64_t now_us)
 {
@@ -642,6 +657,8 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
         on_error(replica, part);
     else if (part->diverging_epoch.end_offset >= 0)
         on_divergence(replica, part);
+    else if (is_old_copy(replica))
+        replace_old_copy(replica, part);
     else if (is_recreated_for_missing_segments(replica, part))
         return;
     else if (has_start_of_other_history(replica, part->log_start_offset))

@@ -48,7 +48,7 @@ struct fetcher_part {
     bool is_left_out;       /* our directory is full: between two requests, the leader's fetch session does not contain the partition */
     uint32_t failures;      /* in a row */
     int64_t empty_in_epoch; /* 1 + the leader epoch in which the empty log has got its first records from a leader; 0: unknown */
-    bool was_blank;         /* its log has ended at 0 in this process, so nothing in it is from an old copy */
+    bool is_log_trusted;    /* it has been named in a fetch as a log that need not be copied anew (X-RECOPY) */
 };
 
 struct admin_part {

@@ -2,6 +2,7 @@
 
 #include "controller/control/note_control.h"
 #include "controller/metadata/features.h"
+#include "controller/metadata/image_deleted.h"
 #include "controller/metadata/links.h"
 
 void link_old_copies_on_cut(struct control *control, const struct image_topic *topic)
@@ -13,7 +14,7 @@ void link_old_copies_on_cut(struct control *control, const struct image_topic *t
 static bool has_replica_of_cut_topic(const struct image *image, int32_t broker_id, bool counts_in_sync)
 {
     const struct image_topic *topic = NULL;
-    for (uint32_t at = 0; (topic = image_next_topic(image, &at));) {
+    for (uint32_t at = 0; (topic = image_next_topic_or_deleted(image, &at));) {
         if (!image_configs_get(&topic->configs, NOTE_WAS_CUT)) continue;
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct image_partition *partition = &topic->partitions[i];

@@ -38,8 +38,8 @@ void fetch_session_given(struct fetch_entry *entry)
 static void set_position(struct fetch_entry *entry, const struct fetch_position *position)
 {
     /* A follower that asks for the same offset again may not have taken the high watermark that it was told last: the answer was lost, or
-     * the follower was in another leader epoch. Tell it again. */
-    if (entry->session->is_follower && entry->position.offset == position->offset) entry->sent_watermark = -1;
+     * the follower was in another leader epoch. Tell it again. One that takes no records asks only for the sake of the answer. */
+    if (entry->session->is_follower && (entry->position.offset == position->offset || position->bytes_max < 0)) entry->sent_watermark = -1;
     if (position->log_start >= 0 && position->log_start < entry->sent_log_start) entry->sent_log_start = -1;
     entry->position = *position;
     entry->is_quiet = entry->is_noted = false;

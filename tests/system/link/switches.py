@@ -184,10 +184,10 @@ def replica_that_misses_a_cut():
 
 
 @case
-def disk_from_before_a_resync():
+def disk_from_before_a_resync(name="snapshot", is_undeleted=False):
     """X-RECOPY. The new records have the leader epoch and the offsets of the old ones, and both histories end with the same batch."""
-    east, west = linked_pair("snapshot", west=Cluster("snapshot-west", 3))
-    counts, last = {"longer": 3, "shorter": 1, "emptied": 2, "equal": 2}, batch("last")
+    east, west = linked_pair(name, west=Cluster(f"{name}-west", 3))
+    counts, last = {"longer": 3, "shorter": 1, "emptied": 2, "equal": 2, "passed": 5}, batch("last")
     for topic in counts:
         east.create(topic)
         for records in batch("former-0"), batch("former-1"), last:
@@ -199,19 +199,21 @@ def disk_from_before_a_resync():
     def stored(topic):
         return b"".join(segment.read_bytes() for segment in sorted(data.glob(f"{topic}-0/*.log")))
 
-    def restart(meanwhile):
+    def restart(meanwhile, undeletes=False):
         node.stop()
         meanwhile()
         node.start()
+        for topic in counts if undeletes else ():
+            west.run("topic", "undelete", topic)
         assert eventually(lambda: all(len(west.partitions(topic)[0]["IsrNodes"]) == 3 for topic in counts))
 
     def put_snapshot_back():
         shutil.rmtree(data)
-        shutil.move("snapshot", data)
+        shutil.move(name, data)
 
     west.ask("DeleteRecords", 1, wire_cases.cut("emptied", (0, 3)))
     assert eventually(lambda: not stored("emptied"))
-    restart(lambda: shutil.copytree(data, "snapshot"))
+    restart(lambda: shutil.copytree(data, name))
     east.ask("DeleteTopics", 3, wire_cases.delete(None, 3, *counts))
     for topic, count in counts.items():
         east.create(topic)
@@ -221,12 +223,42 @@ def disk_from_before_a_resync():
     assert eventually(lambda: west.link("resync dr").startswith("0: ") and all(west.batches(t) == east.batches(t) for t in counts), 120)
     west.promote("dr")
     matches("the link is deleted", "^0: ", west.link("delete dr"))
-    restart(put_snapshot_back)
+    west.ask("DeleteRecords", 1, wire_cases.cut("passed", (0, 4)))
+    if is_undeleted:
+        west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, *counts))
+    restart(put_snapshot_back, is_undeleted)
     for topic, count in counts.items():
+        expected = [b"later-%d" % i for i in range(4 if topic == "passed" else 0, count)]
         values = re.findall(rb"(?:former|later)-\d", stored(topic))
-        same(f"a disk from before a resync gets the new records of the {topic} topic", [b"later-%d" % i for i in range(count)], values)
+        same(f"a disk from before a resync gets the new records of the {topic} topic{', undeleted' * is_undeleted}", expected, values)
+    same("only a log that is longer than its leader's is set aside", ["shorter-0"], [path.stem for path in data.glob("*-stray")])
     restart(lambda: None)
-    check("and the next restart copies nothing anew", "beginning anew" not in node.log()[node.log_start :])
+    check("and the next restart copies nothing anew", " anew" not in node.log()[node.log_start :])
+    return east, west
+
+
+@case
+def disk_from_before_a_resync_of_deleted_topics():
+    return disk_from_before_a_resync("undeleted", is_undeleted=True)
+
+
+@case
+def drill_in_more_partitions_than_descriptors():
+    """The end of the drill sets a record aside in every partition at once."""
+    partitions, west = 300, Cluster("crowded-west")
+    node = west.nodes[0]
+    node.launcher = ("prlimit", "--nofile=256")
+    east, west = linked_pair("crowded", west=west)
+    east.create("t", partitions=partitions)
+    east.write("t", batch("copied"))
+    assert west.has_copy_of(east, "t")
+    matches("a drill begins", "^0: ", west.link("failover dr"))
+    for i in range(partitions):
+        west.write("t", batch("drill"), i)
+    matches("a drill in more partitions than there are descriptors ends", "^0: ", west.link("follow dr"))
+    data = Path(node.settings["log.dirs"])
+    check("all its records are set aside", eventually(lambda: len(list(data.glob("t-*-stray"))) == partitions))
+    check("and no copy has failed", "cannot be set aside" not in node.log())
     return east, west
 
 
