@@ -4,10 +4,12 @@ import os
 from pathlib import Path
 
 import wire_cases
+from caller import Caller
 from clusters import Cluster, batch
 from rig import check, eventually, finish, same
 
 FILES, PARTITIONS, VERY_MANY = 512, 200, 1200
+PATIENCE_SECONDS = 240
 OFTEN = {"log.retention.check.interval.ms": 200}
 
 
@@ -23,9 +25,13 @@ def start(name, partitions=PARTITIONS, settings=(), topic=()):
 
 
 def write_everywhere(cluster, partitions, **producer):
-    request = wire_cases.produce(None, 7, b"", "t") | {"TimeoutMs": 60_000}
+    """The appends wait for many flushes, which takes longer than the usual time limit of a request."""
+    request = wire_cases.produce(None, 7, b"", "t") | {"TimeoutMs": PATIENCE_SECONDS * 1000}
     request["TopicData"][0]["PartitionData"] = [{"Index": i, "Records": batch("x", **producer)} for i in range(partitions)]
-    results = cluster.peers[0].must("Produce", 7, request)["Responses"][0]["PartitionResponses"]
+    caller = Caller(cluster.peers[0].address[1])
+    with caller.socket:
+        caller.socket.settimeout(PATIENCE_SECONDS)
+        results = caller.ask("Produce", 7, request)["Responses"][0]["PartitionResponses"]
     assert [result["ErrorCode"] for result in results] == [0] * partitions, results
 
 
@@ -40,7 +46,7 @@ def holds_closed_files(node):
 
 def judge(cluster, what, is_done, partitions=PARTITIONS):
     node = cluster.nodes[0]
-    eventually(lambda: node.process.poll() is not None or is_done(node), 240)
+    eventually(lambda: node.process.poll() is not None or is_done(node), PATIENCE_SECONDS)
     check(f"{what} reaches every partition", node.process.poll() is None and is_done(node), node.log()[-1000:])
     if node.process.poll() is None:
         check(f"{what} leaves no index or snapshot open", eventually(lambda: not holds_closed_files(node)))
