@@ -9,9 +9,11 @@
 
 #define RECOVERED_FILES_SHARE 2 /* the part that journaled logs may have later */
 /* Each log with files costs blocks, and time at each start and stop. So a directory with more logs leaves the further ones blank. */
-#define AHEAD_LOGS_MAX     1000
-#define AHEAD_LOGS_A_ROUND 128
-#define AHEAD_FILES_SHARE  16 /* a new log holds three descriptors until its flush */
+#define AHEAD_LOGS_MAX         1000
+#define AHEAD_LOGS_A_ROUND     128
+#define AHEAD_FILES_SHARE      16 /* a new log holds three descriptors until its flush */
+#define TRUNCATION_FILES_SHARE 32
+#define TRUNCATIONS_MIN        2
 
 static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
 
@@ -247,6 +249,15 @@ void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause
 }
 
 bool disk_log_is_truncating(const struct disk_log *log) { return log->is_truncating; }
+
+/* A truncation opens its files in later steps, so it cannot wait for a shortage to show. In a full directory, those under way may wait for
+ * the space that this one frees. */
+bool disk_log_may_truncate(const struct disk_log *log)
+{
+    const struct log_dir *dir = log->dir;
+    size_t operations_max = max_size(TRUNCATIONS_MIN, dir->disks->options.open_files_max / TRUNCATION_FILES_SHARE / dir->disks->dir_count);
+    return dir->operations < operations_max || dir->space.is_full;
+}
 
 /* ---- deletion ---- */
 
