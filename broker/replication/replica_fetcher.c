@@ -232,9 +232,9 @@ static bool may_precede_link_cut(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     if (replica->partition.log_end == 0 || partition_is_vouched_for(&replica->partition) || MUTANT("old_copy_outlives_cut")) return false;
-    if (!note_of_broker(m->image, m->options.node_id, NOTE_OLD_COPY)) return false;
+    char note[NOTE_NAME_MAX];
     const struct image_topic *topic = image_topic_by_id(m->image, replica->target.topic_id);
-    return topic && image_configs_get(&topic->configs, NOTE_WAS_CUT);
+    return topic && image_configs_get(&topic->configs, old_copy_note_name(m->options.node_id, note));
 }
 
 /* An old copy fetches without taking records, so the leader does not propose it for the ISR. After one ordinary fetch it may do so at any
@@ -628,12 +628,12 @@ static bool is_recreated_for_missing_segments(const struct replica *replica, con
 }
 
 /* The leader's log continues the old copy. So it has every record of that, or what a link has put in its place, and the old copy need not
- * be set aside. The exception is a leader whose first segments are missing. */
+ * be set aside. But the leader's first segments may be missing, and it needs another replica to repair damage that nobody has noticed. */
 static void replace_old_copy(const struct replica *replica, const struct fetch_response_partitions *part)
 {
-    bool is_leader_whole = part->skiff_missing_from < 0;
+    bool is_redundant = part->skiff_missing_from < 0 && isr_count(replica->partition.isr) > 1;
     bool is_idle = !partition_is_vouched_for(&replica->partition) && !disk_log_is_truncating(replica->disk);
-    if (!is_idle || (!is_leader_whole && !replica_may_drop(replica, 0))) {
+    if (!is_idle || (!is_redundant && !replica_may_drop(replica, 0))) {
         delay(replica);
         return;
     }
@@ -641,7 +641,7 @@ static void replace_old_copy(const struct replica *replica, const struct fetch_r
     log_line(env_logger(replica->manager->env), LOG_WARN, "replica",
              "%s: this node has started on an old copy of its disk, and a link may have cut the partition since: copying it anew",
              REPLICA_NAME(replica));
-    replica_recreate(replica, is_leader_whole ? (struct removal_cause){.reason = REMOVE_OLD_COPY} : replica_take_drop_cause(replica));
+    replica_recreate(replica, is_redundant ? (struct removal_cause){.reason = REMOVE_OLD_COPY} : replica_take_drop_cause(replica));
 }
 
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,

@@ -29,3 +29,9 @@ int32_t note_moved_partition(const char *name)
     bool is_move = strncmp(name, NOTE_MOVE, strlen(NOTE_MOVE)) == 0 && str_parse_i64(slice_str(name + strlen(NOTE_MOVE)), &partition);
     return is_move ? (int32_t)partition : -1;
 }
+
+const char *old_copy_note_name(int32_t broker_id, char name[static NOTE_NAME_MAX])
+{
+    (void)snprintf(name, NOTE_NAME_MAX, NOTE_OLD_COPY "%d", broker_id);
+    return name;
+}

@@ -20,12 +20,12 @@
 #define NOTE_SHARE_DUE NOTE_PREFIX "share.due" /* the balancer has yet to give it its share */
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */
 #define NOTE_DEMOTION  NOTE_PREFIX "demotion"  /* demotion.h */
-#define NOTE_OLD_COPY  NOTE_PREFIX "old.copy"  /* link_old_copies.h */
 #define NOTE_REMOVED   NOTE_PREFIX "removed"   /* it was drained and removed; the id of its first log directory */
 /* -- of a topic -- */
-#define NOTE_PINNED       NOTE_PREFIX "pinned"   /* an operator has chosen brokers for it */
-#define NOTE_OFFLINE      NOTE_PREFIX "offline." /* offline_notes.h */
-#define NOTE_MOVE         NOTE_PREFIX "moving."  /* followed by a partition that the controller moves, and why: */
+#define NOTE_PINNED       NOTE_PREFIX "pinned"    /* an operator has chosen brokers for it */
+#define NOTE_OFFLINE      NOTE_PREFIX "offline."  /* offline_notes.h */
+#define NOTE_OLD_COPY     NOTE_PREFIX "old.copy." /* followed by a broker (link_old_copies.h) */
+#define NOTE_MOVE         NOTE_PREFIX "moving."   /* followed by a partition that the controller moves, and why: */
 #define NOTE_MOVE_BALANCE "balance"
 #define NOTE_MOVE_DRAIN   "drain"
 #define NOTE_MOVE_RUSH    "rush" /* a drain without the throttle, because producers wait for it (move_plan.h) */
@@ -39,5 +39,6 @@ int32_t note_moved_partition(const char *name);
 
 #define NOTE_NAME_MAX 48
 const char *move_note_name(int32_t partition, char name[static NOTE_NAME_MAX]);
+const char *old_copy_note_name(int32_t broker_id, char name[static NOTE_NAME_MAX]);
 
 #endif

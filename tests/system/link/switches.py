@@ -199,13 +199,18 @@ def disk_from_before_a_resync(name="snapshot", is_undeleted=False):
     def stored(topic):
         return b"".join(segment.read_bytes() for segment in sorted(data.glob(f"{topic}-0/*.log")))
 
-    def restart(meanwhile, undeletes=False):
+    def await_sync(topics):
+        assert eventually(lambda: all(len(west.partitions(topic)[0]["IsrNodes"]) == 3 for topic in topics))
+
+    def restart(meanwhile, topics=counts):
         node.stop()
         meanwhile()
         node.start()
-        for topic in counts if undeletes else ():
-            west.run("topic", "undelete", topic)
-        assert eventually(lambda: all(len(west.partitions(topic)[0]["IsrNodes"]) == 3 for topic in counts))
+        await_sync(topics)
+
+    def check_restart(name, topics):
+        restart(lambda: None, topics)
+        check(name, " anew" not in node.log()[node.log_start :])
 
     def put_snapshot_back():
         shutil.rmtree(data)
@@ -224,16 +229,49 @@ def disk_from_before_a_resync(name="snapshot", is_undeleted=False):
     west.promote("dr")
     matches("the link is deleted", "^0: ", west.link("delete dr"))
     west.ask("DeleteRecords", 1, wire_cases.cut("passed", (0, 4)))
-    if is_undeleted:
-        west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, *counts))
-    restart(put_snapshot_back, is_undeleted)
+    deleted = [topic for topic in counts if is_undeleted and topic != "equal"]
+    for topic in deleted:
+        west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, topic))
+    restart(put_snapshot_back, counts.keys() - deleted)
+    if deleted:
+        check_restart("a deleted topic with an old log makes no restart copy another topic anew", ["equal"])
+    for topic in deleted:
+        west.run("topic", "undelete", topic)
+    await_sync(counts)
     for topic, count in counts.items():
         expected = [b"later-%d" % i for i in range(4 if topic == "passed" else 0, count)]
         values = re.findall(rb"(?:former|later)-\d", stored(topic))
         same(f"a disk from before a resync gets the new records of the {topic} topic{', undeleted' * is_undeleted}", expected, values)
-    same("only a log that is longer than its leader's is set aside", ["shorter-0"], [path.stem for path in data.glob("*-stray")])
-    restart(lambda: None)
-    check("and the next restart copies nothing anew", " anew" not in node.log()[node.log_start :])
+    if not deleted:  # after an undelete, the leader may be alone in the ISR
+        same("only a log that is longer than its leader's is set aside", ["shorter-0"], [path.stem for path in data.glob("*-stray")])
+    check_restart("and the next restart copies nothing anew", counts)
+    return east, west
+
+
+@case
+def old_disk_beside_a_single_replica():
+    """The leader's log may be damaged without anyone knowing, and then the old copy has the only good batch."""
+    east, west = linked_pair("single", west=Cluster("single-west", 3))
+    node = west.nodes[2]
+    data = Path(node.settings["log.dirs"])
+    assert eventually(lambda: len(west.partitions("orders")[0]["IsrNodes"]) == 3)
+    node.stop()
+    shutil.copytree(data, "single")
+    node.start()
+    assert eventually(lambda: all(len(partition["IsrNodes"]) == 3 for partition in west.partitions("orders")))
+    matches("a drill begins", "^0: ", west.link("failover dr"))
+    matches("and ends", "^0: ", west.link("follow dr"))
+    east.write("orders", batch("later"))
+    assert west.has_copy_of(east, "orders")
+    moves = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [0, 2]}]}]
+    west.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60_000, "Topics": moves})
+    assert eventually(lambda: sorted(west.partitions("orders")[0]["ReplicaNodes"]) == [0, 2])
+    node.stop()
+    shutil.rmtree(data)
+    shutil.move("single", data)
+    node.start()
+    assert eventually(lambda: len(west.partitions("orders")[0]["IsrNodes"]) == 2)
+    check("an old log is set aside if only the leader has another copy", any(data.glob("orders-0.*-stray")))
     return east, west
 
 
@@ -243,23 +281,30 @@ def disk_from_before_a_resync_of_deleted_topics():
 
 
 @case
-def drill_in_more_partitions_than_descriptors():
-    """The end of the drill sets a record aside in every partition at once."""
-    partitions, west = 300, Cluster("crowded-west")
+def drill_in_more_partitions_than_descriptors(name="crowded", written=300):
+    """The end of the drill cuts every partition at once, and sets a record aside in those that were written."""
+    partitions, west = 300, Cluster(f"{name}-west")
     node = west.nodes[0]
     node.launcher = ("prlimit", "--nofile=256")
-    east, west = linked_pair("crowded", west=west)
+    east, west = linked_pair(name, west=west)
     east.create("t", partitions=partitions)
     east.write("t", batch("copied"))
     assert west.has_copy_of(east, "t")
     matches("a drill begins", "^0: ", west.link("failover dr"))
-    for i in range(partitions):
+    for i in range(written):
         west.write("t", batch("drill"), i)
     matches("a drill in more partitions than there are descriptors ends", "^0: ", west.link("follow dr"))
     data = Path(node.settings["log.dirs"])
-    check("all its records are set aside", eventually(lambda: len(list(data.glob("t-*-stray"))) == partitions))
-    check("and no copy has failed", "cannot be set aside" not in node.log())
+    check("all its records are set aside", eventually(lambda: len(list(data.glob("t-*-stray"))) == written))
+    east.write("t", batch("later"), partitions - 1)
+    check("the link copies again", west.has_copy_of(east, "t", partitions - 1))
+    check("and nothing has failed", not re.search("cannot be set aside|taking it offline", node.log()))
     return east, west
+
+
+@case
+def drill_in_more_idle_partitions_than_descriptors():
+    return drill_in_more_partitions_than_descriptors("unwritten", written=1)
 
 
 @case
