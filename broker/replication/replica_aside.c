@@ -169,7 +169,9 @@ static void on_set_aside(void *user, enum err err, const char *path)
     struct replica_manager *m = replica->manager;
     end_aside_turn(aside);
     aside->is_durable = !err;
-    if (err) {
+    if (err == ERR_STALE) {
+        replica_fetcher_end_delay(replica);
+    } else if (err) {
         tell_aside_failure(aside, err_text(err));
         if (err == ERR_IO) disk_log_on_error(replica->disk, "setting records aside", err);
     } else {

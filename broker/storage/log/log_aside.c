@@ -15,13 +15,15 @@
 /* The part of one segment that is copied. */
 struct aside_range {
     int64_t base_offset, first_offset, position, end;
+    uint64_t edition; /* of the segment when the positions were found */
 };
 
 struct plog_aside {
     struct env *env;
     plog_aside_done_fn *done; /* NULL: cancelled */
     void *user;
-    char *log_dir, *source;
+    const struct plog *log; /* may be gone once the copy is cancelled */
+    char *log_dir;
     char *unfinished_name, *name;
     char path[PATH_BYTES_MAX]; /* of the directory, under the name that it has now */
     struct aside_range *ranges;
@@ -46,7 +48,6 @@ static void free_aside(struct plog_aside *aside)
     buf_unref(aside->piece);
     mem_free(aside->ranges);
     mem_free(aside->log_dir);
-    mem_free(aside->source);
     mem_free(aside->unfinished_name);
     mem_free(aside->name);
     mem_free(aside);
@@ -87,10 +88,19 @@ static enum err name_aside(struct plog_aside *aside)
     return err;
 }
 
+/* Compaction and repairs put other batches at the same positions of a file with the same name, and retention removes the file. */
+static bool is_aside_range_stale(const struct plog_aside *aside)
+{
+    const struct aside_range *range = &aside->ranges[aside->at];
+    return aside->log->segments[plog_segment_at(aside->log, range->base_offset)]->edition != range->edition;
+}
+
 static enum err open_aside_range(struct plog_aside *aside)
 {
     const struct aside_range *range = &aside->ranges[aside->at];
-    char *from = segment_path(aside->source, range->base_offset, ".log"), *to = segment_path(aside->path, range->first_offset, ".log");
+    if (is_aside_range_stale(aside)) return ERR_STALE;
+    char *from = segment_path(aside->log->directory, range->base_offset, ".log");
+    char *to = segment_path(aside->path, range->first_offset, ".log");
     enum err err = env_open(aside->env, from, ENV_OPEN_READ, &aside->from);
     if (!err) err = env_open(aside->env, to, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &aside->to);
     aside->copied = 0;
@@ -127,7 +137,8 @@ static void on_aside_piece(struct env_op *op, enum err err, int64_t now_us)
 {
     struct plog_aside *aside = CONTAINER_OF(op, struct plog_aside, op);
     struct slice bytes = buf_slice(aside->piece);
-    if (!err && (!aside->done || (int64_t)bytes.n < next_piece_bytes(aside))) err = ERR_AGAIN; /* compaction may have replaced the file */
+    if (!err && !aside->done) err = ERR_AGAIN;
+    if (!err && (int64_t)bytes.n < next_piece_bytes(aside)) err = is_aside_range_stale(aside) ? ERR_STALE : ERR_CORRUPT;
     if (!err) err = env_pwritev(aside->env, aside->to, &bytes, 1, aside->copied);
     if (err) {
         end_aside(op, err, now_us);
@@ -161,7 +172,7 @@ static int64_t list_aside_ranges(struct plog *log, int64_t from, int64_t end, st
     aside->ranges = mem_calloc(log->segment_count, sizeof *aside->ranges);
     for (uint32_t i = plog_segment_at(log, from); i < log->segment_count && log->segments[i]->base_offset < end; i++) {
         struct segment *segment = log->segments[i];
-        const struct aside_range whole = {segment->base_offset, segment->base_offset, 0, segment->size};
+        const struct aside_range whole = {segment->base_offset, segment->base_offset, 0, segment->size, segment_edition(segment)};
         struct aside_range range = whole;
         if (from > segment->base_offset && segment_find_cut_wait(segment, from, &range.position, &range.first_offset) != ERR_OK)
             range = whole;
@@ -190,7 +201,7 @@ struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end,
 {
     ASSERT(from >= log->start && !plog_is_busy(log));
     struct plog_aside *aside = mem_alloc(sizeof *aside);
-    *aside = (struct plog_aside){.env = log->shared->env, .done = done, .user = user, .op.dropped = on_aside_dropped};
+    *aside = (struct plog_aside){.env = log->shared->env, .done = done, .user = user, .log = log, .op.dropped = on_aside_dropped};
     segment_end_direct(plog_active(log));
     *bytes = list_aside_ranges(log, from, end, aside);
     if (*bytes > bytes_max) {
@@ -198,7 +209,6 @@ struct plog_aside *plog_aside_begin(struct plog *log, int64_t from, int64_t end,
         return NULL;
     }
     aside->log_dir = mem_strdup(log->log_dir);
-    aside->source = mem_strdup(log->directory);
     aside->unfinished_name = plog_unique_name(aside->env, log->name, "delete");
     aside->name = plog_unique_name(aside->env, log->name, "stray");
     aside->piece = buf_create((size_t)ASIDE_PIECE_BYTES);

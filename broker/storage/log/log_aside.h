@@ -1,6 +1,6 @@
 /* Copies the end of a log to a directory beside it, TOPIC-PARTITION.UNIQUE-stray, before it is cut off. The directory has segment files
  * without indexes, and a note for the operator. Until it is complete its name ends in -delete, so the next start removes what a crash has
- * left. The copy does not depend on the log, which may change or go meanwhile. Owner: the log's thread. */
+ * left. The log may change meanwhile, but the copy must be cancelled before the log goes. Owner: the log's thread. */
 #ifndef SKIFF_BROKER_STORAGE_LOG_LOG_ASIDE_H
 #define SKIFF_BROKER_STORAGE_LOG_LOG_ASIDE_H
 
@@ -13,7 +13,8 @@
 #define PLOG_ASIDE_UNCONFIRMED "\nunconfirmed "
 
 struct plog_aside;
-/* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself. */
+/* With ERR_OK the copy is durable at `path`, which lives during the call. After an error nothing of it is left. The copy frees itself.
+ * ERR_STALE: the log has replaced or removed a segment that was still to be copied, so a new copy must be begun. */
 typedef void plog_aside_done_fn(void *user, enum err err, const char *path);
 /* Of the batches from the one that contains `from` to the last one below `end`. Waits for the disk to find these two. done() never comes
  * from inside the call. NULL: that is more than `bytes_max`. Sets *bytes in any case. */

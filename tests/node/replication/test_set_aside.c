@@ -167,6 +167,103 @@ START_TEST(q_aside_without_room_the_follower_keeps_its_log)
 }
 END_TEST
 
+static void count_aside_failure(void *count, enum log_level level, const char *component, const char *text)
+{
+    (void)level;
+    (void)component;
+    *(int *)count += strstr(text, "cannot be set aside") != NULL;
+}
+
+struct name_search {
+    const char *part;
+    bool is_found;
+};
+
+static void match_name(void *context, const char *name, bool is_directory)
+{
+    struct name_search *search = context;
+    (void)is_directory;
+    search->is_found |= strstr(name, search->part) != NULL;
+}
+
+static bool follower_has_name(const char *directory, const char *part)
+{
+    struct name_search search = {.part = part};
+    CHECK_EQ(env_list(f->nodes[1].host.env, directory, match_name, &search), ERR_OK);
+    return search.is_found;
+}
+
+/* The segment goes before the copy has opened it. 0: retention has deleted it. 1: a person has. */
+START_TEST(q_aside_a_segment_that_is_gone_is_an_error_unless_retention_has_deleted_it)
+{
+    int failures = 0;
+    const struct logger counter = {LOG_ERROR, count_aside_failure, &failures};
+    let_old_copy_lead(WITHOUT_REFUSALS "\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=0",
+                      1, "2");
+    fixture_connect(f);
+    sim_net_partition(f->sim, 1, 2);
+    sim_node_start(host_of(1));
+    f->nodes[1].host.env->logger = &counter;
+    AWAIT(replica_on(1).role == PARTITION_FOLLOWER);
+    sim_run_for(f->sim, SIM_SECOND);
+    sim_disk_set_commit_latency(host_of(1), 10L * SIM_SECOND, SIM_MS);
+    sim_net_heal(f->sim);
+    AWAIT(follower_has_name("/data", "-delete"));
+    sim_disk_set_commit_latency(host_of(1), SIM_MS, SIM_MS);
+    sim_net_partition(f->sim, 1, 2); /* a fetch for an empty log would cancel the copy */
+    if (_i)
+        CHECK_EQ(env_unlink(f->nodes[1].host.env, "/data/kept-0/00000000000000000000.log"), ERR_OK);
+    else
+        set_topic("retention.ms", "1");
+    AWAIT(!follower_has_name("/data", "-delete"));
+    ck_assert_int_eq(failures, _i);
+    ck_assert_int_eq(asides_on(1), 0);
+    sim_net_heal(f->sim);
+    if (!_i) AWAIT(replica_on(0).isr_count == 2);
+    fixture_end(f);
+}
+END_TEST
+
+static struct buf *batch_of_tombstone(uint8_t key)
+{
+    struct record_batch_spec spec;
+    struct record_batch_builder builder;
+    record_batch_spec_init(&spec);
+    record_batch_builder_init(&builder, &spec);
+    record_batch_builder_add(&builder, env_wall_ms(f->nodes[0].host.env), slice_make(&key, 1), SLICE_NULL, NULL, 0);
+    return record_batch_builder_finish(&builder);
+}
+
+/* A delete horizon makes each of these batches longer. The copy begins just before the cleaner replaces their segment. */
+START_TEST(q_aside_a_copy_is_made_again_if_compaction_has_moved_its_batches)
+{
+    char note[PATH_BYTES_MAX + 32];
+    begin(WITHOUT_REFUSALS "\nlog.cleaner.backoff.ms=100");
+    for (uint8_t key = 0; key < 2 * RECORDS; key++) {
+        fixture_fill(f, TOPIC, -1, 1, batch_of_tombstone(key));
+        if (key % RECORDS == RECORDS - 1) sim_run_for(f->sim, 6L * SIM_SECOND);
+        if (key == RECORDS - 1) sim_disk_keep_copy(host_of(0));
+    }
+    restart_both(NULL, true);
+    AWAIT(replica_on(0).role == PARTITION_LEADER);
+    fixture_connect(f);
+    set_topic("cleanup.policy", "compact");
+    set_topic("max.compaction.lag.ms", "1");
+    sim_net_partition(f->sim, 1, 2);
+    sim_node_start(host_of(1));
+    while (!follower_has_name("/data/kept-0", ".cleaned")) ck_assert(sim_step(f->sim));
+    sim_disk_set_commit_latency(host_of(1), 3L * SIM_SECOND, SIM_MS);
+    AWAIT(follower_has_name("/data/kept-0", ".swap"));
+    sim_net_heal(f->sim);
+    AWAIT(follower_has_name("/data", "-delete"));
+    ck_assert(follower_has_name("/data/kept-0", ".swap"));
+    sim_disk_set_commit_latency(host_of(1), SIM_MS, 2L * SIM_MS);
+    AWAIT(replica_on(0).isr_count == 2);
+    check_set_aside(RECORDS, 2L * RECORDS, note);
+    fixture_end(f);
+}
+END_TEST
+
 static int32_t unconfirmed_tails_on(int32_t node)
 {
     return replica_manager_activity(replicas_with(f->nodes[node].broker, topic_id, 0)).unconfirmed_tails;
@@ -770,6 +867,8 @@ int main(void)
         TEST(q_aside_an_unconfirmed_tail_stays_until_retention_passes_it),
         TEST(q_aside_a_tail_that_was_never_committed_is_just_cut),
         TEST(q_aside_without_room_the_follower_keeps_its_log),
+        TEST_LOOP(q_aside_a_segment_that_is_gone_is_an_error_unless_retention_has_deleted_it, 0, 2),
+        TEST(q_aside_a_copy_is_made_again_if_compaction_has_moved_its_batches),
         TEST_LOOP(q_aside_what_follows_a_missing_segment_stays_until_the_replica_is_refilled, 0, 2),
         TEST_LOOP(q_aside_what_recovery_cannot_take_from_the_journal_stays_until_the_replica_is_refilled, 0, 3),
         TEST(d_claim_a_log_that_is_removed_before_its_first_checkpoint_is_missed),
