@@ -33,6 +33,8 @@ fails "libcheck without its last line" "1 passed, 1 failed, 0 skipped" 'echo ok 
 
 program endless 'echo ok' 'exec tail -f /dev/null'
 same "the time limit" "1 passed, 1 failed, 0 skipped, status 1" "$(verdict -t 1 ./endless)"
+program hung-up 'echo ok' 'kill -HUP $$'
+same "a program does not inherit nohup" "1 passed, 1 failed, 0 skipped, status 1" "$(trap '' HUP && verdict ./hung-up)"
 program untidy 'setsid tail -f /dev/null & echo $! >left' 'echo ok'
 must "a program leaves a process behind" run ./untidy
 check "which is ended" test ! -e "/proc/$(<left)"
