@@ -633,7 +633,8 @@ static void replace_old_copy(const struct replica *replica, const struct fetch_r
 {
     bool is_redundant = part->skiff_missing_from < 0 && isr_count(replica->partition.isr) > 1;
     bool is_idle = !partition_is_vouched_for(&replica->partition) && !disk_log_is_truncating(replica->disk);
-    if (!is_idle || (!is_redundant && !replica_may_drop(replica, 0))) {
+    /* The high watermark on the old disk is that of its last checkpoint, so any record may be committed. */
+    if (!is_idle || (!is_redundant && !replica_may_drop_committed(replica, 0, replica->partition.log_end))) {
         delay(replica);
         return;
     }
