@@ -286,7 +286,6 @@ void replica_allow_drop(const struct replica *replica, struct removal_cause caus
 bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end)
 {
     int64_t end = replica->partition.log_end;
-    if (!disk_log_may_truncate(replica->disk)) return false;
     from = max_i64(from, replica->partition.log_start);
     bool needs_copy = from < committed_end || (from < end && follows_election_from_elr(replica, from));
     if (needs_copy && !set_range_aside(replica, from, end, from >= committed_end)) return false;

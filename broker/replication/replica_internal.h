@@ -251,7 +251,7 @@ bool replica_explain_full_followers(const struct replica *replica, char reason[s
 /* ---- replica_aside.c ---- */
 
 /* To be asked before the records from this offset on are cut off, or deleted with the log. False: some may have been acknowledged, and are
- * being set aside, or too many other logs are being cut; ask again. */
+ * being set aside; ask again. */
 NODISCARD bool replica_may_drop(const struct replica *replica, int64_t from);
 /* The same, for a caller who knows better than the high watermark what was committed. */
 NODISCARD bool replica_may_drop_committed(const struct replica *replica, int64_t from, int64_t committed_end);

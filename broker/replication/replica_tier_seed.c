@@ -114,7 +114,9 @@ static bool restart_from_seed(struct replica_tier *tier, int64_t offset)
 {
     const struct replica *replica = tier->replica;
     struct tier_seed *seed = seed_of(tier);
-    if (!has_seed_from(seed, offset) || plog_is_busy(replica->log) || !may_drop_for_seed(tier, seed->offset)) return false;
+    if (!has_seed_from(seed, offset) || plog_is_busy(replica->log)) return false;
+    /* The snapshot of the producers would hold a descriptor for as long as the truncation waits. */
+    if (!disk_log_has_free_turn(replica->disk) || !may_drop_for_seed(tier, seed->offset)) return false;
     log_line(env_logger(replica->manager->env), LOG_INFO, "tier",
              "%s: our log ends at %lld; it begins again at %lld, where the object store ends", REPLICA_NAME(replica),
              (long long)replica->partition.log_end, (long long)seed->offset);

@@ -9,11 +9,9 @@
 
 #define RECOVERED_FILES_SHARE 2 /* the part that journaled logs may have later */
 /* Each log with files costs blocks, and time at each start and stop. So a directory with more logs leaves the further ones blank. */
-#define AHEAD_LOGS_MAX         1000
-#define AHEAD_LOGS_A_ROUND     128
-#define AHEAD_FILES_SHARE      16 /* a new log holds three descriptors until its flush */
-#define TRUNCATION_FILES_SHARE 32
-#define TRUNCATIONS_MIN        2
+#define AHEAD_LOGS_MAX     1000
+#define AHEAD_LOGS_A_ROUND 128
+#define AHEAD_FILES_SHARE  16 /* a new log holds three descriptors until its flush */
 
 static bool has_listener(const struct disk_log *log) { return log->owner && log->dir->is_online; }
 
@@ -219,6 +217,8 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
     dir->operations--;
     /* The checkpoint could not take the start of a log that was starting over. */
     if (err == ERR_OK && has_listener(log) && plog_start(log->log) > log->writing_start) disk_log_want_durable_start(log);
+    /* The files that the truncation has created stay open until a flush, and no record may come that asks for one. */
+    if (err == ERR_OK && has_listener(log) && plog_holds_idle_files(log->log)) disk_log_flush(log);
     if (err != ERR_OK)
         disk_log_on_error(log, "truncating a log", err == ERR_NO_SPACE ? ERR_IO : err);
     else if (has_listener(log))
@@ -233,6 +233,7 @@ static struct plog_op *begin_disk_truncation(struct disk_log *log, struct remova
     log->truncations++;
     log->truncation.done = on_log_truncated;
     log->truncation.cause = cause;
+    log->truncation.turns = &log->dir->truncation_turns;
     log->dir->operations++;
     disk_log_hurry_write_back(log);
     return &log->truncation;
@@ -250,14 +251,7 @@ void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause
 
 bool disk_log_is_truncating(const struct disk_log *log) { return log->is_truncating; }
 
-/* A truncation opens its files in later steps, so it cannot wait for a shortage to show. In a full directory, those under way may wait for
- * the space that this one frees. */
-bool disk_log_may_truncate(const struct disk_log *log)
-{
-    const struct log_dir *dir = log->dir;
-    size_t operations_max = max_size(TRUNCATIONS_MIN, dir->disks->options.open_files_max / TRUNCATION_FILES_SHARE / dir->disks->dir_count);
-    return dir->operations < operations_max || dir->space.is_full;
-}
+bool disk_log_has_free_turn(const struct disk_log *log) { return log->dir->truncation_turns.free_count > 0; }
 
 /* ---- deletion ---- */
 

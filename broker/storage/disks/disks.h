@@ -242,8 +242,8 @@ void disk_log_truncate(struct disk_log *log, int64_t offset, struct removal_caus
 /* Empties the log; it starts at `offset` from now on. on_durable() comes as above. */
 void disk_log_restart(struct disk_log *log, int64_t offset, struct removal_cause cause);
 bool disk_log_is_truncating(const struct disk_log *log);
-/* False: so many logs of its directory are being truncated that descriptors may run out. Ask again. */
-bool disk_log_may_truncate(const struct disk_log *log);
+/* False: a truncation of this log would first wait for those of other logs. */
+bool disk_log_has_free_turn(const struct disk_log *log);
 /* Writes the log's start to the checkpoint as soon as possible; then on_start_durable() comes. */
 void disk_log_want_durable_start(struct disk_log *log);
 /* Tells how many bytes were appended, so that a directory that fills up is noticed in time. */

@@ -3,6 +3,7 @@
 
 #include "broker/storage/disks/disks_internal.h"
 #include "common/array.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
 
@@ -10,6 +11,9 @@
 
 #define META_BYTES_MAX  65536
 #define CLEAN_MARK_HEAD "{\"version\":0,\"skiffVersion\":" /* Kafka ignores fields that it does not know */
+
+#define TRUNCATION_FILES_SHARE 32
+#define TRUNCATIONS_MIN        2
 
 bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX])
 {
@@ -258,6 +262,9 @@ enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **ou
     list_init(&dir->background.large);
     list_init(&dir->background.waiting);
     list_init(&dir->background.flushing);
+    list_init(&dir->truncation_turns.waiting);
+    dir->truncation_turns.free_count =
+        max_size(TRUNCATIONS_MIN, disks->options.open_files_max / TRUNCATION_FILES_SHARE / disks->options.path_count);
     enum err err = open_steps(dir, disks->options.node_id, reason, reason_size);
     if (err != ERR_OK && !reason[0]) (void)snprintf(reason, reason_size, "log directory %s: %s; log.dirs names it", path, err_text(err));
     if (err != ERR_OK) err = log_dir_leave_unread(dir, err, reason);

@@ -164,7 +164,7 @@ void plog_abandon(struct plog *log)
     if (log->epochs_write) file_replace_abandon(&log->epochs_write->replace);
     mem_free(log->epochs_write);
     log->epochs_write = NULL;
-    mem_free(log->truncation_wait);
+    plog_abandon_truncation_wait(log);
     plog_abandon_copy(log);
     plog_abandon_replay(log);
     log->is_flushing = log->is_removing = false;

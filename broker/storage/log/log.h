@@ -396,12 +396,19 @@ NODISCARD bool plog_repair_fill(const struct plog *log, struct plog_repair *repa
 
 /* ---- truncate, delete ---------------------------------------------------------------------------------------------- */
 
+/* A truncation holds descriptors until its last commit, and thousands of logs may be cut at once. So those on one disk take turns. */
+struct truncation_turns {
+    size_t free_count;
+    struct list waiting;
+};
+
 /* An operation on one log that ends later. The struct belongs to the caller and must live until done(). Between the call and done() the log
  * takes no appends; plog_end() and the others show the new state at once. */
 struct plog_op {
     void (*done)(struct plog_op *op, enum err err, int64_t now_us);
-    struct removal_cause cause;   /* the caller's */
-    struct removal_permit permit; /* the log's */
+    struct removal_cause cause;     /* the caller's */
+    struct removal_permit permit;   /* the log's */
+    struct truncation_turns *turns; /* the caller's; NULL: a truncation need not wait for others */
 };
 /* Removes all records at and above `offset`, and the whole batch that contains it. done() comes when the cut is durable. The log start
  * stays. */

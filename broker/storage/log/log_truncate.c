@@ -4,7 +4,8 @@
  *
  *   WRITE_BACK   Waits until no record is durable in the journal alone, because the next step makes the log's entries outdated.
  *
- *   LIMIT        Raises the log's generation. Writes RECOVERY_LIMIT_FILE, if a checkpoint file may have a recovery point above the cut.
+ *   LIMIT        Waits for its turn (struct truncation_turns).
+ *                Raises the log's generation. Writes RECOVERY_LIMIT_FILE, if a checkpoint file may have a recovery point above the cut.
  *                Makes the snapshot of plog_seed_producers() durable.
  *
  *   REMOVE       Deletes the segments above the cut, the last one first.
@@ -214,6 +215,90 @@ void plog_resume_removals(struct plog *log, int64_t now_us)
         plog_run_removals(log);
 }
 
+/* ---- truncation: waiting for a turn, or for space ------------------------------------------------------------------ */
+
+struct truncation_wait {
+    struct plog *log;
+    struct list_node for_turn;
+    struct env_timer timer;
+};
+
+static void write_limit_step(struct plog *log);
+static void cut_file(struct plog *log, int64_t now_us);
+static void on_waited(struct env_timer *timer, int64_t now_us);
+
+static struct truncation_wait *begin_truncation_wait(struct plog *log)
+{
+    ASSERT(!log->truncation_wait && !log->has_truncation_turn);
+    log->truncation_wait = mem_alloc(sizeof *log->truncation_wait);
+    log->truncation_wait->log = log;
+    env_timer_init(&log->truncation_wait->timer, on_waited);
+    return log->truncation_wait;
+}
+
+void plog_abandon_truncation_wait(struct plog *log)
+{
+    struct truncation_wait *wait = log->truncation_wait;
+    if (!wait) return;
+    if (list_is_linked(&wait->for_turn)) list_remove(&wait->for_turn);
+    env_timer_clear(log->shared->env, &wait->timer);
+    mem_free(wait);
+    log->truncation_wait = NULL;
+}
+
+/* False: on_waited() goes on when another truncation has passed its turn to this one. */
+static bool take_truncation_turn(struct plog *log)
+{
+    struct truncation_turns *turns = log->truncation_done->turns;
+    if (!turns || log->has_truncation_turn) return true;
+    if (turns->free_count == 0) {
+        env_mark(log->shared->env, "log: a truncation waited for its turn");
+        list_push_back(&turns->waiting, &begin_truncation_wait(log)->for_turn);
+        return false;
+    }
+    turns->free_count--;
+    log->has_truncation_turn = true;
+    return true;
+}
+
+static void pass_truncation_turn(struct plog *log)
+{
+    if (!log->has_truncation_turn) return;
+    log->has_truncation_turn = false;
+    struct truncation_turns *turns = log->truncation_done->turns;
+    struct list_node *first = list_pop_front(&turns->waiting);
+    if (!first) {
+        turns->free_count++;
+        return;
+    }
+    struct truncation_wait *next = CONTAINER_OF(first, struct truncation_wait, for_turn);
+    next->log->has_truncation_turn = true;
+    env_timer_set(log->shared->env, &next->timer, env_now_us(log->shared->env));
+}
+
+static void on_waited(struct env_timer *timer, int64_t now_us)
+{
+    struct plog *log = CONTAINER_OF(timer, struct truncation_wait, timer)->log;
+    plog_abandon_truncation_wait(log);
+    if (log->is_failed || log->is_deleted)
+        plog_continue_truncation(log, ERR_OK, now_us);
+    else if (log->truncation == TRUNCATION_LIMIT)
+        write_limit_step(log);
+    else if (take_truncation_turn(log))
+        cut_file(log, now_us);
+}
+
+/* The turn is passed on, because another truncation may free the space. */
+static void wait_for_space_to_cut(struct plog *log)
+{
+    struct env *env = log->shared->env;
+    env_mark(env, "log: a truncation found the disk full");
+    plog_empty_copy(log);
+    plog_abandon_copy(log);
+    pass_truncation_turn(log);
+    env_timer_set(env, &begin_truncation_wait(log)->timer, env_now_us(env) + FULL_DISK_AGAIN_US);
+}
+
 /* ---- truncation: the disk ------------------------------------------------------------------------------------------ */
 
 static void end_truncation(struct plog *log, enum err err, int64_t now_us)
@@ -222,6 +307,7 @@ static void end_truncation(struct plog *log, enum err err, int64_t now_us)
     if (!err && !log->is_deleted && plog_active(log)->health.is_suspect) err = plog_close_damaged(log);
     if (err && !log->is_deleted) plog_fail(log, err);
     if (!log->is_failed) log->start_on_disk = -1;
+    pass_truncation_turn(log);
     log->truncation = TRUNCATION_NONE;
     log->truncation_done = NULL;
     if (log->must_replay && !log->is_failed && !log->is_deleted) plog_find_ending_wait(log);
@@ -284,50 +370,16 @@ enum err plog_limit_recovery(struct plog *log, int64_t limit)
     return err;
 }
 
-/* ---- a full disk ---- */
-
-struct truncation_wait {
-    struct plog *log;
-    struct env_timer timer;
-};
-
-static void write_limit_step(struct plog *log);
-static void cut_file(struct plog *log, int64_t now_us);
-
-static void on_waited(struct env_timer *timer, int64_t now_us)
-{
-    struct plog *log = CONTAINER_OF(timer, struct truncation_wait, timer)->log;
-    mem_free(log->truncation_wait);
-    log->truncation_wait = NULL;
-    if (log->is_failed || log->is_deleted)
-        plog_continue_truncation(log, ERR_OK, now_us);
-    else if (log->truncation == TRUNCATION_LIMIT)
-        write_limit_step(log);
-    else
-        cut_file(log, now_us);
-}
-
-static void wait_for_space_to_cut(struct plog *log)
-{
-    struct env *env = log->shared->env;
-    env_mark(env, "log: a truncation found the disk full");
-    plog_empty_copy(log);
-    plog_abandon_copy(log);
-    log->truncation_wait = mem_alloc(sizeof *log->truncation_wait);
-    log->truncation_wait->log = log;
-    env_timer_init(&log->truncation_wait->timer, on_waited);
-    env_timer_set(env, &log->truncation_wait->timer, env_now_us(env) + FULL_DISK_AGAIN_US);
-}
-
 /* ---- step by step ---- */
 
 static void write_limit_step(struct plog *log)
 {
+    log->truncation = TRUNCATION_LIMIT;
+    if (!take_truncation_turn(log)) return;
     struct env_file *limit = NULL;
     bool needs_limit = !log->is_failed && log->has_directory && log->truncation_kept < log->recovery_claimed;
     enum err err = log->is_failed ? ERR_OK : plog_raise_generation(log);
     if (!err && needs_limit) err = write_limit(log, log->truncation_kept, &limit);
-    log->truncation = TRUNCATION_LIMIT;
     if (err && err != ERR_NO_SPACE) plog_fail(log, err);
     if (err == ERR_NO_SPACE)
         wait_for_space_to_cut(log);
