@@ -8,6 +8,7 @@
 #include "common/str.h"
 
 #define POLL_MS          50
+#define CUT_STALL_US     5000000
 #define NOT_EXACT        "the link cannot go back to an exact moment. A failover without --exact is possible"
 #define SEARCHED_OFFSETS 10000 /* at the end of each partition, for commits */
 
@@ -381,6 +382,41 @@ static bool cut_at_exact_moment(struct link_run *run, struct link_facts *facts)
     return change->n_topics == 0 || (link_run_change(run, &run->own, change) && await_rest(run));
 }
 
+/* ---- cuts that are under way ---- */
+
+static struct link_lines list_uncut_partitions(struct link_run *run)
+{
+    struct link_lines uncut = {0};
+    LINKED_EACH (topic, &run->view)
+        for (int32_t i = 0; i < topic->count; i++) {
+            if (linked_state(topic->linked, i) != LINK_CUTTING) continue;
+            int64_t offset = topic->linked->partitions[i]->offset;
+            if (!topic->rows[i] || topic->rows[i]->log_end > offset)
+                link_lines_add(&uncut, ARENA_TEXT(run->arena, "%s-%d, from offset %lld on", topic->name, i, (long long)offset));
+        }
+    return uncut;
+}
+
+/* The end of the link cancels the cuts that a leader has not made, so it would serve the records of a drill. But a leader may lack the
+ * space to set them aside, and must not hold up a failover. So this waits only while the leaders make progress. */
+static bool await_leaders_cuts(struct link_run *run)
+{
+    struct arena_mark mark = arena_mark(run->arena);
+    struct link_lines uncut = list_uncut_partitions(run);
+    int64_t progress_us = client_now_us(run->client), until_us = progress_us + run->timeout_s * 1000000;
+    while (uncut.count > 0 && client_now_us(run->client) < min_i64(until_us, progress_us + CUT_STALL_US)) {
+        size_t before = uncut.count;
+        if (!link_run_poll(run, mark, POLL_MS)) return false;
+        uncut = list_uncut_partitions(run);
+        if (uncut.count < before) progress_us = client_now_us(run->client);
+    }
+    if (uncut.count > 0)
+        link_print(run, "warning: an earlier command has not finished setting records aside, so consumers may read them in:");
+    for (size_t i = 0; i < min_size(uncut.count, LINK_LINES_MAX); i++) link_print(run, "  %s", uncut.first[i]);
+    if (uncut.count > LINK_LINES_MAX) link_print(run, "  and %zu more partitions", uncut.count - LINK_LINES_MAX);
+    return true;
+}
+
 /* ---- the end ---- */
 
 static bool names_only_deleted_topics(const struct link_run *run, const struct verdict *verdict)
@@ -410,7 +446,9 @@ static bool set_groups_after_failover(struct link_run *run, struct link_facts *f
 
 static bool fail_over(struct link_run *run, struct link_facts *earlier, struct link_facts *facts)
 {
-    if (!(cli_has(run->command, "--exact") ? cut_at_exact_moment(run, earlier) : load_failover_facts(run, earlier))) return false;
+    bool is_exact = cli_has(run->command, "--exact");
+    if (!is_exact && !await_leaders_cuts(run)) return false;
+    if (!(is_exact ? cut_at_exact_moment(run, earlier) : load_failover_facts(run, earlier))) return false;
     Skiff__LinkChange *change = link_run_new_change(run, LINK_END);
     change->is_failover = earlier->verdict.knows_origins;
     change->frees_names = names_only_deleted_topics(run, &earlier->verdict);

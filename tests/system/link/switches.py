@@ -19,6 +19,7 @@ sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
 CASES = []
+MANY_PARTITIONS = 300
 FETCH, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x08", b"\0\x20"
 
 
@@ -257,6 +258,8 @@ def old_disk_beside_a_single_replica():
     assert eventually(lambda: len(west.partitions("orders")[0]["IsrNodes"]) == 3)
     node.stop()
     shutil.copytree(data, "single")
+    for checkpoint in Path("single").rglob("replication-offset-checkpoint"):  # as in a copy from before the first checkpoint
+        checkpoint.write_text("0\n1\norders 0 0\n")
     node.start()
     assert eventually(lambda: all(len(partition["IsrNodes"]) == 3 for partition in west.partitions("orders")))
     matches("a drill begins", "^0: ", west.link("failover dr"))
@@ -280,24 +283,34 @@ def disk_from_before_a_resync_of_deleted_topics():
     return disk_from_before_a_resync("undeleted", is_undeleted=True)
 
 
-@case
-def drill_in_more_partitions_than_descriptors(name="crowded", written=300):
-    """The end of the drill cuts every partition at once, and sets a record aside in those that were written."""
-    partitions, west = 300, Cluster(f"{name}-west")
-    node = west.nodes[0]
-    node.launcher = ("prlimit", "--nofile=256")
-    east, west = linked_pair(name, west=west)
-    east.create("t", partitions=partitions)
-    east.write("t", batch("copied"))
-    assert west.has_copy_of(east, "t")
+def pair_with_few_descriptors(name):
+    west = Cluster(f"{name}-west")
+    west.nodes[0].launcher = ("prlimit", "--nofile=256")
+    return linked_pair(name, west=west)
+
+
+def begin_crowded_drill(name, written):
+    """The end of this drill cuts every partition at once, and sets a record aside in those that were written."""
+    east, west = pair_with_few_descriptors(name)
+    east.create("t", partitions=MANY_PARTITIONS)
+    for i in range(MANY_PARTITIONS):
+        east.write("t", batch("copied"), i)
+    west.await_copy("dr", east, "t")
     matches("a drill begins", "^0: ", west.link("failover dr"))
     for i in range(written):
         west.write("t", batch("drill"), i)
+    return east, west
+
+
+@case
+def drill_in_more_partitions_than_descriptors(name="crowded", written=MANY_PARTITIONS):
+    east, west = begin_crowded_drill(name, written)
+    node = west.nodes[0]
     matches("a drill in more partitions than there are descriptors ends", "^0: ", west.link("follow dr"))
     data = Path(node.settings["log.dirs"])
     check("all its records are set aside", eventually(lambda: len(list(data.glob("t-*-stray"))) == written))
-    east.write("t", batch("later"), partitions - 1)
-    check("the link copies again", west.has_copy_of(east, "t", partitions - 1))
+    east.write("t", batch("later"), MANY_PARTITIONS - 1)
+    check("the link copies again", west.has_copy_of(east, "t", MANY_PARTITIONS - 1))
     check("and nothing has failed", not re.search("cannot be set aside|taking it offline", node.log()))
     return east, west
 
@@ -305,6 +318,44 @@ def drill_in_more_partitions_than_descriptors(name="crowded", written=300):
 @case
 def drill_in_more_idle_partitions_than_descriptors():
     return drill_in_more_partitions_than_descriptors("unwritten", written=1)
+
+
+@case
+def failover_while_a_drill_ends():
+    east, west = begin_crowded_drill("hasty", MANY_PARTITIONS)
+    matches("a drill ends", "^0: ", west.link("follow dr"))
+    matches("and a failover follows at once", "^0: (?!.*has not finished)", west.link("failover dr"))
+    same("no record of the drill stays", [], [i for i in range(MANY_PARTITIONS) if b"drill" in b"".join(west.batches("t", i))])
+    return east, west
+
+
+@case
+def drill_ends_on_a_full_disk():
+    east, west = begin_crowded_drill("full", 1)
+    node = west.nodes[0]
+    node.stop()
+    node.settings["log.dir.reserved.bytes"] = shutil.disk_usage(".").total
+    node.start()
+    matches("a drill ends in a full log directory", "^0: ", west.link("follow dr"))
+    check("the idle partitions are cut", eventually(lambda: all(west.end("t", i) == 1 for i in range(1, MANY_PARTITIONS))))
+    matches("a failover names the records that stay", "may read them in:\n  t-0, from offset 1 on\n(?!  )", west.link("failover dr"))
+    check("and the node still runs", node.process.poll() is None)
+    return east, west
+
+
+@case
+def first_copy_of_more_trimmed_partitions_than_descriptors():
+    east, west = pair_with_few_descriptors("trimmed")
+    west.nodes[0].stop()
+    east.create("t", partitions=MANY_PARTITIONS)
+    for i in range(MANY_PARTITIONS):
+        east.write("t", batch("deleted"), i)
+    east.ask("DeleteRecords", 1, wire_cases.cut("t", *[(i, 1) for i in range(MANY_PARTITIONS)]))
+    east.write("t", batch("kept"))
+    west.nodes[0].start()
+    check("partitions that start above offset 0 are copied", all(west.has_copy_of(east, "t", i) for i in range(MANY_PARTITIONS)))
+    check("and their log directory stays online", "taking it offline" not in west.nodes[0].log())
+    return east, west
 
 
 @case
