@@ -51,6 +51,7 @@ static void create_or_delete_twin(struct admin_session *session)
                      check_twin_deletion);
         return;
     }
+    if (session->cluster->phase == PHASE_END) return;
     const struct workload_topic *original = &workload->topics[session_draw(session, workload->topic_count)];
     if (!original->is_created || original->is_expendable || original->is_undeletable || !islower((unsigned char)original->name[0])) return;
     (void)snprintf(state->twin, sizeof state->twin, "%c%s", toupper((unsigned char)original->name[0]), original->name + 1);
@@ -65,7 +66,7 @@ static void begin_twin_admin(struct cluster *cluster, struct client *client)
 {
     struct file_systems *state = file_systems_of(cluster);
     if (client->index > 0) return;
-    state->session = (struct admin_session){"twins", NULL, create_or_delete_twin, .pause_ms = 200};
+    state->session = (struct admin_session){"twins", NULL, create_or_delete_twin, .pause_ms = 200, .outlasts_faults = true};
     session_begin(&state->session, cluster, client);
 }
 
