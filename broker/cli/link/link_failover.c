@@ -391,15 +391,14 @@ static struct link_lines list_uncut_partitions(struct link_run *run)
         for (int32_t i = 0; i < topic->count; i++) {
             if (linked_state(topic->linked, i) != LINK_CUTTING) continue;
             int64_t offset = topic->linked->partitions[i]->offset;
-            if (!topic->rows[i] || topic->rows[i]->log_end > offset)
-                link_lines_add(&uncut, ARENA_TEXT(run->arena, "%s-%d, from offset %lld on", topic->name, i, (long long)offset));
+            link_lines_add(&uncut, ARENA_TEXT(run->arena, "%s-%d, from offset %lld on", topic->name, i, (long long)offset));
         }
     return uncut;
 }
 
-/* The end of the link cancels the cuts that a leader has not made, so it would serve the records of a drill. But a leader may lack the
- * space to set them aside, and must not hold up a failover. So this waits only while the leaders make progress. */
-static bool await_leaders_cuts(struct link_run *run)
+/* The end of the link cancels the cuts that are not durable yet, so a leader could serve the records of a drill. But a replica that is
+ * down, or lacks the space to set them aside, must not hold up a failover. So this waits only while the cuts make progress. */
+static bool await_earlier_cuts(struct link_run *run)
 {
     struct arena_mark mark = arena_mark(run->arena);
     struct link_lines uncut = list_uncut_partitions(run);
@@ -447,7 +446,7 @@ static bool set_groups_after_failover(struct link_run *run, struct link_facts *f
 static bool fail_over(struct link_run *run, struct link_facts *earlier, struct link_facts *facts)
 {
     bool is_exact = cli_has(run->command, "--exact");
-    if (!is_exact && !await_leaders_cuts(run)) return false;
+    if (!is_exact && !await_earlier_cuts(run)) return false;
     if (!(is_exact ? cut_at_exact_moment(run, earlier) : load_failover_facts(run, earlier))) return false;
     Skiff__LinkChange *change = link_run_new_change(run, LINK_END);
     change->is_failover = earlier->verdict.knows_origins;
