@@ -41,6 +41,7 @@ struct replica_set {
         void *user;
         struct env_timer timer;
         int64_t deadline_us;
+        size_t operations; /* of the disks, at the last try */
     } stop;
 };
 
@@ -569,6 +570,10 @@ static void on_stop(struct env_timer *timer, int64_t now_us)
     /* While that call wrote thousands of logs, the operations of the others could not end. */
     int64_t took_us = (env_clock_ns(m->env) - began_ns) / 1000;
     if (took_us > STOP_PATIENCE_US / 10) m->set->stop.deadline_us += took_us;
+    /* A disk that works through a long queue of truncations does not hang. */
+    size_t operations = disks_count_operations(m->disks);
+    if (operations < m->set->stop.operations) m->set->stop.deadline_us = max_i64(m->set->stop.deadline_us, now_us + STOP_PATIENCE_US);
+    m->set->stop.operations = operations;
     if (err == ERR_AGAIN && now_us < m->set->stop.deadline_us) {
         env_timer_set(m->env, timer, now_us + STOP_AGAIN_US);
         return;

@@ -217,7 +217,7 @@ static void on_log_truncated(struct plog_op *op, enum err err, int64_t now_us)
     dir->operations--;
     /* The checkpoint could not take the start of a log that was starting over. */
     if (err == ERR_OK && has_listener(log) && plog_start(log->log) > log->writing_start) disk_log_want_durable_start(log);
-    /* The files that the truncation has created stay open until a flush, and no record may come that asks for one. */
+    /* The files of a flush that the truncation has overtaken stay open until the next one, and no record may come that asks for it. */
     if (err == ERR_OK && has_listener(log) && plog_holds_idle_files(log->log)) disk_log_flush(log);
     if (err != ERR_OK)
         disk_log_on_error(log, "truncating a log", err == ERR_NO_SPACE ? ERR_IO : err);

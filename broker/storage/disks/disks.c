@@ -367,6 +367,13 @@ enum err disks_close(struct disks *disks)
     return all;
 }
 
+size_t disks_count_operations(const struct disks *disks)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < disks->dir_count; i++) count += disks->dirs[i]->operations;
+    return count;
+}
+
 /* D-CLAIM. The mark tells the controller that nothing was lost since the last registration. So it must not hide a crash before this start
  * of which the controller has not heard yet. */
 static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)

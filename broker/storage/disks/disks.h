@@ -117,6 +117,8 @@ void disks_stop(struct disks *disks);
 /* After disks_stop(): closes what can be closed. ERR_AGAIN: a disk still works for one of the logs; ask again. Another error: some log
  * cannot be closed, and the next start recovers. */
 NODISCARD enum err disks_close(struct disks *disks);
+/* The truncations and deletions that have not ended. */
+size_t disks_count_operations(const struct disks *disks);
 /* After disks_close(): writes checkpoints and the mark of a clean shutdown, waiting for the disk. */
 NODISCARD bool disks_mark_clean(struct disks *disks, int32_t skiff_version);
 /* The process is about to end. If it has never registered, this stops the disks and puts back the marks of a clean shutdown. */

@@ -29,8 +29,8 @@ struct disk_log {
     char *alias;                    /* during a rename: the other topic name, under which checkpoints list it, too */
     bool is_flushing, is_writing_back;
     bool is_in_background, is_large; /* to_sync was last put into dir->background.large or waiting */
-    struct plog_flush flush;         /* under way */
-    uint32_t flush_truncations;      /* the value of `truncations` when the flush began */
+    struct plog_flush flush;    /* under way */
+    uint32_t flush_truncations; /* the value of `truncations` when the flush began */
     uint32_t truncations;
     bool is_truncating, is_deleting;
     struct plog_op truncation, deletion;
@@ -157,8 +157,8 @@ struct log_dir {
     bool is_online;
     bool is_unread; /* it has been offline since the start, so nobody knows which logs it has */
     bool is_cordoned;
-    bool ignores_case;      /* in the names of files */
-    bool has_untold_damage; /* recovery found a damaged log, and this broker has not registered since */
+    bool ignores_case;           /* in the names of files */
+    bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool keeps_crash_known;
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
     int32_t marked_version;      /* the skiff.version in that mark */
@@ -185,8 +185,8 @@ struct log_dir {
     uint64_t wanted_listing; /* the value of `dropped` that their renames wait for */
 
     struct list to_create; /* blank logs whose files are to be made before their first append */
-    struct list to_flush;  /* logs that wait for the next round */
-    struct list flushing;  /* logs in the round that is under way */
+    struct list to_flush; /* logs that wait for the next round */
+    struct list flushing; /* logs in the round that is under way */
     struct commit_group round_group;
     bool is_committing;
     int64_t committing_since_us;
@@ -198,8 +198,8 @@ struct log_dir {
     struct log_dir_background background;
 
     struct log_dir_checkpoint checkpoints[LOG_DIR_CHECKPOINTS];
-    uint64_t dropped;                   /* counts changes that checkpoints must cover: mostly deleted logs, which they name until then */
-    bool is_start_wanted;               /* an owner waits for a durable log start: write that checkpoint as soon as possible */
+    uint64_t dropped;     /* counts changes that checkpoints must cover: mostly deleted logs, which they name until then */
+    bool is_start_wanted; /* an owner waits for a durable log start: write that checkpoint as soon as possible */
     struct file_replace_group replaces; /* on a slow disk: the files of a periodic checkpoint */
     struct file_replace meta_replace;
     bool is_writing_meta;

@@ -107,9 +107,9 @@ struct plog {
     struct file_set unsynced, flushing;
     uint32_t unflushed_batches;
     bool is_flushing;
-    bool has_late_flushes; /* plog_expect_late_flushes() */
-    bool has_directory;    /* with partition.metadata in it */
-    char *spare_directory; /* in a rename by links (relink.h): first the links, then the former directory */
+    bool has_late_flushes;             /* plog_expect_late_flushes() */
+    bool has_directory;                /* with partition.metadata in it */
+    char *spare_directory;             /* in a rename by links (relink.h): first the links, then the former directory */
     bool is_name_taken;
     bool has_made_directory;           /* perhaps without: the disk was full. A deletion must remove it all the same. */
     bool is_metadata_dirty;            /* partition.metadata exists, but may not be durable */
@@ -148,13 +148,13 @@ struct plog {
     int64_t missing_from;    /* plog_recorded_start(), where that is not the start; otherwise INT64_MAX */
     int64_t start_on_disk;   /* the log start before a plog_truncate_fully() that is under way or has failed; -1: there is none */
     struct truncation_wait *truncation_wait; /* while the truncation waits for its turn, or for space on the disk */
-    bool has_truncation_turn;
-    bool must_replay;                 /* records were cut off: the state of the producers must be made again */
-    bool has_new_seed;                /* plog_seed_producers() has written a snapshot that is not durable yet */
-    struct segment_copy *copy;        /* log_copy.c */
-    struct producer_replay *replay;   /* log_replay.c */
-    struct deletion *deletion;        /* NULL before plog_delete() */
-    struct delayed_segments *delayed; /* log_delayed.c; NULL: none */
+    bool has_truncation_turn;                /* see struct truncation_turns */
+    bool must_replay;                        /* records were cut off: the state of the producers must be made again */
+    bool has_new_seed;                       /* plog_seed_producers() has written a snapshot that is not durable yet */
+    struct segment_copy *copy;               /* log_copy.c */
+    struct producer_replay *replay;          /* log_replay.c */
+    struct deletion *deletion;               /* NULL before plog_delete() */
+    struct delayed_segments *delayed;        /* log_delayed.c; NULL: none */
 };
 
 /* ---- log.c --------------------------------------------------------------------------------------------------------- */

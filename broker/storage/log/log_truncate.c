@@ -338,6 +338,10 @@ static void commit_step(struct plog *log, enum truncation_step step, struct env_
     if (err) plog_fail(log, err);
     file_set_commit(&set, log->shared->env, &log->truncation_op);
     file_set_deinit(&set);
+    if (step != TRUNCATION_LAST || log->unsynced.file_count == 0) return;
+    /* These descriptors must not outlast the turn. No flush begins before the commit ends, and the log fails if the commit does. */
+    file_set_clear(&log->unsynced);
+    file_set_add_directory(&log->unsynced, log->directory); /* so that the next flush counts the indexes as durable */
 }
 
 /* On a full disk the file stays empty, and recovery then trusts nothing. That is safe, but makes recovery slower. */

@@ -595,6 +595,28 @@ START_TEST(a_clean_end_leaves_the_mark_and_nothing_to_recover)
 }
 END_TEST
 
+START_TEST(a_stop_is_clean_behind_a_long_queue_of_truncations)
+{
+    const int32_t count = 200;
+    struct world w;
+    struct stopping stopping = {0};
+    bool is_written = false;
+    world_begin(&w, 21, 1);
+    replica_manager_write_epoch(w.manager, 1, "the-cluster", on_epoch_written, &is_written);
+    ck_assert(sim_wait(w.sim, is_true, &is_written, 5 * SIM_SECOND));
+    world_create_topic(&w, "t", count, 1, 1);
+    sim_run_for(w.sim, SIM_SECOND);
+    sim_disk_set_commit_latency(w.host.node, 200 * SIM_MS, SIM_MS);
+    for (int32_t i = 0; i < count; i++) replica_restart_log(replica_find(w.manager, world_topic_id(&w, "t"), i), 7);
+    replica_manager_stop(w.manager, on_stopped, &stopping);
+    ck_assert(sim_wait(w.sim, is_true, &stopping.is_done, 600 * SIM_SECOND));
+    ck_assert(stopping.is_clean);
+    world_restart(&w, SIM_CRASH_POWER);
+    for (int32_t i = 0; i < count; i++) ck_assert_int_eq(world_info(&w, "t", i).log_end, 7);
+    world_end(&w);
+}
+END_TEST
+
 /* The registration of a node that was told to end while it started may still come through. */
 START_TEST(a_start_after_the_end_sets_nothing_aside)
 {
@@ -931,6 +953,7 @@ int main(void)
         TEST(q_hw_a_new_leader_does_not_tell_the_end_before_it_knows_it),
         TEST(acknowledged_records_survive_a_power_cut),
         TEST(a_clean_end_leaves_the_mark_and_nothing_to_recover),
+        TEST(a_stop_is_clean_behind_a_long_queue_of_truncations),
         TEST(a_start_after_the_end_sets_nothing_aside),
         TEST(the_broker_epoch_is_on_the_disk_when_it_says_so),
         TEST_LOOP(d_resurrect_a_topic_of_the_same_name_begins_empty, 0, 2),

@@ -74,11 +74,29 @@ START_TEST(recovered_logs_are_flushed_with_descriptors_for_one_log)
 }
 END_TEST
 
+/* The flush that would close them may have to wait for a slow round, while thousands of other logs take their turns. */
+START_TEST(a_truncation_keeps_none_of_the_files_that_it_has_created)
+{
+    struct rig *rig = rig_create(1);
+    rig->options.journal_bytes = 0;
+    CHECK(rig_start(rig));
+    struct rig_log *log = &rig->logs[0];
+    CHECK(plog_is_blank(log->bench.log));
+    leave_descriptors(rig, 6);
+    log->truncations++;
+    disk_log_restart(log->disk, 7, (struct removal_cause){.reason = REMOVE_LOG_START, .offset = 7});
+    while (disk_log_is_truncating(log->disk)) CHECK(sim_step(rig->sim));
+    ck_assert(!plog_holds_reserve(log->bench.log) && !plog_is_failed(log->bench.log));
+    rig_destroy(rig);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
         TEST(a_stop_is_clean_with_descriptors_for_one_log),
         TEST_LOOP(recovered_logs_are_flushed_with_descriptors_for_one_log, 0, 2),
+        TEST(a_truncation_keeps_none_of_the_files_that_it_has_created),
     };
     return check_main("descriptors", tests, COUNT_OF(tests), NULL, NULL);
 }
