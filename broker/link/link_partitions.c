@@ -43,8 +43,12 @@ static struct link_partition *renew_link_partition(struct link_topic *topic, int
     part = topic->partitions[index] = mem_alloc(sizeof *part);
     *part = (struct link_partition){
         .topic = topic, .leader = leader, .state = state, .appended_us = env_now_us(links->env), .confirmed_us = -1};
-    part->copy = (struct copy){
-        .end = log.end, .last_epoch = log.last_epoch, .leader_epoch = leader.leader_epoch, .source_end = -1, .outgrown_by = -1};
+    part->copy = (struct copy){.end = log.end,
+                               .last_epoch = log.last_epoch,
+                               .leader_epoch = leader.leader_epoch,
+                               .source_end = -1,
+                               .complete_us = -1,
+                               .outgrown_by = -1};
     return part;
 }
 
@@ -67,7 +71,7 @@ static bool fits_source(struct link_partition *part, const struct metadata_respo
     if (part->passing_fault || !metadata->view.metadata) return false;
     if (topic && !source && part->copy.end == 0) { /* the topic has fewer partitions there */
         part->copy.source_end = 0;
-        part->confirmed_us = part->copy.caught_up_us = metadata->requested_us;
+        part->confirmed_us = part->copy.caught_up_us = part->copy.complete_us = metadata->requested_us;
         part->problem = NULL;
     } else if (!source) {
         bool is_gone = topic || map_get(&metadata->deleted, slice_str(part->topic->name));

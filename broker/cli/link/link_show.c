@@ -105,7 +105,7 @@ static void print_link_health(const struct link_run *run, const struct link_heal
         link_print(run, "%s: it is unknown how much a failover would lose", name);
     else if (health->fitness == LINK_HEALTHY)
         link_print(run, "%s%s: a failover would lose at most the last %.1f s", name, but, seconds);
-    else /* a first copy lacks records that are older than the copy */
+    else
         link_print(run, "%s: a failover would lose the last %.1f s%s%s", name, seconds,
                    health->loss_records > 0 ? ARENA_TEXT(run->arena, ", and at least %lld records", (long long)health->loss_records) : "",
                    health->may_lack_topics ? ", besides any topic that is not copied" : "");

@@ -29,7 +29,7 @@ static enum link_fitness judge_partition(const Skiff__LinkProgress *row, const c
         *reason = "the source is slow to answer";
         return LINK_UNHEALTHY;
     }
-    if (row->lag_ms > CATCHING_UP_MS) *reason = "it is behind the source";
+    if (row->lag_ms > CATCHING_UP_MS || row->lag_ms < 0) *reason = "it is behind the source";
     return *reason ? LINK_CATCHING_UP : LINK_HEALTHY;
 }
 

@@ -241,9 +241,15 @@ void copy_on_appended(struct copy *copy, struct slice batches, int64_t now_us)
 
 void copy_note_progress(struct copy *copy, int64_t at_us)
 {
-    if (copy->end >= copy->source_end) note_caught_up(copy, at_us);
+    if (copy->end >= copy->source_end) {
+        note_caught_up(copy, at_us);
+        copy->complete_us = at_us;
+    }
     if (copy->end < copy->marked_end) return;
-    if (copy->marked_end > 0) note_caught_up(copy, max_i64(copy->caught_up_us, copy->marked_us));
+    if (copy->marked_end > 0) {
+        note_caught_up(copy, max_i64(copy->caught_up_us, copy->marked_us));
+        copy->complete_us = max_i64(copy->complete_us, copy->marked_us);
+    }
     copy->marked_end = copy->source_end;
     copy->marked_us = at_us;
 }

@@ -15,7 +15,7 @@ struct copy {
     bool has_last;
     struct record_batch last; /* only the header's fields */
     int64_t delete_retention_ms;
-    int64_t caught_up_us; /* the copy has all that the source had at this time */
+    int64_t caught_up_us; /* the copy has all tombstones that the source had at this time, for the keys that it has */
     bool doubts_time;     /* that was guessed from a time in the future, so it may have been long ago */
     /* And these with copy_take_stored(). */
     bool stores_losses; /* skiff.version allows the next three, so the copy goes on where it would otherwise be stuck */
@@ -26,6 +26,7 @@ struct copy {
     int64_t overtaken_at;          /* the source's start if it is above `end`, until its first batch has come; otherwise 0 */
     int64_t source_end;            /* -1: unknown */
     int64_t marked_end, marked_us; /* a source_end that is not reached yet, and its time */
+    int64_t complete_us;           /* the copy has all that the source had at this time; -1: this leader knows no such time */
 
     /* With one of these, nothing more is copied. */
     int64_t fault_offset;

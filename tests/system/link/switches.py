@@ -329,6 +329,57 @@ def failover_while_a_drill_ends():
     return east, west
 
 
+def seconds_at_risk(cluster, topic):
+    found = re.search(topic + r": what the source took in the last (\d+) s may be lost", cluster.link("failover dr --dry-run"))
+    return int(found[1]) if found else -1
+
+
+def restart(cluster):
+    cluster.stop()
+    cluster.start()
+
+
+@case
+def source_dies_during_the_first_copy():
+    east, west, week = Cluster("unfinished-east").start(), Cluster("unfinished-west").start(), 7 * 24 * 3600
+    for topic, timestamp in ("old", int(time.time() - week) * 1000), ("timeless", -1):
+        east.create(topic, "retention.ms=-1")
+        for _ in range(100):
+            east.write(topic, wire_cases.batch([b"x" * 20000], timestamp=timestamp))
+    west.create_link("dr", east, "--topic * --rate 10KB")
+    assert eventually(lambda: west.end("old") > 0 and west.end("timeless") > 0)
+    shown = west.link("status dr --topic timeless")
+    matches("a copy with an unknown lag is behind", "it is unknown how much.*timeless-0: it is behind the source", shown)
+    east.kill()
+    check("a failover knows that a first copy lacks old records", week <= seconds_at_risk(west, "old") < week + 3600)
+    restart(west)
+    check("and so does a new leader", eventually(lambda: week <= seconds_at_risk(west, "old") < week + 3600))
+    matches("records without a time show no lag", "timeless: how much the copy lacks is unknown", west.link("failover dr --dry-run"))
+    return (west,)
+
+
+@case
+def source_dies_after_a_drill():
+    east, west = linked_pair("idle")
+    west.link("failover dr")
+    west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
+    east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
+    matches("a drill without records ends", "^0: ", west.link("follow dr"))
+    west.reaches("and the link is healthy again", "dr", "\nhealthy")
+    east.kill()
+    check("the lag of an empty partition counts from the source's last answer", 0 < seconds_at_risk(west, "orders") < 3600)
+    restart(west)
+    assert eventually(lambda: west.end("orders") == 6)
+
+    def lag_in_metrics():
+        found = re.search(r"(?m)^skiff_link_lag_seconds\S* (\S+)", west.http("/metrics"))
+        return float(found[1]) if found else 0
+
+    check("a new leader does not count it from 1970", eventually(lag_in_metrics) < 3600)
+    matches("it does not know it", "orders: how much the copy lacks is unknown", west.link("failover dr --dry-run"))
+    return (west,)
+
+
 @case
 def drill_ends_on_a_full_disk():
     east, west = begin_crowded_drill("full", 1)
