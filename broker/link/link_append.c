@@ -26,10 +26,8 @@ static void on_last_batch_read(struct plog_disk_read *disk, enum err err, int64_
 /* An earlier leader's progress is not stored. The time of the last record stands in for it. */
 static void guess_caught_up_time(struct link_partition *part)
 {
-    const Skiff__LinkedTopic *linked = part->topic->linked;
     struct env *env = part->topic->link->links->env;
-    const Skiff__LinkedPartition *stored = link_partition_stored(part);
-    int64_t wall_ms = max_i64(linked->began_ms, stored ? stored->began_ms : 0);
+    int64_t wall_ms = link_partition_began_ms(part);
     if (part->copy.has_last) wall_ms = max_i64(wall_ms, part->copy.last.max_timestamp);
     part->copy.caught_up_us = env_now_us(env) - max_i64(env_wall_ms(env) - wall_ms, 0) * 1000;
     part->copy.doubts_time = wall_ms > env_wall_ms(env);

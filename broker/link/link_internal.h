@@ -6,6 +6,7 @@
 #include "broker/link/links.h"
 #include "broker/link/source_metadata.h"
 #include "broker/replication/replica_link.h"
+#include "common/checked.h"
 #include "common/log_limit.h"
 
 #define LINK_OWN_CALL_MS 10000
@@ -71,7 +72,7 @@ struct link_partition {
     enum link_fault passing_fault; /* one that is not stored */
     int64_t suspect_since_us;      /* of the source's metadata; 0: it fits */
     const char *problem;           /* static, or NULL */
-    int64_t appended_us, confirmed_us;
+    int64_t created_us, appended_us, confirmed_us;
     int64_t window_end, window_bytes;
     int64_t source_delete_retention_ms;
     /* link_fetcher.c */
@@ -100,6 +101,13 @@ static inline const Skiff__LinkedPartition *link_partition_stored(const struct l
     const Skiff__LinkedTopic *linked = part->topic->linked;
     size_t index = (size_t)part->leader.target.partition;
     return index < linked->n_partitions ? linked->partitions[index] : NULL;
+}
+
+/* The wall clock when the copy began. 0: it began with records of this cluster, whose age is unknown. */
+static inline int64_t link_partition_began_ms(const struct link_partition *part)
+{
+    const Skiff__LinkedPartition *stored = link_partition_stored(part);
+    return max_i64(part->topic->linked->began_ms, stored ? stored->began_ms : 0);
 }
 
 /* -1: the metadata does not say that the copy was empty. */

@@ -41,8 +41,8 @@ static struct link_partition *renew_link_partition(struct link_topic *topic, int
     drop_link_partition(topic, index);
     if (!is_led) return NULL;
     part = topic->partitions[index] = mem_alloc(sizeof *part);
-    *part = (struct link_partition){
-        .topic = topic, .leader = leader, .state = state, .appended_us = env_now_us(links->env), .confirmed_us = -1};
+    *part = (struct link_partition){.topic = topic, .leader = leader, .state = state, .confirmed_us = -1};
+    part->created_us = part->appended_us = env_now_us(links->env);
     part->copy = (struct copy){.end = log.end,
                                .last_epoch = log.last_epoch,
                                .leader_epoch = leader.leader_epoch,

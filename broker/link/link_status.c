@@ -40,16 +40,27 @@ static const char *problem_of_copy(const struct link_partition *part, struct are
     return *link->source.problem ? link->source.problem : part->problem;
 }
 
-/* Until this leader has seen the copy complete, only its last record shows how far it has come. -1: the lag is unknown. */
-static int64_t lag_ms_of_copy(const struct link_partition *part, int64_t now_us)
+/* A time on the wall clock before which the copy has all records, judged by what is stored. 0 or less: nothing shows one. */
+static int64_t guess_complete_time(const struct link_partition *part)
+{
+    if (part->copy.has_last) return part->copy.last.max_timestamp;
+    return link_partition_empty_at(part) >= 0 ? link_partition_began_ms(part) : 0;
+}
+
+static void describe_copy_lag(const struct link_partition *part, Skiff__LinkProgress *row, int64_t now_us)
 {
     const struct copy *copy = &part->copy;
     if (copy->complete_us >= 0) {
         int64_t lag_us = now_us - copy->complete_us;
-        return part->confirmed_us >= 0 && copy->end >= copy->source_end && lag_us < CURRENT_US ? 0 : lag_us / 1000;
+        row->lag_ms = part->confirmed_us >= 0 && copy->end >= copy->source_end && lag_us < CURRENT_US ? 0 : lag_us / 1000;
+        return;
     }
-    int64_t wall_ms = env_wall_ms(part->topic->link->links->env), last_ms = copy->has_last ? copy->last.max_timestamp : 0;
-    return last_ms > 0 && last_ms < wall_ms ? wall_ms - last_ms : -1;
+    /* A producer's clock may be ahead, so the lag is at least the time for which this leader has not seen the copy complete. */
+    int64_t least_ms = (now_us - part->created_us) / 1000, complete_ms = guess_complete_time(part);
+    if (complete_ms > 0)
+        row->lag_ms = max_i64(env_wall_ms(part->topic->link->links->env) - complete_ms, least_ms);
+    else
+        row->least_lag_ms = least_ms;
 }
 
 static void describe_copy(const struct link_partition *part, Skiff__LinkProgress *row, struct arena *arena)
@@ -59,7 +70,7 @@ static void describe_copy(const struct link_partition *part, Skiff__LinkProgress
     int64_t now_us = link_now_us(part->topic->link);
     const char *problem = problem_of_copy(part, arena);
     row->idle_ms = (now_us - part->appended_us) / 1000;
-    if (part->has_read_last) row->lag_ms = lag_ms_of_copy(part, now_us);
+    if (part->has_read_last) describe_copy_lag(part, row, now_us);
     row->source_end = copy->source_end;
     if (part->confirmed_us >= 0) row->confirmed_ms = (now_us - part->confirmed_us + 999) / 1000;
     row->fault = stored ? stored->fault : copy->fault ? copy->fault : part->passing_fault;
@@ -150,7 +161,7 @@ static void measure_link(const struct link *link, struct metrics *metrics, struc
             const Skiff__LinkProgress *row = topic->partitions[i] ? progress_of_partition(topic, i, arena) : NULL;
             if (!row || (has_others && map_get(&link->source.deleted, slice_str(topic->name)))) continue;
             lag = saturating_add_i64(lag, max_i64(topic->partitions[i]->copy.source_end, row->high_watermark) - row->high_watermark);
-            lag_ms = max_i64(lag_ms, row->lag_ms >= 0 ? row->lag_ms : row->idle_ms); /* an unknown lag must raise the alert, too */
+            lag_ms = max_i64(lag_ms, max_i64(row->lag_ms, row->least_lag_ms));
             stuck += row->state == LINK_STUCK;
         }
     metrics_put_labelled(metrics, METRIC_LINK_LAG_RECORDS, &name, (double)lag);

@@ -127,6 +127,7 @@ static void add_topic_lag(struct link_lag *lag, const struct linked_view *topic)
         lag->records =
             lag->records < 0 || !row || row->confirmed_ms < 0 ? -1 : lag->records + max_i64(row->source_end - row->high_watermark, 0);
         lag->ms = lag->ms < 0 || !row || row->lag_ms < 0 ? -1 : max_i64(lag->ms, row->lag_ms);
+        if (row) lag->least_ms = max_i64(lag->least_ms, max_i64(row->lag_ms, row->least_lag_ms));
     }
 }
 

@@ -54,6 +54,7 @@ enum link_state linked_view_state(const struct linked_view *topic, int32_t parti
 /* -1 means unknown. */
 struct link_lag {
     int64_t records, ms;
+    int64_t least_ms;      /* never unknown, so that one partition with an unknown lag does not hide that the link is behind */
     enum link_state state; /* the one that needs most attention */
 };
 struct link_lag link_lag_of(const struct linked_view *topic);

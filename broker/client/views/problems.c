@@ -214,7 +214,7 @@ void findings_check_link(struct findings *findings, const struct link_view *view
     struct link_lag lag = link_view_lag(view);
     if (lag.state == LINK_STUCK)
         findings_add(findings, PROBLEM_LINK_STUCK, FINDING_NO_NODE, "link %s is stuck", view->link->name);
-    else if (lag.ms > LINK_LAG_ALERT_MS || (sync && sync->offsets_age_ms > LINK_OFFSETS_ALERT_MS))
+    else if (lag.least_ms > LINK_LAG_ALERT_MS || (sync && sync->offsets_age_ms > LINK_OFFSETS_ALERT_MS))
         findings_add(findings, PROBLEM_LINK_BEHIND, FINDING_NO_NODE, "link %s is behind", view->link->name);
     else if (sync && sync->n_problems > 0 && !link_has_ended(view->link))
         findings_add(findings, PROBLEM_LINK_BEHIND, FINDING_NO_NODE, "link %s does not copy everything: %s", view->link->name,

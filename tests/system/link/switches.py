@@ -334,6 +334,11 @@ def seconds_at_risk(cluster, topic):
     return int(found[1]) if found else -1
 
 
+def lag_in_metrics(cluster):
+    found = re.search(r"(?m)^skiff_link_lag_seconds\S* (\S+)", cluster.http("/metrics"))
+    return float(found[1]) if found else 0
+
+
 def restart(cluster):
     cluster.stop()
     cluster.start()
@@ -358,9 +363,34 @@ def source_dies_during_the_first_copy():
     return (west,)
 
 
+def begin_slow_first_copy(name, timestamp):
+    east, west = Cluster(name + "-east").start(), Cluster(name + "-west").start()
+    east.create("t", "retention.ms=-1")
+    for _ in range(300):
+        east.write("t", wire_cases.batch([b"x" * 5000], timestamp=timestamp))
+    west.create_link("dr", east, "--topic * --rate 5KB")
+    assert eventually(lambda: west.end("t") > 0)
+    return east, west
+
+
+@case
+def first_copy_without_timestamps():
+    east, west = begin_slow_first_copy("undated", -1)
+    check("the metric of an unknown lag grows while records are copied", eventually(lambda: lag_in_metrics(west) > 55, 120))
+    check("and the link counts as behind", eventually(lambda: "link dr is behind" in west.link("status dr")))
+    return east, west
+
+
+@case
+def first_copy_from_a_clock_that_is_ahead():
+    east, west = begin_slow_first_copy("fast-clock", int(time.time() + 1800) * 1000)
+    check("a timestamp in the future does not hide the lag", eventually(lambda: (west.status("dr")["lag_ms"] or 0) > 3000))
+    return east, west
+
+
 @case
 def source_dies_after_a_drill():
-    east, west = linked_pair("idle")
+    east, west = linked_pair("dormant")
     west.link("failover dr")
     west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
     east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
@@ -370,12 +400,7 @@ def source_dies_after_a_drill():
     check("the lag of an empty partition counts from the source's last answer", 0 < seconds_at_risk(west, "orders") < 3600)
     restart(west)
     assert eventually(lambda: west.end("orders") == 6)
-
-    def lag_in_metrics():
-        found = re.search(r"(?m)^skiff_link_lag_seconds\S* (\S+)", west.http("/metrics"))
-        return float(found[1]) if found else 0
-
-    check("a new leader does not count it from 1970", eventually(lag_in_metrics) < 3600)
+    check("a new leader does not count it from 1970", eventually(lambda: lag_in_metrics(west)) < 3600)
     matches("it does not know it", "orders: how much the copy lacks is unknown", west.link("failover dr --dry-run"))
     return (west,)
 
