@@ -30,7 +30,8 @@ def measure_node(node: Node) -> dict[str, float]:
     status = {name: int(value) for name, value in re.findall(r"(?m)^(\w+):\s+(\d+)", rig.read(f"/proc/{pid}/status"))}
     if "RssAnon" not in status:
         raise Problem(f"{node.name} has just ended")
-    files = [path.stat() for path in Path(node.settings["log.dirs"]).rglob("*")]
+    files = {path: path.stat() for path in Path(node.settings["log.dirs"]).rglob("*")}
+    raft_files = [file for path, file in files.items() if path.parent.name == "controller"]
     return {
         "pid": pid,
         "memory_bytes": (status["RssAnon"] + status["VmSwap"]) * 1024,
@@ -38,7 +39,9 @@ def measure_node(node: Node) -> dict[str, float]:
         "descriptors": len(os.listdir(f"/proc/{pid}/fd")),
         "threads": status["Threads"],
         **{f"threads_{name}": count for name, count in count_threads(pid).items()},
-        "disk_bytes": sum(file.st_blocks for file in files) * 512,
+        "active_controller": metrics.get("active_controller", 0),
+        "disk_bytes": sum(file.st_blocks for file in files.values()) * 512,
+        "raft_reserved_bytes": sum(file.st_blocks * 512 - file.st_size for file in raft_files),
         "files": len(files),
         **{name: value for name, value in metrics.items() if name.startswith("tier_")},
     }

@@ -33,15 +33,20 @@ NOISE = {
 LOOP_POOLS = {"commit": 32, "journal": 4, "read": 2, "work": 9, "chore": 4, "resolve": 4, "handshake": 2, "download": 2}
 POOL_LIMITS = {f"threads_{name}": 3 * limit for name, limit in LOOP_POOLS.items()} | {"threads_store-copy": 20, "threads_store-read": 20}
 STORE_THREAD_DESCRIPTORS = 3  # its connection, and libcurl's pair of sockets
+ACTIVE_CONTROLLER_DESCRIPTORS = 10  # the connections of the brokers
+# Each segment of the Raft log reserves 2 MiB, and so does the next one. Whether a snapshot has freed the older of two is chance.
+RAFT_RESERVED_LIMIT = 6 << 20
 
 
 def judged_value(values: dict[str, float], measure: str) -> float:
-    """The threads of a pool count only as far as they exceed its limit, and the descriptors that come and go with them do not count."""
-    if measure == "descriptors":
-        return values[measure] - STORE_THREAD_DESCRIPTORS * (values.get("threads_store-copy", 0) + values.get("threads_store-read", 0))
-    if measure != "threads":
-        return values[measure]
-    return values[measure] - sum(min(values.get(pool, 0), limit) for pool, limit in POOL_LIMITS.items())
+    """Leaves out what comes and goes with the load or with the node's role, but only up to its limit."""
+    expected = {
+        "descriptors": STORE_THREAD_DESCRIPTORS * (values.get("threads_store-copy", 0) + values.get("threads_store-read", 0))
+        + ACTIVE_CONTROLLER_DESCRIPTORS * values.get("active_controller", 0),
+        "threads": sum(min(values.get(pool, 0), limit) for pool, limit in POOL_LIMITS.items()),
+        "disk_bytes": min(values.get("raft_reserved_bytes", 0), RAFT_RESERVED_LIMIT),
+    }
+    return values[measure] - expected.get(measure, 0)
 
 
 def judge_series(samples: list[Sample], source: str, measure: str) -> Verdict:
