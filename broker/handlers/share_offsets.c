@@ -67,18 +67,13 @@ static void ask_for_log_ends(struct offsets_exchange *x, struct end_question *qu
     x->pending += peer_send(queues_peers(x->call->dispatch->queues), &question->link, question->broker_id, &request);
 }
 
+/* This broker asks itself, too, because ListOffsets waits for the flush of records that acks=1 has acknowledged. */
 static void find_log_end(struct offsets_exchange *x, size_t i)
 {
     const struct state_key *key = &x->batch.requests[i].key;
     const struct image_partition *partition = image_partition_get(call_image(x->call), key->topic_id, key->partition);
     struct end_question *question = x->questions;
-    struct replica_info info;
     if (!partition) return;
-    if (partition->leader == x->call->dispatch->node_id &&
-        replica_manager_info(x->call->dispatch->replicas, key->topic_id, key->partition, &info)) {
-        set_share_lag(x, i, info.visible_end);
-        return;
-    }
     while (question && question->broker_id != partition->leader) question = question->next;
     if (!question) {
         question = arena_alloc(&x->call->arena, sizeof *question);

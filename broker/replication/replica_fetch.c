@@ -509,8 +509,9 @@ static void draft_entry(struct replica_fetch *request, struct draft *draft, int6
     if (!replica || draft->result.error || is_follower(request) || !replica_unflushed_hides(replica, request->arrived_us)) return;
     /* The client must not take the flushed records for all. To it the others look like records that did not fit into the response. */
     struct fetch_result *result = &draft->result;
-    if (result->last_stable_offset == result->high_watermark) result->last_stable_offset = replica_unflushed_end(replica);
-    result->high_watermark = replica_unflushed_end(replica);
+    int64_t end = replica_unflushed_end(replica);
+    if (result->last_stable_offset == result->high_watermark) result->last_stable_offset = plog_stable_end(replica->log, end);
+    result->high_watermark = end;
 }
 
 /* Makes a draft for each of the `count` dirty entries. Returns whether one of them is worth an answer. */

@@ -5,17 +5,28 @@
 #include "proto/codec.h"
 
 #define STALL_US (500L * SIM_MS)
+#define GROUP    SLICE_LITERAL("workers")
 
 static int64_t stall_end_us;
 
-static void begin_stalled(const char *settings)
+static void begin_flushed(const char *settings)
 {
     f = fixture_create(settings);
     fixture_create_topic_on(f, TOPIC, (int32_t[]){0}, 1);
     topic_id = fixture_topic(f, 0, TOPIC)->id;
     fixture_fill(f, TOPIC, -1, 1, fixture_batch("flushed"));
+}
+
+static void stall(void)
+{
     stall_end_us = sim_now_us(f->sim) + STALL_US;
     sim_disk_stall_commits(host_of(0), stall_end_us);
+}
+
+static void begin_stalled(const char *settings)
+{
+    begin_flushed(settings);
+    stall();
 }
 
 static bool is_stalled(void) { return sim_now_us(f->sim) < stall_end_us; }
@@ -40,6 +51,57 @@ START_TEST(q_read1_each_reader_finds_what_was_acknowledged)
         fixture_delete_records(f, TOPIC, _i == 3 ? 4 : -1);
         ck_assert_int_eq(replica_on(0).log_start, 4);
     }
+    fixture_end(f);
+}
+END_TEST
+
+static bool start_share_group_at_zero(void)
+{
+    struct alter_share_group_offsets_request_partitions partition = {0};
+    struct alter_share_group_offsets_request_topics topic = {SLICE_LITERAL(TOPIC), &partition, 1};
+    const struct alter_share_group_offsets_response *response =
+        fixture_ask(f, API_ALTER_SHARE_GROUP_OFFSETS, 0, &(struct alter_share_group_offsets_request){GROUP, &topic, 1});
+    return response->error_code == KAFKA_NONE && response->responses->partitions->error_code == KAFKA_NONE;
+}
+
+static int64_t share_lag(void)
+{
+    struct describe_share_group_offsets_request_groups group = {GROUP, NULL, -1};
+    const struct describe_share_group_offsets_response *response =
+        fixture_ask(f, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &(struct describe_share_group_offsets_request){&group, 1});
+    return response->groups->topics->partitions->lag;
+}
+
+START_TEST(q_read1_the_lag_of_a_share_group_counts_what_was_acknowledged)
+{
+    begin_flushed("num.shards=1\noffsets.topic.replication.factor=1\nshare.coordinator.state.topic.replication.factor=1\n");
+    (void)fixture_ask(f, API_FIND_COORDINATOR, 3, &(struct find_coordinator_request){.key = GROUP});
+    AWAIT(start_share_group_at_zero());
+    ck_assert_int_eq(share_lag(), 1);
+    stall();
+    fixture_fill(f, TOPIC, 1, 3, fixture_batch("unflushed"));
+    ck_assert(is_stalled());
+    ck_assert_int_eq(share_lag(), 4);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(the_last_stable_offset_stays_before_a_transaction_that_is_not_flushed)
+{
+    begin_stalled("log.flush.stall.ms=200\ntransaction.partition.verification.enable=false\n");
+    fixture_fill(f, TOPIC, 1, 2, fixture_batch("unflushed"));
+    struct buf *batch = batch_make(&(struct batch_wish){.records = 1, .producer_id = 1, .is_transactional = true});
+    struct produce_request_partition_data data = {.records = buf_slice(batch)};
+    struct produce_request_topic_data topic = {.name = SLICE_LITERAL(TOPIC), .partition_data = &data, .partition_data_count = 1};
+    struct produce_request request = {
+        .transactional_id = SLICE_LITERAL("writer"), .acks = 1, .timeout_ms = 5000, .topic_data = &topic, .topic_data_count = 1};
+    const struct produce_response *produced = fixture_ask(f, API_PRODUCE, 11, &request);
+    ck_assert_int_eq(produced->responses->partition_responses->base_offset, 3);
+    buf_unref(batch);
+    const struct fetch_response_partitions *fetched = fixture_fetch(f, 11, TOPIC, 0, 0, "")->responses->partitions;
+    ck_assert(is_stalled());
+    ck_assert_int_eq(fetched->high_watermark, 4);
+    ck_assert_int_eq(fetched->last_stable_offset, 3);
     fixture_end(f);
 }
 END_TEST
@@ -141,6 +203,8 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(q_read1_each_reader_finds_what_was_acknowledged, 0, 5),
+        TEST(q_read1_the_lag_of_a_share_group_counts_what_was_acknowledged),
+        TEST(the_last_stable_offset_stays_before_a_transaction_that_is_not_flushed),
         TEST_LOOP(a_reader_waits_for_a_hung_disk_only_until_it_counts_as_stalled, 0, 2),
         TEST(no_reader_waits_for_a_high_watermark_that_waits_for_followers),
         TEST_LOOP(records_of_another_partition_wait_briefly_and_a_backlog_not_at_all, 0, 4),
