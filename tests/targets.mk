@@ -86,7 +86,7 @@ ORACLE_RUN = $(shell awk -v all=$(SEQUENCES) 'BEGIN { for (left = all < 3000 ? 1
   count = int((all - done) / left); printf "\"tests/compat/oracle/sequences.sh --seed %d --count %d\" ", done + 1, count; done += count } }')
 oracle: ## long: random sequences of requests to Skiff and Kafka (SEQUENCES=10000; Java and Maven)
 	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t 7200 $(ORACLE_RUN)
+	@tests/run.py --name $@ -t 7200 $(ORACLE_RUN) 'tests/compat/oracle/sequences.sh --slow-flush --count 1200 --jobs 30'
 compat-clients: ## long: all clients on Skiff, three on Kafka too (CLIENTS=NAME,...: these on both)
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 7200 --scripts-per-core 2 $(CLIENTS_RUN)

@@ -393,6 +393,18 @@ def stops_elsewhere(case: Case) -> bool:
     return bool(deliveries(case.skiff) and (has_gaps or is_repeat)) and more[: len(fewer)] == fewer
 
 
+def lacks_only_acks_one(case: Case) -> bool:
+    """Whether Skiff delivers records, and lacks only first deliveries of batches that were produced with acks=1."""
+    kafka, skiff = deliveries(case.kafka), deliveries(case.skiff)
+    produced = [topic for body, response in case.earlier("Produce") if body["Acks"] == 1 for topic in response["Responses"]]
+    starts = {partition["BaseOffset"] for topic in produced for partition in topic["PartitionResponses"]}
+    for delivery in skiff:
+        if delivery not in kafka:
+            return False
+        kafka.remove(delivery)
+    return bool(skiff and kafka) and all(count == 1 and batch["Offsets"][0] in starts for _, count, batch in kafka)
+
+
 def acknowledges_finished_record(case: Case) -> bool:
     """Whether the request names a record that its member has acknowledged or released since it got it, or that is deleted."""
 

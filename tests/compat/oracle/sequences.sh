@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# sequences.sh [OPTIONS of `oracle.py compare`]: Skiff and Kafka respond alike to random sequences, and a planted difference is found.
+# sequences.sh [--slow-flush] [OPTIONS of `oracle.py compare`]: Skiff and Kafka respond alike to random sequences, and a planted difference
+# is found. With --slow-flush, each flush of Skiff takes 15 ms, so a request can meet records that are acknowledged but not flushed.
 # alone
 # shellcheck disable=SC2154,SC2034 # what lib.sh has
 . "$(dirname "${BASH_SOURCE[0]}")/../beside_kafka.sh"
@@ -12,7 +13,13 @@ data=$(mktemp -d -p /dev/shm 2>/dev/null || mktemp -d -p "$work")
 trap 'status=$?; kafka kill 0; cluster kill 0; rm -rf "$data"; (exit "$status"); leave' EXIT
 export KAFKA_NODE_OPTS="-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC"
 must "Apache Kafka starts" start_broker kafka start 1 --set "log.dirs=$data/kafka"
-start_broker start_cluster 1 --set "log.dirs=$data/skiff"
+preload=
+if [[ ${1:-} == --slow-flush ]]; then
+  shift
+  preload=$tools/disk-fault.so
+  echo "fdatasync -15 $data/skiff/" >"$work/fault"
+fi
+SKIFF_FAULT=$work/fault LD_PRELOAD=$preload start_broker start_cluster 1 --set "log.dirs=$data/skiff"
 kafka_address=$(kafka bootstrap)
 
 check "regressions.txt has Kafka's responses" "$here/oracle.py" replay "$kafka_address" "$here/regressions.txt"

@@ -199,13 +199,29 @@ def lags(kafka: tuple[int, int], skiff: tuple[int, int]) -> Pair:
     return Pair(request("DescribeShareGroupOffsets"), *({"Groups": [{"Topics": [{"Partitions": [entry]}]}]} for entry in partitions))
 
 
+def delivered(*offsets: int) -> Message:
+    partition = {
+        "Records": [{"Offsets": (offset, offset, 1)} for offset in offsets],
+        "AcquiredRecords": [{"FirstOffset": offset, "LastOffset": offset, "DeliveryCount": 1} for offset in offsets],
+    }
+    return {**OK, "Responses": [{"TopicId": "a#1", "Partitions": [{**OK, "PartitionIndex": 0, **partition}]}]}
+
+
+def produced(acks: int, offset: int) -> list[Exchange]:
+    response = {"Responses": [{"PartitionResponses": [{"BaseOffset": offset}]}]}
+    return [Exchange(Request("Produce", 9, {"Acks": acks, "TransactionalId": None}), response)]
+
+
 def check_limits() -> list[bool]:
     """Each difference is accepted in the first of two cases, and reported in the second."""
     fetch = [Exchange(SHARE_FETCH, fetched(1))]
     downgrade = [CLASSIC_JOIN, CONSUMER_JOIN, Exchange(request(HEARTBEAT, MemberEpoch=-1), OK)]
     rebalance = [Exchange(CLASSIC_JOIN.request, {**OK, "Members": [{}]}), Exchange(request("SyncGroup", Assignments=[{}]), OK)]
     missed = errors("Heartbeat", 27, 0)
+    fewer, none = Pair(SHARE_FETCH, delivered(0, 1), delivered(0)), Pair(SHARE_FETCH, delivered(1), delivered())
     limits = {
+        "a ShareFetch may lack only records with acks=1": ((produced(1, 1), fewer), (produced(1, 0) + produced(-1, 1), fewer)),
+        "a ShareFetch without other records has to wait for those": ((produced(1, 1), fewer), (produced(1, 1), none)),
         "a share group's lag may differ only with its start offset": ((fetch, lags((2, 5), (3, 4))), (fetch, lags((3, 5), (3, 4)))),
         "a downgrade excuses nothing after the next assignment": ((downgrade, missed), (downgrade + rebalance, missed)),
     }
