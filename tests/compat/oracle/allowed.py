@@ -209,7 +209,7 @@ RULES = [
          [Differs("DescribeShareGroupOffsets", "StartOffset", LOWER, HIGHER),
           Differs("DescribeShareGroupOffsets", "Lag", (-1, HIGHER), int)], when.is_ahead),
     Rule("a fetch may stop at another record", "sequence", OTHER_RECORDS, when.stops_elsewhere),
-    Rule("a fetch that has records does not wait for the flush of others", "sequence", OTHER_RECORDS, when.lacks_only_acks_one),
+    Rule("a fetch that has records does not wait for the flush of others", "sequence", OTHER_RECORDS, when.stops_before_flush),
     Rule("an added partition starts at offset 0", "sequence", OTHER_RECORDS, when.starts_added_partition_at_zero),
     Rule("the id of a denied topic is hidden", "field",
          [Differs("AlterShareGroupOffsets", "Responses", ABSENT, {"TopicId": "zero"}),

@@ -9,7 +9,8 @@ from wire_peer import error_codes
 from broker import Broker, Message, attempts, encode, is_readable, receive, wait_for
 
 Response = Message | str
-CONCURRENT_TRANSACTIONS = 51
+# Clients retry CONCURRENT_TRANSACTIONS, and the NOT_LEADER_OR_FOLLOWER that a new partition gives until its log is open.
+RETRIED_ERRORS = {"InitProducerId": 51, "DescribeProducers": 6}
 MISSING_INTERNAL_TOPICS = 3
 MAY_BLOCK = {"JoinGroup", "SyncGroup"}
 IN_SHARE_SESSION = {"ShareFetch", "ShareAcknowledge"}
@@ -88,9 +89,9 @@ class Client:
                 connection.close()
                 return data
             response = self._decode(request, data)
-            if request.api != "InitProducerId" or response["ErrorCode"] != CONCURRENT_TRANSACTIONS:
+            if not any(code == RETRIED_ERRORS.get(request.api) for _, code in error_codes(response)):
                 break
-        if attempt and response["ErrorCode"]:
+        if attempt and request.api == "InitProducerId" and response["ErrorCode"]:
             response["HasAbortedTransaction"] = True  # although it is refused: the first try did that
         if request.api not in IN_SHARE_SESSION:
             self.broker.give_back(connection, self.user if request.is_restricted else "")

@@ -393,16 +393,32 @@ def stops_elsewhere(case: Case) -> bool:
     return bool(deliveries(case.skiff) and (has_gaps or is_repeat)) and more[: len(fewer)] == fewer
 
 
-def lacks_only_acks_one(case: Case) -> bool:
-    """Whether Skiff delivers records, and lacks only first deliveries of batches that were produced with acks=1."""
-    kafka, skiff = deliveries(case.kafka), deliveries(case.skiff)
-    produced = [topic for body, response in case.earlier("Produce") if body["Acks"] == 1 for topic in response["Responses"]]
-    starts = {partition["BaseOffset"] for topic in produced for partition in topic["PartitionResponses"]}
-    for delivery in skiff:
-        if delivery not in kafka:
-            return False
-        kafka.remove(delivery)
-    return bool(skiff and kafka) and all(count == 1 and batch["Offsets"][0] in starts for _, count, batch in kafka)
+def ends_with_acks_one(case: Case, topic_id: str, index: int) -> bool:
+    """Whether the last successful Produce to the partition had acks=1. A later one with acks=all would have flushed its records."""
+    acks = [
+        body["Acks"]
+        for body, response in case.earlier("Produce")
+        for topic in response["Responses"]
+        if topic.get("TopicId") == topic_id or topic.get("Name") == topic_id.partition("#")[0]
+        for partition in topic["PartitionResponses"]
+        if partition["Index"] == index and not partition["ErrorCode"]
+    ]
+    return acks[-1:] == [1]
+
+
+def stops_before_flush(case: Case) -> bool:
+    """Whether Skiff delivers records, and of each partition either all of Kafka's or, if a flush may be pending, the first ones."""
+    kafka, skiff = (
+        {
+            (topic["TopicId"], partition["PartitionIndex"]): deliveries({"Responses": [{"Partitions": [partition]}]})
+            for topic in response["Responses"]
+            for partition in topic["Partitions"]
+        }
+        for response in (case.kafka, case.skiff)
+    )
+    differing = {key: skiff.get(key, []) for key in kafka | skiff if kafka.get(key, []) != skiff.get(key, [])}
+    are_first = all(kafka.get(key, [])[: len(fewer)] == fewer for key, fewer in differing.items())
+    return bool(differing and deliveries(case.skiff)) and are_first and all(ends_with_acks_one(case, *key) for key in differing)
 
 
 def acknowledges_finished_record(case: Case) -> bool:

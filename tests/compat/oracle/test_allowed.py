@@ -207,8 +207,8 @@ def delivered(*offsets: int) -> Message:
     return {**OK, "Responses": [{"TopicId": "a#1", "Partitions": [{**OK, "PartitionIndex": 0, **partition}]}]}
 
 
-def produced(acks: int, offset: int) -> list[Exchange]:
-    response = {"Responses": [{"PartitionResponses": [{"BaseOffset": offset}]}]}
+def produced(acks: int, topic: str = "a", index: int = 0) -> list[Exchange]:
+    response = {"Responses": [{"Name": topic, "PartitionResponses": [{**OK, "Index": index}]}]}
     return [Exchange(Request("Produce", 9, {"Acks": acks, "TransactionalId": None}), response)]
 
 
@@ -218,10 +218,14 @@ def check_limits() -> list[bool]:
     downgrade = [CLASSIC_JOIN, CONSUMER_JOIN, Exchange(request(HEARTBEAT, MemberEpoch=-1), OK)]
     rebalance = [Exchange(CLASSIC_JOIN.request, {**OK, "Members": [{}]}), Exchange(request("SyncGroup", Assignments=[{}]), OK)]
     missed = errors("Heartbeat", 27, 0)
-    fewer, none = Pair(SHARE_FETCH, delivered(0, 1), delivered(0)), Pair(SHARE_FETCH, delivered(1), delivered())
+    all_three = delivered(0, 1, 2)
+    first, none, gap = (Pair(SHARE_FETCH, all_three, delivered(*offsets)) for offsets in ((0,), (), (0, 2)))
+    unflushed = produced(1), first
     limits = {
-        "a ShareFetch may lack only records with acks=1": ((produced(1, 1), fewer), (produced(1, 0) + produced(-1, 1), fewer)),
-        "a ShareFetch without other records has to wait for those": ((produced(1, 1), fewer), (produced(1, 1), none)),
+        "a ShareFetch may stop early only if the last write had acks=1": (unflushed, (produced(1) + produced(-1), first)),
+        "that write has to be to the same partition": (unflushed, (produced(-1) + produced(1, "b") + produced(1, index=1), first)),
+        "a ShareFetch without other records has to wait for the flush": (unflushed, (produced(1), none)),
+        "a pending flush excuses no skipped record": (unflushed, (produced(1), gap)),
         "a share group's lag may differ only with its start offset": ((fetch, lags((2, 5), (3, 4))), (fetch, lags((3, 5), (3, 4)))),
         "a downgrade excuses nothing after the next assignment": ((downgrade, missed), (downgrade + rebalance, missed)),
     }
