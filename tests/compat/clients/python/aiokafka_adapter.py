@@ -133,8 +133,8 @@ def partitioners():
 
 
 class Consumer:
-    def __init__(self, **settings):
-        self.client = Client(aiokafka.AIOKafkaConsumer, isolation_level="read_committed", auto_offset_reset="earliest", **settings)
+    def __init__(self, auto_offset_reset="earliest", **settings):
+        self.client = Client(aiokafka.AIOKafkaConsumer, isolation_level="read_committed", auto_offset_reset=auto_offset_reset, **settings)
 
     def poll(self, most=1000):
         polled = self.client.getmany(timeout_ms=20, max_records=most)
@@ -147,7 +147,8 @@ class Consumer:
 
 class Reader(Consumer):
     def __init__(self, topic, offsets):
-        super().__init__()
+        # assign() starts to look up the offset of auto_offset_reset, and seek_to_end() takes that answer for its own if it is under way.
+        super().__init__("latest" if "latest" in offsets.values() else "earliest")
         special = {"earliest": self.client.seek_to_beginning, "latest": self.client.seek_to_end}
         self.client.assign([TopicPartition(topic, p) for p in offsets])
         for partition, offset in offsets.items():
