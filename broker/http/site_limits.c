@@ -133,6 +133,30 @@ static uint64_t hash_login(const struct site_limits *limits, const char *network
     return map_hash(hash_party(limits, network), slice_str(name));
 }
 
+static struct known_party *find_known_party(struct known_parties *known, uint64_t hash)
+{
+    for (size_t i = 0; i < known->count; i++)
+        if (known->items[i].hash == hash) return &known->items[i];
+    return NULL;
+}
+
+/* Puts the party first. If it is new and there is no room, the last one is forgotten. */
+static void remember_party(struct known_parties *known, struct known_party party)
+{
+    const struct known_party *found = find_known_party(known, party.hash);
+    if (!found && known->count < KNOWN_PARTIES) known->count++;
+    size_t newer_count = found ? (size_t)(found - known->items) : known->count - 1;
+    memmove(known->items + 1, known->items, newer_count * sizeof party);
+    known->items[0] = party;
+}
+
+static int64_t *find_network_bucket(struct site_limits *limits, const char *network)
+{
+    uint64_t hash = hash_party(limits, network);
+    struct known_party *known = find_known_party(&limits->known_networks, hash);
+    return known ? &known->paid_until_us : &limits->network_paid_until_us[hash % LIMIT_BUCKETS];
+}
+
 static bool has_tries_left(int64_t paid_until_us, int64_t interval_us, int64_t now_us)
 {
     int64_t burst_us = (int64_t)budget_size(BUDGET_CONSOLE_FAILED_LOGINS, 0, 1) * LOGIN_INTERVAL_US;
@@ -142,14 +166,14 @@ static bool has_tries_left(int64_t paid_until_us, int64_t interval_us, int64_t n
 const char *site_limits_charge_login(struct site_limits *limits, const char *network, const char *name, int64_t now_us)
 {
     ASSERT(name);
-    int64_t *of_network = &limits->network_paid_until_us[hash_party(limits, network) % LIMIT_BUCKETS];
+    int64_t *of_network = find_network_bucket(limits, network);
     int64_t *of_name = &limits->name_paid_until_us[hash_party(limits, name) % LIMIT_BUCKETS];
     int64_t name_interval_us = LOGIN_INTERVAL_US / LOGIN_NAME_FACTOR;
     uint64_t login = hash_login(limits, network, name);
     const char *refusal = NULL;
     if (!has_tries_left(*of_network, LOGIN_INTERVAL_US, now_us))
         refusal = "too many logins from this address have failed: wait a few seconds";
-    else if (*name && limits->good_logins[login % LIMIT_BUCKETS] != login && !has_tries_left(*of_name, name_interval_us, now_us))
+    else if (*name && !find_known_party(&limits->known_logins, login) && !has_tries_left(*of_name, name_interval_us, now_us))
         refusal = "too many logins with this name have failed: wait a few seconds";
     if (refusal) {
         site_limit_reached(limits, BUDGET_CONSOLE_FAILED_LOGINS, now_us, "a login as '%s' from %s is refused: %s", name, network, refusal);
@@ -162,12 +186,12 @@ const char *site_limits_charge_login(struct site_limits *limits, const char *net
 
 void site_limits_refund_login(struct site_limits *limits, const char *network, const char *name)
 {
-    limits->network_paid_until_us[hash_party(limits, network) % LIMIT_BUCKETS] -= LOGIN_INTERVAL_US;
+    *find_network_bucket(limits, network) -= LOGIN_INTERVAL_US;
     if (*name) limits->name_paid_until_us[hash_party(limits, name) % LIMIT_BUCKETS] -= LOGIN_INTERVAL_US / LOGIN_NAME_FACTOR;
 }
 
 void site_limits_note_good_login(struct site_limits *limits, const char *network, const char *name)
 {
-    uint64_t login = hash_login(limits, network, name);
-    limits->good_logins[login % LIMIT_BUCKETS] = login;
+    remember_party(&limits->known_networks, (struct known_party){hash_party(limits, network), *find_network_bucket(limits, network)});
+    remember_party(&limits->known_logins, (struct known_party){.hash = hash_login(limits, network, name)});
 }

@@ -15,6 +15,7 @@
 #define LOGIN_NAME_FACTOR    3 /* a name may fail so much more often than an address, so that one stranger cannot lock a user out */
 #define VISITOR_WAIT_US_MAX  INT64_C(12000000)
 #define LIMIT_BUCKETS        256
+#define KNOWN_PARTIES        256
 #define PARTY_BYTES          256
 
 /* Each kind has places of its own, so that strangers take none of those for sessions, and an issuer that hangs none of those for
@@ -28,6 +29,15 @@ struct place {
     struct pool_holding body;
 };
 
+/* Those with the latest good logins, the newest first. They share nothing, so that no stranger can lock them out. */
+struct known_parties {
+    size_t count;
+    struct known_party {
+        uint64_t hash;
+        int64_t paid_until_us; /* only of a network */
+    } items[KNOWN_PARTIES];
+};
+
 /* Parties share buckets, so that many of them neither need memory nor get more than all buckets have. */
 struct site_limits {
     struct logger logger;
@@ -38,7 +48,7 @@ struct site_limits {
     struct list places;
     struct token_bucket visitor_cpu[LIMIT_BUCKETS];
     int64_t network_paid_until_us[LIMIT_BUCKETS], name_paid_until_us[LIMIT_BUCKETS];
-    uint64_t good_logins[LIMIT_BUCKETS]; /* hashes of a name with a network */
+    struct known_parties known_networks, known_logins; /* a login is a name with a network */
     struct log_limit lines[BUDGET_COUNT];
     _Atomic uint64_t reached[BUDGET_COUNT]; /* any thread may read them */
 };
@@ -65,7 +75,7 @@ void site_limits_charge_visitor(struct site_limits *limits, const char *network,
 const char *site_limits_charge_login(struct site_limits *limits, const char *network, const char *name, int64_t now_us);
 /* Takes back the charge for a login that was no wrong guess. */
 void site_limits_refund_login(struct site_limits *limits, const char *network, const char *name);
-/* From now on the failures of others with this name do not hold up the user in this network. */
+/* From now on the failures in other networks do not hold up the user in this one. */
 void site_limits_note_good_login(struct site_limits *limits, const char *network, const char *name);
 
 #endif

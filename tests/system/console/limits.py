@@ -9,6 +9,8 @@ from rig import check, eventually, finish, matches, same, tool
 from secured import SecuredCluster, Visitor
 
 PROXY, STRANGER = "127.0.0.3", "127.0.0.2"
+# New addresses share 256 buckets, by a hash with a random seed. Of several, one has a bucket that no stranger has emptied.
+SEVERAL = range(4, 8)
 SETTINGS = {"admin.http.command.config": os.path.abspath("admin.properties"), "admin.http.trusted.proxies": f"{PROXY}, 10.1.0.0/16"}
 
 cluster = SecuredCluster(1, {**SETTINGS, "admin.http.login.listener": "CLIENT", "admin.http.visitor.cpu.percent": 1}).start()
@@ -71,7 +73,8 @@ def busy_visitors():
 
         eventually(takes_all_places)
         check("so are the places of its address", reached("console_requests") and reached("console_visitor_cpu"))
-        same("sessions and other addresses go on", [200, 200], [admin.ask("/topics")[0], Visitor(node, "127.0.0.4").ask("/topics")[0]])
+        same("sessions go on", 200, admin.ask("/topics")[0])
+        check("so do other addresses", any(Visitor(node, f"127.0.0.{n}").ask("/topics")[0] == 200 for n in SEVERAL))
 
 
 def behind_proxy(address, source=PROXY):
@@ -89,7 +92,7 @@ def proxies():
     same("a proxy that gives none is refused", 400, behind_proxy("unknown").log_in("viewer"))
     check("guessing is slowed", eventually(lambda: behind_proxy("192.0.2.2").log_in("nobody", "guess") == 429))
     check("which the log and the metric show", reached("console_failed_logins"))
-    same("others behind the same proxy log in", 200, behind_proxy("192.0.2.3").log_in("viewer"))
+    check("others behind the same proxy log in", any(behind_proxy(f"192.0.2.{n}").log_in("viewer") == 200 for n in SEVERAL))
     status, said = tool("server", "--check-config", node.config(**{"admin.http.trusted.proxies": "proxy.example"}))
     matches("--check-config refuses a proxy's name", "^1 .*'proxy.example' is no IP address", f"{status} {said}")
 

@@ -95,6 +95,52 @@ START_TEST(one_address_cannot_lock_a_name)
 }
 END_TEST
 
+static void log_in(const char *network, const char *name)
+{
+    ck_assert(may_try(network, name, 1));
+    site_limits_refund_login(&limits, network, name);
+    site_limits_note_good_login(&limits, network, name);
+}
+
+static const char *nth_network(int n)
+{
+    static char text[32];
+    (void)snprintf(text, sizeof text, "10.0.%d.%d", n / 256, n % 256);
+    return text;
+}
+
+START_TEST(neither_other_users_nor_strangers_lock_out_a_known_address)
+{
+    for (int i = 0; i < KNOWN_PARTIES; i++) log_in(nth_network(i), "ann");
+    for (int i = KNOWN_PARTIES; i < 65536; i++) (void)may_try(nth_network(i), i % 2 ? "ann" : "", 1);
+    ck_assert(!may_try("192.0.2.1", "bob", 1));
+    for (int i = 0; i < KNOWN_PARTIES; i++) log_in(nth_network(i), "ann");
+}
+END_TEST
+
+START_TEST(the_oldest_good_login_is_forgotten_first)
+{
+    for (int i = 0; i < KNOWN_PARTIES; i++) log_in(nth_network(i), "ann");
+    log_in(nth_network(0), "ann");
+    log_in(nth_network(KNOWN_PARTIES), "ann");
+    for (int i = 1000; i < 2000; i++) (void)may_try(nth_network(i), "ann", 1);
+    for (int i = 0; i <= KNOWN_PARTIES; i++) ck_assert_int_eq(may_try(nth_network(i), "ann", 1), i != 1);
+}
+END_TEST
+
+START_TEST(an_address_keeps_its_failures_when_it_becomes_known)
+{
+    for (int i = 0; i < FAILED_LOGINS; i++) {
+        log_in("192.0.2.1", "ann");
+        ck_assert(may_try("192.0.2.1", "bob", 1));
+    }
+    for (int i = 1; i < FAILED_LOGINS; i++) ck_assert(may_try("192.0.2.2", "bob", 1));
+    log_in("192.0.2.2", "ann");
+    ck_assert(may_try("192.0.2.2", "bob", 1));
+    ck_assert(!may_try("192.0.2.1", "ann", 1) && !may_try("192.0.2.2", "ann", 1));
+}
+END_TEST
+
 START_TEST(the_address_is_that_of_the_first_untrusted_client)
 {
     static const char *const CASES[][4] = {
@@ -128,6 +174,9 @@ int main(void)
         TEST(a_visitor_waits_for_the_cpu_time_beyond_its_share),
         TEST(guesses_are_slowed_and_a_good_login_buys_none),
         TEST(one_address_cannot_lock_a_name),
+        TEST(neither_other_users_nor_strangers_lock_out_a_known_address),
+        TEST(the_oldest_good_login_is_forgotten_first),
+        TEST(an_address_keeps_its_failures_when_it_becomes_known),
         TEST(the_address_is_that_of_the_first_untrusted_client),
     };
     return check_main("site_limits", tests, COUNT_OF(tests), make_limits, NULL);
