@@ -295,7 +295,8 @@ producers = {
     "clicks": Producer(kafka, "clicks", 2, lambda n: (n, n)),
 }
 payments = LongTransactions(kafka, "payments")
-streams, flink = start_streams("streams-at-kafka", kafka), start_flink("flink-at-kafka", kafka)
+# Kafka can answer an EndTxn with UNKNOWN_SERVER_ERROR while it aborts that transaction for its timeout. At Skiff no thread may fail.
+streams, flink = start_streams("streams-at-kafka", kafka, "-Dreplaces.threads=true"), start_flink("flink-at-kafka", kafka)
 books = start_tool("books", kafka, "consume", "ledger", "--group", "books")
 await_that("the applications run", lambda: min(offsets(kafka)) > 0, lambda: offsets(kafka))
 alter(CHANGELOG, *CLEANED_SOON)

@@ -42,16 +42,16 @@ class Client:
         self.process.wait()
 
 
-def start_java(name, libraries, program, cluster, *arguments):
+def start_java(name, libraries, program, cluster, *arguments, more_options=()):
     build = f"{ROOT}/build/compat/{libraries}"
     options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400M", "-cp", f"{build}/classes:{build}/libs/*"]
     options += [f"-Djava.io.tmpdir={os.getcwd()}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", f"-Dclient.config={JAVA_CONFIG}"]
-    return Client(name, "java", *options, program, tls_address(cluster), *arguments)
+    return Client(name, "java", *options, *more_options, program, tls_address(cluster), *arguments)
 
 
-def start_streams(name, cluster):
+def start_streams(name, cluster, *options):
     """Each name has a new folder, so the application restores its counts from the changelog."""
-    return start_java(name, "kafka-streams", "CountOnce", cluster, "counter", "numbers", "counted", name + ".state")
+    return start_java(name, "kafka-streams", "CountOnce", cluster, "counter", "numbers", "counted", name + ".state", more_options=options)
 
 
 def start_flink(name, cluster):

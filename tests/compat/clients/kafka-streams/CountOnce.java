@@ -1,3 +1,5 @@
+import static org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
+
 import java.io.FileReader;
 import java.io.IOException;
 import java.util.Properties;
@@ -9,7 +11,7 @@ import org.apache.kafka.streams.StreamsBuilder;
  * Counts numbers by their last digit, with exactly_once_v2. For the Nth number that ends in 7 it writes the Nth of 7, 17, 27 and so on.
  * So the output equals the input only if the repartition topic, the store, its changelog and the output all take each record once.
  *
- *   java [-Dgroup.protocol=streams] [-Dclient.config=FILE] CountOnce BOOTSTRAP NAME INPUT OUTPUT FOLDER
+ *   java [-Dgroup.protocol=streams] [-Dclient.config=FILE] [-Dreplaces.threads=true] CountOnce BOOTSTRAP NAME INPUT OUTPUT FOLDER
  */
 public final class CountOnce {
     public static void main(String[] arguments) throws IOException {
@@ -31,6 +33,8 @@ public final class CountOnce {
         StreamsBuilder builder = new StreamsBuilder();
         builder.<String, String>stream(arguments[2]).groupBy((key, number) -> number.substring(number.length() - 1)).count().toStream()
             .mapValues((digit, count) -> Long.toString(10 * (count - 1) + Long.parseLong(digit))).to(arguments[3]);
-        new KafkaStreams(builder.build(), settings).start();
+        KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+        if (Boolean.getBoolean("replaces.threads")) streams.setUncaughtExceptionHandler(error -> REPLACE_THREAD);
+        streams.start();
     }
 }
