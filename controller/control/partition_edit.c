@@ -217,10 +217,19 @@ static bool records_losses(const struct partition_edit *edit)
     return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_FLUSH_POLICY;
 }
 
+bool partition_edit_awaits_report(const struct partition_edit *edit)
+{
+    struct node_ids replicas = state_replicas(&edit->after);
+    if (edit->before->leader != NO_LEADER || !records_losses(edit)) return false;
+    for (uint32_t i = 0; i < replicas.count; i++)
+        if (may_lead(edit, replicas.ids[i]) && !candidate_log(edit, replicas.ids[i])) return true;
+    return false;
+}
+
 /* E4, E12. */
 static int32_t unclean_candidate(const struct partition_edit *edit)
 {
-    bool needs_report = records_losses(edit) && !edit->elects_at_once && !MUTANT("unclean_election_records_no_loss");
+    bool needs_report = records_losses(edit) && !edit->needs_no_report && !MUTANT("unclean_election_records_no_loss");
     if (edit->is_unclean_allowed) {
         uint32_t count = 0;
         const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
@@ -368,6 +377,8 @@ static const char *why_not_elected(const struct partition_edit *edit, int32_t br
     if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
     if (may_lead(edit, broker_id) && edit->after.leader != NO_LEADER && is_less_demoted(edit, edit->after.leader, broker_id))
         return "is demoted";
+    if (may_lead(edit, broker_id) && edit->is_unclean_allowed && edit->after.leader == NO_LEADER && !candidate_log(edit, broker_id))
+        return "has not reported yet where its log ends";
     if (may_lead(edit, broker_id))
         return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
     if (broker->fenced) return "is fenced";
@@ -398,7 +409,7 @@ static bool has_running_replica(const struct partition_edit *edit)
 static bool awaits_unclean_report(const struct partition_edit *edit)
 {
     struct partition_edit hasty = *edit;
-    hasty.elects_at_once = true;
+    hasty.needs_no_report = true;
     return unclean_candidate(&hasty) != NO_LEADER;
 }
 
@@ -589,7 +600,8 @@ static void record_loss(const struct partition_edit *edit, struct records *recor
 {
     const struct partition_state *after = &edit->after;
     const struct log_report *log = log_report_of(edit->logs, edit->image, after->leader);
-    if (!log || !records_losses(edit) || MUTANT("loss_is_not_recorded")) return;
+    if (!records_losses(edit) || MUTANT("loss_is_not_recorded") || (!log && MUTANT("unclean_election_records_no_loss"))) return;
+    ASSERT(log);
     const struct log_losses *earlier = image_losses_get(edit->topic, edit->partition);
     const struct image_tier *tier = image_tier_get(edit->image, edit->topic->id, edit->partition);
     struct log_loss loss = {.leader_epoch = after->leader_epoch,

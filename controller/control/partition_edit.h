@@ -50,8 +50,8 @@
  *      enters one of these two rules.
  *
  *  E12 Each unclean election records the end of the new leader's log (controller/metadata/image_losses.h), so that groups skip none of the
- *      records that follow. It therefore waits for a report. One that an operator asks for does not wait, and records nothing without a
- *      report. From SKIFF_LEVEL_FLUSH_POLICY on. */
+ *      records that follow. It therefore needs a report, also if an operator asks for it. Only an undelete has none, and its command
+ *      lowers the offsets. From SKIFF_LEVEL_FLUSH_POLICY on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
@@ -77,6 +77,7 @@ struct partition_edit {
     bool wants_preferred;    /* prefer the first replica to the current leader */
     bool replaces_demoted;   /* prefer a replica that is less demoted to the current leader */
     bool elects_at_once;     /* waits neither for the leader (E9) nor for reports (E10) */
+    bool needs_no_report;    /* an unclean election may choose a replica that has not reported its log (E12) */
     bool is_from_elr;        /* out: E10 has chosen the leader */
     bool is_isr_dropped;     /* the members of the ISR before lack committed records (E8) */
     bool is_unclean;         /* out: the election is unclean */
@@ -101,6 +102,8 @@ bool partition_edit_revert(struct partition_edit *edit);
 void partition_edit_cut_short(struct partition_edit *edit);
 /* E8, in place of any other change. Returns the follower whose refusal counts, or NO_BROKER if there is none yet. */
 int32_t partition_edit_obey_refusal(struct partition_edit *edit);
+/* Before any change: whether the partition has no leader, and a replica that may lead has not reported its log yet (E12). */
+bool partition_edit_awaits_report(const struct partition_edit *edit);
 /* Applies the rules. Returns false if nothing changes. */
 bool partition_edit_finish(struct partition_edit *edit);
 /* Does the same, and adds the record of the change. */

@@ -3,6 +3,7 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/map.h"
+#include "common/mutant.h"
 #include "controller/control/assignment.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
@@ -237,7 +238,8 @@ static struct refusal elect_one(struct control *control, const struct image_topi
     /* A preferred election must not end the wait for the longest log (E10): it is no consent to a loss. */
     edit.elects_at_once = has_leader || type == ELECTION_UNCLEAN;
     if (type == ELECTION_UNCLEAN) edit.is_unclean_allowed = true;
-    bool is_elected = partition_edit_commit(&edit, control->records);
+    edit.needs_no_report = MUTANT("operator_elects_without_report");
+    bool is_elected = partition_edit_commit(&edit, control->records) && edit.after.leader != NO_LEADER;
     records_cut(control->records);
     if (is_elected && (type != ELECTION_PREFERRED || edit.after.leader == edit.after.replicas[0])) return NOT_REFUSED;
     partition_edit_explain(&edit);
@@ -306,4 +308,28 @@ void elect_leaders(struct control *control, const struct elect_leaders_request *
                                    : REFUSE(control, INVALID_REQUEST, "There is no election type %d.", request->election_type));
     }
     map_deinit(&seen);
+}
+
+static bool awaits_log_report(const struct control *control, const struct image_topic *topic, int32_t partition)
+{
+    struct partition_edit edit;
+    if (partition < 0 || partition >= topic->partition_count || topic->partitions[partition].leader != NO_LEADER) return false;
+    partition_edit_begin(&edit, control, topic, partition);
+    return partition_edit_awaits_report(&edit);
+}
+
+bool elect_leaders_awaits_report(const struct control *control, const struct elect_leaders_request *request)
+{
+    const struct image_topic *topic = NULL;
+    if (request->election_type != ELECTION_UNCLEAN || MUTANT("operator_elects_without_report")) return false;
+    for (uint32_t at = 0; request->topic_partitions_count < 0 && (topic = image_next_topic(control->image, &at));)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (awaits_log_report(control, topic, i)) return true;
+    for (int32_t t = 0; t < request->topic_partitions_count; t++) {
+        const struct elect_leaders_request_topic_partitions *asked = &request->topic_partitions[t];
+        topic = image_topic_by_name(control->image, asked->topic);
+        for (int32_t i = 0; topic && i < asked->partitions_count; i++)
+            if (awaits_log_report(control, topic, asked->partitions[i])) return true;
+    }
+    return false;
 }

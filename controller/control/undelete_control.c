@@ -73,7 +73,7 @@ static bool elect_undeleted(struct partition_edit *edit, const struct control *c
     edit->refusals = &(struct refusal_log){0};
     edit->barred = has_kept_replica(deleted, partition) ? image_dropped_by(deleted) : (struct node_ids){0};
     edit->is_unclean_allowed = is_unclean;
-    edit->elects_at_once = true;
+    edit->elects_at_once = edit->needs_no_report = true;
     bool has_leader = partition_edit_finish(edit) && edit->after.leader != NO_LEADER;
     edit->refusals = NULL;
     return has_leader;

@@ -2,6 +2,7 @@
  * tools ask the controller itself (controller_tools.c). */
 #include "common/array.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "controller/control/config_control.h"
 #include "controller/control/feature_control.h"
 #include "controller/control/link_control.h"
@@ -15,6 +16,8 @@
 #include "proto/pb.h"
 #include "proto/refusal.h"
 #include "proto/released_forms.h"
+
+#define LOG_REPORT_WAIT_MS 5000 /* brokers repeat their reports every second */
 
 /* The operation's message: the forwarded request, and the client's request in it. */
 struct forwarded {
@@ -316,6 +319,23 @@ static void lock_elected(struct operation *operation)
     for (int32_t i = 0; i < request->topic_partitions_count; i++) operation_lock_topic(operation, request->topic_partitions[i].topic);
 }
 
+/* An operator who has started a broker may ask for an unclean election before that broker has reported its logs. Returns whether the
+ * request is held for that, and the operation has ended. */
+static bool hold_election(struct operation *operation)
+{
+    const struct elect_leaders_request *election = forward_request(operation);
+    struct controller_node *node = operation->controller;
+    struct request *request = operation->request;
+    struct control control = operation_control(operation);
+    int64_t now_us = env_now_us(node->env), wait_us = min_i64(election->timeout_ms, LOG_REPORT_WAIT_MS) * 1000;
+    if (now_us >= request->received_us + wait_us || !access_would_allow_cluster(operation->access, ACL_ALTER)) return false;
+    if (!elect_leaders_awaits_report(&control, election)) return false;
+    operation_forget(operation);
+    controller_hold_request(node, request, wait_us);
+    sessions_update(node, now_us);
+    return true;
+}
+
 static void decide_elect(struct operation *operation)
 {
     struct control control = operation_control(operation);
@@ -517,6 +537,7 @@ void controller_on_forward(struct operation *operation)
     ASSERT(api);
     operation->kind = &api->kind;
     operation->access = access_of_forward(operation, request, forwarded->is_direct);
+    if (api->key == API_ELECT_LEADERS && hold_election(operation)) return; /* first, so that the audit log has the request once */
     if (api->on_cluster != BY_DECISION && !access_allows_cluster(operation->access, api->on_cluster)) {
         forward_answer_error(operation, KAFKA_CLUSTER_AUTHORIZATION_FAILED, refusal_of_error(KAFKA_CLUSTER_AUTHORIZATION_FAILED).message);
         operation_answer(operation);

@@ -185,6 +185,8 @@ void operation_lock_name(struct operation *operation, const char *name);
 enum request_progress controller_on_request(void *user, struct request *request);
 void controller_on_closed(void *user, struct connection *connection);
 void controller_refuse(struct controller_node *node, struct request *request, enum kafka_error error, const char *message);
+/* The request is served anew when something happens, and at the latest `wait_us` after it was received. */
+void controller_hold_request(struct controller_node *node, struct request *request, int64_t wait_us);
 /* Looks at the held requests again. */
 void controller_retry_held(struct controller_node *node);
 /* When the first held request has waited long enough; INT64_MAX: none is held. */

@@ -30,4 +30,5 @@ void controller_on_log_reports(struct operation *operation)
     if (image_feature_level(&node->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION)
         log_reports_add(&node->log_reports, &node->image, operation->message, env_now_us(node->env));
     operation_submit(operation);
+    controller_retry_held(node);
 }

@@ -18,8 +18,8 @@
 #define LEAVE_WAIT_US    1000000 /* how long a broker that shuts down waits for the others before it is told to go on asking */
 
 /* A request that is looked at again when something happens: a registration, while the previous process of the broker is being dialed; a
- * heartbeat of a broker that may leave as soon as the others know; or any request to a leader that has not applied the whole log of its
- * predecessors yet. */
+ * heartbeat of a broker that may leave as soon as the others know; an unclean election, until the replicas have reported their logs; or any
+ * request to a leader that has not applied the whole log of its predecessors yet. */
 struct held_request {
     struct list_node node;
     struct request *request;
@@ -159,7 +159,7 @@ static void registration_committed(struct operation *operation, int64_t now_us)
 static const struct operation_kind REGISTRATION = {"register broker", operation_lock_all_brokers, decide_registration,
                                                    registration_committed, false};
 
-static void hold_request(struct controller_node *node, struct request *request, int64_t wait_us)
+void controller_hold_request(struct controller_node *node, struct request *request, int64_t wait_us)
 {
     struct held_request *held = mem_alloc(sizeof *held);
     held->request = request;
@@ -174,13 +174,13 @@ static bool hold_registration(struct controller_node *node, struct request *requ
     int64_t now_us = env_now_us(node->env);
     bool is_same = before && slice_equal(pb_slice(message->incarnation_id), slice_make(before->incarnation.bytes, 16));
     if (before && !before->fenced && request->connection && sessions_must_leave_later(node, before->id, now_us)) {
-        hold_request(node, request, now_us - request->received_us + EVIDENCE_WAIT_US);
+        controller_hold_request(node, request, now_us - request->received_us + EVIDENCE_WAIT_US);
         return true;
     }
     if (!before || is_same || !heartbeats_is_undecided(&node->heartbeats, before, now_us)) return false;
     int64_t waited_us = now_us - request->received_us;
     if (waited_us >= EVIDENCE_WAIT_US || is_predecessor_gone(node, before, message, waited_us)) return false;
-    hold_request(node, request, EVIDENCE_WAIT_US);
+    controller_hold_request(node, request, EVIDENCE_WAIT_US);
     sessions_update(node, now_us);
     return true;
 }
@@ -232,7 +232,7 @@ static void heartbeat_committed(struct operation *operation, int64_t now_us)
     if (operation->is_shutdown) {
         heartbeats_on_shutting_down(&node->heartbeats, (int32_t)operation->broker_id, operation->index);
         /* The answer comes when the other brokers have applied it. */
-        hold_request(node, operation->request, LEAVE_WAIT_US);
+        controller_hold_request(node, operation->request, LEAVE_WAIT_US);
         operation->request = NULL;
     }
     if (broker && request->n_offline == 0)
@@ -271,7 +271,7 @@ static void on_request_heartbeat(struct operation *operation)
     enum heartbeat_wish wish = wish_of(node, request);
     bool may_leave_soon = request->want_shutdown && wish == HEARTBEAT_NOTHING && broker && !broker->fenced;
     if (may_leave_soon && now_us - operation->request->received_us < LEAVE_WAIT_US) {
-        hold_request(node, operation->request, LEAVE_WAIT_US);
+        controller_hold_request(node, operation->request, LEAVE_WAIT_US);
         operation_forget(operation);
     } else if (wish == HEARTBEAT_NOTHING || wish == HEARTBEAT_STALE)
         operation_decide_now(operation);
@@ -413,14 +413,14 @@ static void dispatch_private(struct controller_node *node, struct request *reque
         if (controller_is_active(node))
             start(node, &RPCS[i], request);
         else if (is_elected)
-            hold_request(node, request, EVIDENCE_WAIT_US); /* this node is about to be active */
+            controller_hold_request(node, request, EVIDENCE_WAIT_US); /* this node is about to be active */
         else
             controller_refuse(node, request, KAFKA_NOT_CONTROLLER, "");
         return;
     }
     /* Kafka's admin client does not ask again when it is told that no controller is active: its call runs into the timeout. */
     if (request->api_key == API_DESCRIBE_CLUSTER && node->awaits_election)
-        hold_request(node, request, ELECTION_WAIT_US);
+        controller_hold_request(node, request, ELECTION_WAIT_US);
     else
         controller_on_tool_request(node, request);
 }

@@ -363,10 +363,9 @@ START_TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_b
 }
 END_TEST
 
-START_TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync)
+/* Node 2 starts with ten records, and the nodes that have all thirty are down. */
+static void start_replica_that_is_out_of_sync(void)
 {
-    begin_with(SETTINGS, 3);
-    set_topic("unclean.leader.election.enable", "true");
     make_coordinator_elsewhere();
     fixture_fill(f, TOPIC, -1, 10, fixture_batch("on all replicas"));
     sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
@@ -375,7 +374,42 @@ START_TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync)
     commit(GROUP, 30);
     for (int32_t node = 0; node < 2; node++) sim_node_crash(host_of(node), SIM_CRASH_PROCESS);
     sim_node_start(host_of(2));
+}
+
+START_TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync)
+{
+    begin_with(SETTINGS, 3);
+    set_topic("unclean.leader.election.enable", "true");
+    start_replica_that_is_out_of_sync();
     AWAIT(state()->leader == 2);
+    AWAIT(committed(GROUP) == 10);
+    fixture_end(f);
+}
+END_TEST
+
+static int16_t elect_uncleanly(bool names_partition, int32_t timeout_ms)
+{
+    struct elect_leaders_request_topic_partitions topic = {SLICE_LITERAL(TOPIC), .partitions = &(int32_t){0}, .partitions_count = 1};
+    struct elect_leaders_request request = {
+        .election_type = 1, .topic_partitions = &topic, .topic_partitions_count = names_partition ? 1 : -1, .timeout_ms = timeout_ms};
+    const struct elect_leaders_response *response = fixture_ask(f, API_ELECT_LEADERS, 2, &request);
+    const struct elect_leaders_response_replica_election_results *result = response->replica_election_results;
+    while (!slice_equal(result->topic, SLICE_LITERAL(TOPIC))) result++;
+    ck_assert_int_eq(result->partition_result_count, 1);
+    return result->partition_result->error_code;
+}
+
+/* The broker is active a moment before its report of the log arrives. */
+START_TEST(g_loss_a_group_goes_back_when_an_operator_elects_a_broker_that_has_just_started)
+{
+    begin_with(SETTINGS, 3);
+    start_replica_that_is_out_of_sync();
+    fixture_connect_to(f, 4);
+    while (!image_is_active(broker_node_image(f->nodes[4].broker), 2)) sim_run_for(f->sim, 100);
+    if (_i == 2) ck_assert_int_eq(elect_uncleanly(true, 0), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+    int64_t before_us = sim_now_us(f->sim);
+    ck_assert_int_eq(elect_uncleanly(_i > 0, 60000), KAFKA_NONE);
+    ck_assert_int_lt(sim_now_us(f->sim) - before_us, 500L * SIM_MS);
     AWAIT(committed(GROUP) == 10);
     fixture_end(f);
 }
@@ -483,6 +517,7 @@ int main(void)
         TEST(g_loss_a_consumer_that_starts_before_the_election_gets_an_epoch_or_waits),
         TEST(g_loss_a_group_goes_back_after_an_election_that_the_topic_allows_to_be_unclean),
         TEST(g_loss_a_group_goes_back_when_a_replica_leads_that_was_out_of_sync),
+        TEST_LOOP(g_loss_a_group_goes_back_when_an_operator_elects_a_broker_that_has_just_started, 0, 3),
         TEST_LOOP(g_loss_a_group_goes_back_after_a_power_cut_of_nodes_that_do_not_flush, 0, 2),
         TEST_LOOP(g_loss_a_share_group_forgets_the_records_that_are_gone, 0, 2),
         TEST_LOOP(internal_topics_and_older_clusters_refuse_the_setting, 0, 2),
