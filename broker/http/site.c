@@ -81,7 +81,8 @@ static void record_visit(struct visit *visit)
     const char *network = visit->address.network;
     if (visit->is_charged && (status != HTTP_UNAUTHORIZED || !visit->has_thread))
         site_limits_refund_login(&site->limits, network, guessed_name(visit));
-    if (is_login && status == HTTP_OK) site_limits_note_good_login(&site->limits, network, guessed_name(visit));
+    if (is_login && status == HTTP_OK && !visit->attempt->only_begins)
+        site_limits_note_good_login(&site->limits, network, guessed_name(visit));
     if (visit->place.kind == PLACE_OF_VISITOR) site_limits_charge_visitor(&site->limits, network, visit->cpu_us, admin_now_ms() * 1000);
     if (visit->has_lacked_memory)
         site_limit_reached(&site->limits, BUDGET_CONSOLE_WORKER_BYTES, admin_now_ms() * 1000, "%s of %s has needed more than %zu MiB",

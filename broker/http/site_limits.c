@@ -140,14 +140,16 @@ static struct known_party *find_known_party(struct known_parties *known, uint64_
     return NULL;
 }
 
-/* Puts the party first. If it is new and there is no room, the last one is forgotten. */
-static void remember_party(struct known_parties *known, struct known_party party)
+/* Puts the party first. If it is new and there is no room, the last one is forgotten. Returns the party whose entry is gone. */
+static struct known_party remember_party(struct known_parties *known, struct known_party party)
 {
     const struct known_party *found = find_known_party(known, party.hash);
-    if (!found && known->count < KNOWN_PARTIES) known->count++;
+    if (!found && known->count < KNOWN_PARTIES) known->items[known->count++] = party;
     size_t newer_count = found ? (size_t)(found - known->items) : known->count - 1;
+    struct known_party replaced = known->items[newer_count];
     memmove(known->items + 1, known->items, newer_count * sizeof party);
     known->items[0] = party;
+    return replaced;
 }
 
 static int64_t *find_network_bucket(struct site_limits *limits, const char *network)
@@ -192,6 +194,9 @@ void site_limits_refund_login(struct site_limits *limits, const char *network, c
 
 void site_limits_note_good_login(struct site_limits *limits, const char *network, const char *name)
 {
-    remember_party(&limits->known_networks, (struct known_party){hash_party(limits, network), *find_network_bucket(limits, network)});
-    remember_party(&limits->known_logins, (struct known_party){.hash = hash_login(limits, network, name)});
+    struct known_party party = {hash_party(limits, network), *find_network_bucket(limits, network)};
+    struct known_party replaced = remember_party(&limits->known_networks, party);
+    int64_t *shared = &limits->network_paid_until_us[replaced.hash % LIMIT_BUCKETS];
+    if (replaced.hash != party.hash) *shared = max_i64(*shared, replaced.paid_until_us); /* a forgotten network keeps its failures */
+    (void)remember_party(&limits->known_logins, (struct known_party){.hash = hash_login(limits, network, name)});
 }

@@ -188,12 +188,23 @@ def hanging_issuer():
         same("logins that wait for the issuer keep out no password", 200, Visitor(node).log_in("admin"))
 
 
+def unfinished_logins():
+    """The node remembers 256 good logins."""
+    assert Visitor(node).log_in("admin") == 200
+    strangers = (Visitor(node, f"127.1.{n // 250}.{n % 250 + 1}") for n in range(60000))
+    for _ in range(256):
+        assert next(strangers).ask("/session/oidc", {"redirect_uri": BACK})[0] == 200
+    guess = {"user": "admin", "password": "guess"}
+    assert eventually(lambda: "with this name" in str(next(strangers).ask("/session", guess)))
+    same("logins that are only begun do not make the node forget a known address", 200, Visitor(node).log_in("admin"))
+
+
 def weaker_logins():
     said = tool("server", "--check-config", node.config(**{"admin.http.tls": "false"}))[1]
     matches("tokens need the listener's TLS, too", "WARN.*refuses OpenID Connect.*admin.http.login.without=tls", said)
 
 
-for part in certificates, refused_truststores, wrong_discovery, tokens, renewals, new_key, hanging_issuer, weaker_logins:
+for part in certificates, refused_truststores, wrong_discovery, tokens, renewals, new_key, hanging_issuer, unfinished_logins, weaker_logins:
     part()
 node.stop()
 finish()

@@ -128,6 +128,15 @@ START_TEST(the_oldest_good_login_is_forgotten_first)
 }
 END_TEST
 
+START_TEST(an_address_keeps_its_failures_when_it_is_forgotten)
+{
+    log_in("192.0.2.1", "ann");
+    for (int i = 0; i < FAILED_LOGINS; i++) ck_assert(may_try("192.0.2.1", "bob", 1));
+    for (int i = 0; i < KNOWN_PARTIES; i++) log_in(nth_network(i), "ann");
+    ck_assert(!may_try("192.0.2.1", "bob", 1));
+}
+END_TEST
+
 START_TEST(an_address_keeps_its_failures_when_it_becomes_known)
 {
     for (int i = 0; i < FAILED_LOGINS; i++) {
@@ -176,6 +185,7 @@ int main(void)
         TEST(one_address_cannot_lock_a_name),
         TEST(neither_other_users_nor_strangers_lock_out_a_known_address),
         TEST(the_oldest_good_login_is_forgotten_first),
+        TEST(an_address_keeps_its_failures_when_it_is_forgotten),
         TEST(an_address_keeps_its_failures_when_it_becomes_known),
         TEST(the_address_is_that_of_the_first_untrusted_client),
     };
