@@ -217,13 +217,13 @@ static bool records_losses(const struct partition_edit *edit)
     return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_FLUSH_POLICY;
 }
 
-bool partition_edit_awaits_report(const struct partition_edit *edit)
+int32_t partition_edit_awaited_replica(const struct partition_edit *edit)
 {
     struct node_ids replicas = state_replicas(&edit->after);
-    if (edit->before->leader != NO_LEADER || !records_losses(edit)) return false;
+    if (edit->before->leader != NO_LEADER || !records_losses(edit)) return NO_BROKER;
     for (uint32_t i = 0; i < replicas.count; i++)
-        if (may_lead(edit, replicas.ids[i]) && !candidate_log(edit, replicas.ids[i])) return true;
-    return false;
+        if (may_lead(edit, replicas.ids[i]) && !candidate_log(edit, replicas.ids[i])) return replicas.ids[i];
+    return NO_BROKER;
 }
 
 /* E4, E12. */
@@ -377,8 +377,6 @@ static const char *why_not_elected(const struct partition_edit *edit, int32_t br
     if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
     if (may_lead(edit, broker_id) && edit->after.leader != NO_LEADER && is_less_demoted(edit, edit->after.leader, broker_id))
         return "is demoted";
-    if (may_lead(edit, broker_id) && edit->is_unclean_allowed && edit->after.leader == NO_LEADER && !candidate_log(edit, broker_id))
-        return "has not reported yet where its log ends";
     if (may_lead(edit, broker_id))
         return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
     if (broker->fenced) return "is fenced";

@@ -50,8 +50,8 @@
  *      enters one of these two rules.
  *
  *  E12 Each unclean election records the end of the new leader's log (controller/metadata/image_losses.h), so that groups skip none of the
- *      records that follow. It therefore needs a report, also if an operator asks for it. Only an undelete has none, and its command
- *      lowers the offsets. From SKIFF_LEVEL_FLUSH_POLICY on. */
+ *      records that follow. It therefore needs a report. One that an operator asks for needs those of all replicas that may lead. Only
+ *      an undelete has none, and its command lowers the offsets. From SKIFF_LEVEL_FLUSH_POLICY on. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 
@@ -102,8 +102,8 @@ bool partition_edit_revert(struct partition_edit *edit);
 void partition_edit_cut_short(struct partition_edit *edit);
 /* E8, in place of any other change. Returns the follower whose refusal counts, or NO_BROKER if there is none yet. */
 int32_t partition_edit_obey_refusal(struct partition_edit *edit);
-/* Before any change: whether the partition has no leader, and a replica that may lead has not reported its log yet (E12). */
-bool partition_edit_awaits_report(const struct partition_edit *edit);
+/* Before any change to a partition without a leader: a replica that may lead and has not reported its log yet (E12), or NO_BROKER. */
+int32_t partition_edit_awaited_replica(const struct partition_edit *edit);
 /* Applies the rules. Returns false if nothing changes. */
 bool partition_edit_finish(struct partition_edit *edit);
 /* Does the same, and adds the record of the change. */

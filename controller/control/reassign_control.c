@@ -226,12 +226,25 @@ static struct refusal refuse_plainly(enum kafka_error error)
     return (struct refusal){error, slice_str(kafka_error_message((int16_t)error))};
 }
 
+static int32_t find_awaited_replica(const struct control *control, const struct image_topic *topic, int32_t partition)
+{
+    struct partition_edit edit;
+    if (partition < 0 || partition >= topic->partition_count || topic->partitions[partition].leader != NO_LEADER) return NO_BROKER;
+    partition_edit_begin(&edit, control, topic, partition);
+    return MUTANT("operator_elects_without_report") ? NO_BROKER : partition_edit_awaited_replica(&edit);
+}
+
 static struct refusal elect_one(struct control *control, const struct image_topic *topic, int32_t partition, enum election_type type)
 {
     const struct image_partition *now = &topic->partitions[partition];
     bool has_leader = now->leader != NO_LEADER;
     bool is_preferred = has_leader && now->leader == image_replicas(now).ids[0];
     if (type == ELECTION_PREFERRED ? is_preferred : has_leader) return refuse_plainly(KAFKA_ELECTION_NOT_NEEDED);
+    int32_t awaited = type == ELECTION_UNCLEAN ? find_awaited_replica(control, topic, partition) : NO_BROKER;
+    if (awaited != NO_BROKER)
+        return REFUSE(control, ELIGIBLE_LEADERS_NOT_AVAILABLE,
+                      "Broker %d has not reported its log yet, which may be the longest. Try again, or stop it to elect without it.",
+                      awaited);
     struct partition_edit edit;
     partition_edit_begin(&edit, control, topic, partition);
     if (type == ELECTION_PREFERRED) edit.wants_preferred = true;
@@ -310,26 +323,18 @@ void elect_leaders(struct control *control, const struct elect_leaders_request *
     map_deinit(&seen);
 }
 
-static bool awaits_log_report(const struct control *control, const struct image_topic *topic, int32_t partition)
-{
-    struct partition_edit edit;
-    if (partition < 0 || partition >= topic->partition_count || topic->partitions[partition].leader != NO_LEADER) return false;
-    partition_edit_begin(&edit, control, topic, partition);
-    return partition_edit_awaits_report(&edit);
-}
-
 bool elect_leaders_awaits_report(const struct control *control, const struct elect_leaders_request *request)
 {
     const struct image_topic *topic = NULL;
-    if (request->election_type != ELECTION_UNCLEAN || MUTANT("operator_elects_without_report")) return false;
+    if (request->election_type != ELECTION_UNCLEAN) return false;
     for (uint32_t at = 0; request->topic_partitions_count < 0 && (topic = image_next_topic(control->image, &at));)
         for (int32_t i = 0; i < topic->partition_count; i++)
-            if (awaits_log_report(control, topic, i)) return true;
+            if (find_awaited_replica(control, topic, i) != NO_BROKER) return true;
     for (int32_t t = 0; t < request->topic_partitions_count; t++) {
         const struct elect_leaders_request_topic_partitions *asked = &request->topic_partitions[t];
         topic = image_topic_by_name(control->image, asked->topic);
         for (int32_t i = 0; topic && i < asked->partitions_count; i++)
-            if (awaits_log_report(control, topic, asked->partitions[i])) return true;
+            if (find_awaited_replica(control, topic, asked->partitions[i]) != NO_BROKER) return true;
     }
     return false;
 }

@@ -12,8 +12,8 @@ void reassign_partitions(struct control *control, const struct alter_partition_r
 
 enum election_type { ELECTION_PREFERRED = 0, ELECTION_UNCLEAN = 1 };
 void elect_leaders(struct control *control, const struct elect_leaders_request *request, struct elect_leaders_response *response);
-/* Whether the request is for an unclean election, and a running replica has yet to report its log. Without that report the replica could
- * not be elected (E12 of partition_edit.h), though it may have the longest log. */
+/* Whether the request is for an unclean election, and a running replica has yet to report its log. elect_leaders() would refuse that
+ * partition (E12 of partition_edit.h). */
 bool elect_leaders_awaits_report(const struct control *control, const struct elect_leaders_request *request);
 
 /* Gives internal topics with fewer than `factor` replicas more of them, on active brokers. So a cluster that began with one node keeps its

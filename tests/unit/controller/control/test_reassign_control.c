@@ -3,6 +3,7 @@
 #include "tests/unit/controller/control/metadata_fixture.h"
 
 #include "controller/control/feature_control.h"
+#include "controller/control/log_reports.h"
 #include "controller/control/quota_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/told_replicas.h"
@@ -348,15 +349,45 @@ START_TEST(leaders_are_elected_when_asked_for)
     elect_leaders(&meta.control, &all, &response);
     ck_assert_int_eq(response.replica_election_results_count, 1);
     ck_assert_int_eq(response.replica_election_results[0].partition_result_count, 0);
-    /* One that lacks records leads only when it is asked for uncleanly. */
-    meta_fence(&meta, 1);
-    meta_fence(&meta, 0);
-    meta_heartbeat(&meta, 1, false, false);
-    ck_assert_int_eq(p->leader, NO_LEADER);
+}
+END_TEST
+
+static void report_log(struct log_reports *reports, int32_t broker_id, int64_t end_offset)
+{
+    const struct image_topic *topic = image_topic_by_name(&meta.image, SLICE_LITERAL("t"));
+    Skiff__LogReport log = SKIFF__LOG_REPORT__INIT;
+    Skiff__ReportLogsRequest request = SKIFF__REPORT_LOGS_REQUEST__INIT;
+    struct uuid id = topic->id;
+    log.topic_id = pb_uuid_data(&id);
+    log.leader_epoch = topic->partitions->leader_epoch;
+    log.end_offset = end_offset;
+    request.broker_id = broker_id;
+    request.broker_epoch = image_broker_get(&meta.image, broker_id)->epoch;
+    request.logs = &(Skiff__LogReport *){&log};
+    request.n_logs = 1;
+    log_reports_add(reports, &meta.image, &request, 0);
+}
+
+START_TEST(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas)
+{
+    const struct image_partition *p = partition_on(IDS(0, 1, 2));
+    struct log_reports reports;
+    log_reports_init(&reports);
+    meta.control.logs = &reports;
+    for (int32_t id = 2; id >= 0; id--) meta_fence(&meta, id);
+    for (int32_t id = 1; id <= 2; id++) meta_heartbeat(&meta, id, false, false);
+    report_log(&reports, 1, 10);
+    ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+    if (_i)
+        meta_fence(&meta, 2);
+    else
+        report_log(&reports, 2, 20);
     ck_assert_int_eq(elect(ELECTION_PREFERRED), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
+    ck_assert_int_eq(p->leader, NO_LEADER);
     ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_NONE);
-    ck_assert_int_eq(p->leader, 1);
+    ck_assert_int_eq(p->leader, _i ? 1 : 2);
     ck_assert(p->recovering);
+    log_reports_deinit(&reports);
 }
 END_TEST
 
@@ -525,6 +556,7 @@ int main(void)
         TEST(wrong_reassignments_are_refused),
         TEST(internal_topics_get_more_replicas_as_brokers_join),
         TEST(leaders_are_elected_when_asked_for),
+        TEST_LOOP(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas, 0, 2),
         TEST(b_epoch_a_broker_is_unregistered_and_epochs_go_on),
         TEST(q_leader_a_broker_with_the_only_complete_copy_stays_registered),
         TEST(feature_levels_are_changed_within_what_all_support),
