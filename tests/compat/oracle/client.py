@@ -9,8 +9,8 @@ from wire_peer import error_codes
 from broker import Broker, Message, attempts, encode, is_readable, receive, wait_for
 
 Response = Message | str
-# Clients retry CONCURRENT_TRANSACTIONS, and the NOT_LEADER_OR_FOLLOWER that a new partition gives until its log is open.
-RETRIED_ERRORS = {"InitProducerId": 51, "DescribeProducers": 6}
+NOT_LEADER_OR_FOLLOWER = 6
+CONCURRENT_TRANSACTIONS = 51
 MISSING_INTERNAL_TOPICS = 3
 MAY_BLOCK = {"JoinGroup", "SyncGroup"}
 IN_SHARE_SESSION = {"ShareFetch", "ShareAcknowledge"}
@@ -89,9 +89,9 @@ class Client:
                 connection.close()
                 return data
             response = self._decode(request, data)
-            if not any(code == RETRIED_ERRORS.get(request.api) for _, code in error_codes(response)):
+            if request.api != "InitProducerId" or response["ErrorCode"] != CONCURRENT_TRANSACTIONS:
                 break
-        if attempt and request.api == "InitProducerId" and response["ErrorCode"]:
+        if attempt and response["ErrorCode"]:
             response["HasAbortedTransaction"] = True  # although it is refused: the first try did that
         if request.api not in IN_SHARE_SESSION:
             self.broker.give_back(connection, self.user if request.is_restricted else "")
@@ -152,6 +152,7 @@ class Client:
             self.broker.await_metadata()
             if creates_topics or api in CHANGE_TOPICS:
                 self._learn_topics()
+                wait_for(f"{self.broker.name}'s new logs", self._has_opened_logs)
         elif api in ("EndTxn", "InitProducerId") and body["TransactionalId"]:
             wait_for(f"{self.broker.name}'s markers", lambda: self._has_ended(body["TransactionalId"]))
         elif api == "JoinGroup" and not body.get("MemberId"):  # a new group is described only once its record is committed
@@ -170,6 +171,11 @@ class Client:
             for topic in self.call("Metadata", 12, Topics=names, AllowAutoTopicCreation=False)["Topics"]
             if not topic["ErrorCode"]
         }
+
+    def _has_opened_logs(self) -> bool:
+        """Skiff creates no log until its checkpoints have forgotten the logs that other sequences have just deleted."""
+        topics = [{"Name": name, "PartitionIndexes": list(range(topic.partitions))} for name, topic in self.topics.items()]
+        return all(code != NOT_LEADER_OR_FOLLOWER for _, code in error_codes(self.call("DescribeProducers", 0, Topics=topics)))
 
     def _has_ended(self, transactional_id: str) -> bool:
         (state,) = self.call("DescribeTransactions", 0, TransactionalIds=[transactional_id])["TransactionStates"]
