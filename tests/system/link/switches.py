@@ -20,7 +20,7 @@ from lossy_proxy import LossyProxy
 
 CASES = []
 MANY_PARTITIONS = 300
-FETCH, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x08", b"\0\x20"
+FETCH, LIST_OFFSETS, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x02", b"\0\x08", b"\0\x20"
 
 
 def case(function):
@@ -63,6 +63,28 @@ def put_behind_proxies(cluster):
     for node, proxy in zip(cluster.nodes, proxies, strict=True):
         node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
     return proxies
+
+
+@case
+def moved_leader():
+    east = Cluster("leader-east", 2)
+    proxies = put_behind_proxies(east)
+    east, west = linked_pair("leader", east=east)
+    west.link("failover dr")
+    first = east.partitions("orders")[0]["LeaderId"]
+
+    def move():
+        topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [1 - first]}]}]
+        east.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
+        request = wire_cases.list_offsets(-1, "orders", [0])
+        assert eventually(lambda: east.peers[first].ask("ListOffsets", 3, request)["Topics"][0]["Partitions"][0]["ErrorCode"])
+
+    proxies[first].api_key, proxies[first].before_request = LIST_OFFSETS, move
+    status, output = tool("link", "reverse", "dr", "--bootstrap-server", west.address)
+    proxies[first].before_request = None
+    matches("a reversal that meets a new leader says what to do", "^1: .*orders-0 .*changed meanwhile.*try again", f"{status}: {output}")
+    matches("and the next one succeeds", "^0: .*reversed link", west.link("reverse dr"))
+    return east, west
 
 
 @case
