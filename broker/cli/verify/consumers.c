@@ -71,8 +71,8 @@ void workload_consume(struct verifier *v, int32_t index)
     (void)v->rd->topic_partition_list_add(topics, v->topics[JUDGE_INPUT], RD_KAFKA_PARTITION_UA);
     bool is_subscribed = verifier_check(v, "subscribe", v->rd->subscribe(consumer, topics), NULL);
     v->rd->topic_partition_list_destroy(topics);
-    int64_t leave_ms = index > 0 ? verifier_now_ms() + MEMBER_STAYS_MS : INT64_MAX, commit_ms = 0;
-    while (is_subscribed && v->phase != VERIFY_ENDED && verifier_now_ms() < leave_ms) {
+    int64_t opened_ms = verifier_now_ms(), leave_ms = index > 0 ? opened_ms + MEMBER_STAYS_MS : INT64_MAX, commit_ms = 0;
+    while (is_subscribed && v->phase != VERIFY_ENDED && verifier_now_ms() < leave_ms && !verifier_is_stalled(v, JUDGE_CONSUME, opened_ms)) {
         if (!read_and_judge(v, consumer, JUDGE_TAIL) || verifier_now_ms() < commit_ms || atomic_exchange(&v->is_committing, true)) continue;
         commit_assignment(v, consumer);
         v->is_committing = false;
@@ -85,33 +85,44 @@ void workload_consume(struct verifier *v, int32_t index)
 /* ---- readers outside the group ---- */
 
 /* librdkafka demands a group id, but these readers neither join nor commit. */
-static rd_kafka_t *open_at_log_start(struct verifier *v, enum judge_pass pass)
+static rd_kafka_t *open_reader(struct verifier *v, enum judge_pass pass, bool resumes_tail)
 {
     rd_kafka_t *consumer = verifier_open_consumer(v, v->group, pass == JUDGE_FINAL);
     if (!consumer) return NULL;
     rd_kafka_topic_partition_list_t *list = verifier_partitions(v, pass == JUDGE_TAIL ? JUDGE_OUTPUT : JUDGE_INPUT, JUDGE_OUTPUT);
+    for (int i = 0; resumes_tail && i < list->cnt; i++) {
+        list->elems[i].offset = verifier_lock(v)->partitions[i].cursors[JUDGE_TAIL][JUDGE_OUTPUT].offset;
+        verifier_unlock(v);
+    }
     (void)verifier_check(v, "assign", v->rd->assign(consumer, list), NULL);
     v->rd->topic_partition_list_destroy(list);
     return consumer;
 }
 
-static void read_until_ended(struct verifier *v, enum judge_pass pass)
+static void read_finally(struct verifier *v)
 {
-    rd_kafka_t *consumer = open_at_log_start(v, pass);
+    rd_kafka_t *consumer = open_reader(v, JUDGE_FINAL, false);
     if (!consumer) return;
-    while (v->phase != VERIFY_ENDED) (void)read_and_judge(v, consumer, pass);
+    while (v->phase != VERIFY_ENDED) (void)read_and_judge(v, consumer, JUDGE_FINAL);
     v->rd->destroy(consumer);
 }
 
 void workload_read_output(struct verifier *v, int32_t index)
 {
     (void)index;
-    read_until_ended(v, JUDGE_TAIL);
+    for (bool resumes = false; v->phase != VERIFY_ENDED; resumes = true) {
+        rd_kafka_t *consumer = open_reader(v, JUDGE_TAIL, resumes);
+        int64_t opened_ms = verifier_now_ms();
+        if (!consumer) return;
+        while (v->phase != VERIFY_ENDED && !verifier_is_stalled(v, JUDGE_PIPELINE, opened_ms))
+            (void)read_and_judge(v, consumer, JUDGE_TAIL);
+        v->rd->destroy(consumer);
+    }
 }
 
 static void read_history_once(struct verifier *v)
 {
-    rd_kafka_t *consumer = open_at_log_start(v, JUDGE_HISTORY);
+    rd_kafka_t *consumer = open_reader(v, JUDGE_HISTORY, false);
     if (!consumer) return;
     judge_restart(verifier_lock(v), JUDGE_HISTORY);
     judge_set_goal(&v->judge, JUDGE_HISTORY);
@@ -135,5 +146,5 @@ void workload_read_history(struct verifier *v, int32_t index)
     (void)index;
     if (v->phase == VERIFY_RUNNING) verifier_sleep(v, HISTORY_REST_MS);
     if (v->phase == VERIFY_RUNNING) read_history_once(v);
-    if (v->phase == VERIFY_DRAINING) read_until_ended(v, JUDGE_FINAL);
+    if (v->phase == VERIFY_DRAINING) read_finally(v);
 }

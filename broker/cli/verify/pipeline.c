@@ -13,6 +13,7 @@
 struct pipeline {
     struct verifier *v;
     rd_kafka_t *consumer, *producer;
+    int64_t consumer_opened_ms;
     int64_t positions[VERIFY_PARTITIONS_MAX], committed[VERIFY_PARTITIONS_MAX];
 };
 
@@ -98,7 +99,7 @@ static bool fill_transaction(struct pipeline *pipeline, bool is_aborted)
     int64_t end_ms = INT64_MAX, room = min_i64(TRANSACTION_RECORDS_MAX, TRANSACTION_BYTES_MAX / v->options.record_size);
     bool is_good = check_transaction_step(v, v->rd->begin_transaction(pipeline->producer));
     while (is_good && room > 0 && verifier_now_ms() < end_ms) {
-        if (v->phase == VERIFY_ENDED) return false;
+        if (v->phase == VERIFY_ENDED || verifier_is_stalled(v, JUDGE_PIPELINE, pipeline->consumer_opened_ms)) return false;
         (void)v->rd->poll(pipeline->producer, 0);
         rd_kafka_message_t *message = verifier_poll(v, pipeline->consumer);
         if (!message) continue;
@@ -138,10 +139,15 @@ void workload_pipeline(struct verifier *v, int32_t index)
      * opens or closes. Closing idle connections makes it try again. */
     const char *const settings[] = {
         "transactional.id", v->pipeline, "transaction.timeout.ms", "60000", "linger.ms", "600", "connections.max.idle.ms", "15000", NULL};
-    struct pipeline pipeline = {.v = v, .consumer = verifier_open_consumer(v, v->pipeline, false)};
+    struct pipeline pipeline = {.v = v};
     (void)index;
-    if (!pipeline.consumer) return;
     while (v->phase != VERIFY_ENDED) {
+        if (!pipeline.consumer || verifier_is_stalled(v, JUDGE_PIPELINE, pipeline.consumer_opened_ms)) {
+            if (pipeline.consumer) v->rd->destroy(pipeline.consumer);
+            pipeline.consumer = verifier_open_consumer(v, v->pipeline, false);
+            pipeline.consumer_opened_ms = verifier_now_ms();
+            if (!pipeline.consumer) return;
+        }
         pipeline.producer = verifier_open_producer(v, settings, NULL);
         if (!pipeline.producer) continue;
         run_transactions(&pipeline);
@@ -149,5 +155,5 @@ void workload_pipeline(struct verifier *v, int32_t index)
         v->rd->destroy(pipeline.producer);
         verifier_sleep(v, VERIFY_POLL_MS);
     }
-    v->rd->destroy(pipeline.consumer);
+    if (pipeline.consumer) v->rd->destroy(pipeline.consumer);
 }

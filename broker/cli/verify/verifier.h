@@ -65,6 +65,9 @@ rd_kafka_t *verifier_open_consumer(struct verifier *v, const char *group, bool i
 bool verifier_produce(struct verifier *v, rd_kafka_t *producer, enum judge_topic topic, const struct stamp *stamp, struct slice value);
 /* Returns a record of one of the run's partitions, or NULL. The caller destroys it. */
 rd_kafka_message_t *verifier_poll(struct verifier *v, rd_kafka_t *consumer);
+/* Whether a consumer that was opened at that time should be replaced, because the stage has paused for long. librdkafka 2.0 can stay with
+ * a partition's dead leader for good, although it knows the new one. */
+bool verifier_is_stalled(struct verifier *v, enum judge_stage stage, int64_t opened_ms);
 struct judge_place verifier_place(const struct verifier *v, const rd_kafka_message_t *message);
 bool verifier_decode(const struct verifier *v, const rd_kafka_message_t *message, struct stamp *stamp);
 /* Retries until the run ends; then it returns INT64_MAX. */
