@@ -71,17 +71,20 @@ def moved_leader():
     proxies = put_behind_proxies(east)
     east, west = linked_pair("leader", east=east)
     west.link("failover dr")
-    first = east.partitions("orders")[0]["LeaderId"]
 
-    def move():
-        topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [1 - first]}]}]
-        east.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
+    def move_away(broker):
+        own = east.other_connections()
+        topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [1 - broker]}]}]
+        own.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
         request = wire_cases.list_offsets(-1, "orders", [0])
-        assert eventually(lambda: east.peers[first].ask("ListOffsets", 3, request)["Topics"][0]["Partitions"][0]["ErrorCode"])
+        assert eventually(lambda: own.peers[broker].ask("ListOffsets", 3, request)["Topics"][0]["Partitions"][0]["ErrorCode"])
 
-    proxies[first].api_key, proxies[first].before_request = LIST_OFFSETS, move
+    # The partition leaves whichever broker is asked, because a late request of the link can move it before the command starts.
+    for broker, proxy in enumerate(proxies):
+        proxy.api_key, proxy.before_request = LIST_OFFSETS, lambda broker=broker: move_away(broker)
     status, output = tool("link", "reverse", "dr", "--bootstrap-server", west.address)
-    proxies[first].before_request = None
+    for proxy in proxies:
+        proxy.before_request = None
     matches("a reversal that meets a new leader says what to do", "^1: .*orders-0 .*changed meanwhile.*try again", f"{status}: {output}")
     matches("and the next one succeeds", "^0: .*reversed link", west.link("reverse dr"))
     return east, west
