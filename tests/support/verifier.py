@@ -86,5 +86,5 @@ class Verifier:
         self.process.terminate()
         report = f"{self.process.wait(2 * PATIENCE_S)}: {self.log()[-3000:]}"
         matches(f"skiff verify finds no anomaly in {self.name}", "^0: .*OK: no anomaly", report)
-        for line in re.findall(r"(?m)^(?:produced|longest pause) .*", report):
+        for line in re.findall(r"(?m)^(?:produced|longest pause|replaced) .*", report):
             print("#", line, flush=True)

@@ -72,7 +72,11 @@ void workload_consume(struct verifier *v, int32_t index)
     bool is_subscribed = verifier_check(v, "subscribe", v->rd->subscribe(consumer, topics), NULL);
     v->rd->topic_partition_list_destroy(topics);
     int64_t opened_ms = verifier_now_ms(), leave_ms = index > 0 ? opened_ms + MEMBER_STAYS_MS : INT64_MAX, commit_ms = 0;
-    while (is_subscribed && v->phase != VERIFY_ENDED && verifier_now_ms() < leave_ms && !verifier_is_stalled(v, JUDGE_CONSUME, opened_ms)) {
+    while (is_subscribed && v->phase != VERIFY_ENDED && verifier_now_ms() < leave_ms) {
+        if (verifier_is_stalled(v, JUDGE_CONSUME, opened_ms)) {
+            v->replaced_consumers++;
+            break;
+        }
         if (!read_and_judge(v, consumer, JUDGE_TAIL) || verifier_now_ms() < commit_ms || atomic_exchange(&v->is_committing, true)) continue;
         commit_assignment(v, consumer);
         v->is_committing = false;
@@ -114,6 +118,7 @@ void workload_read_output(struct verifier *v, int32_t index)
         rd_kafka_t *consumer = open_reader(v, JUDGE_TAIL, resumes);
         int64_t opened_ms = verifier_now_ms();
         if (!consumer) return;
+        v->replaced_consumers += resumes;
         while (v->phase != VERIFY_ENDED && !verifier_is_stalled(v, JUDGE_PIPELINE, opened_ms))
             (void)read_and_judge(v, consumer, JUDGE_TAIL);
         v->rd->destroy(consumer);

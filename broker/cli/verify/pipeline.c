@@ -143,7 +143,10 @@ void workload_pipeline(struct verifier *v, int32_t index)
     (void)index;
     while (v->phase != VERIFY_ENDED) {
         if (!pipeline.consumer || verifier_is_stalled(v, JUDGE_PIPELINE, pipeline.consumer_opened_ms)) {
-            if (pipeline.consumer) v->rd->destroy(pipeline.consumer);
+            if (pipeline.consumer) {
+                v->rd->destroy(pipeline.consumer);
+                v->replaced_consumers++;
+            }
             pipeline.consumer = verifier_open_consumer(v, v->pipeline, false);
             pipeline.consumer_opened_ms = verifier_now_ms();
             if (!pipeline.consumer) return;

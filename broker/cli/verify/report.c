@@ -9,7 +9,7 @@
 
 #define PROGRESS_PERIOD_S 10
 #define NOTABLE_PAUSE_MS  3000
-#define COUNTERS          12
+#define COUNTERS          13
 
 static const char *const STAGE_NAMES[JUDGE_STAGES] = {"produce", "consume", "pipeline"};
 static const char *const VERDICT_NAMES[] = {[CLI_OK] = "ok", [CLI_FAILED] = "failed", [VERIFY_UNKNOWN] = "unknown"};
@@ -52,6 +52,7 @@ static struct verify_counters list_verify_counters(const struct verifier *v, con
         {"transactions_aborted", "Transactions that were aborted on purpose", v->aborted_transactions},
         {"history_passes", "Complete reads from the log start", v->history_passes},
         {"client_errors", "Errors that the clients reported", v->client_errors},
+        {"consumers_replaced", "Consumers that were replaced after a long pause", v->replaced_consumers},
     }};
 }
 
@@ -142,6 +143,8 @@ static void print_verify_totals(const struct verifier *v, const struct judge_tot
         (void)printf("%-15s%s %.2f s (partition %d, at %" PRId64 " s)\n", i ? "" : "longest pause", STAGE_NAMES[i],
                      in_seconds(pause->longest_ms), pause->partition, seconds_into_run(v, pause->began_ms));
     }
+    if (v->replaced_consumers > 0)
+        (void)printf("replaced       %" PRId64 " consumers after a long pause\n", atomic_load(&v->replaced_consumers));
     for (size_t i = 0; i < ANOMALY_COUNT; i++)
         (void)printf("%s%s %" PRId64, i ? ", " : "anomalies      ", ANOMALY_NAMES[i], totals->anomalies[i]);
     (void)printf("\n");

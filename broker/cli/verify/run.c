@@ -29,7 +29,7 @@ struct verify_run {
     size_t thread_count;
     sigset_t stop_signals;
     struct judge_totals totals; /* at the last tick */
-    int64_t second;
+    int64_t second, shown_replacements;
     struct chaos chaos;
     bool has_started; /* each client has worked once */
     bool is_interrupted;
@@ -78,6 +78,8 @@ static bool tick_run(struct verify_run *run)
     int64_t second = (verifier_now_ms() - v->began_ms) / 1000;
     run->totals = verifier_totals(v);
     for (; shown < run->totals.finding_count; shown++) verify_report_finding(v, &run->totals.findings[shown]);
+    for (; run->shown_replacements < v->replaced_consumers; run->shown_replacements++)
+        verify_report_event(v, "a consumer was replaced after a long pause");
     if (second > run->second) verify_report_progress(v, &run->totals);
     run->second = second;
     return signal_number <= 0 || run->wants_move;

@@ -35,7 +35,7 @@ struct verifier {
     int64_t began_ms;
 
     _Atomic enum verify_phase phase;
-    _Atomic int64_t committed_transactions, aborted_transactions, history_passes, client_errors;
+    _Atomic int64_t committed_transactions, aborted_transactions, history_passes, client_errors, replaced_consumers;
     atomic_bool is_committing; /* members take turns, so that their commits ascend */
 
     pthread_mutex_t mutex; /* for all below */
