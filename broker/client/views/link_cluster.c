@@ -86,16 +86,19 @@ void link_cluster_deinit(struct link_cluster *cluster) { source_view_deinit(&clu
 /* ---- logs ---- */
 
 /* A command plans with the leader epochs of one view, so it cannot simply go on with the new leader. */
-static bool means_new_leader(int16_t error)
+static const char *advise_on_leader(int16_t error)
 {
-    return error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_UNKNOWN_LEADER_EPOCH ||
-           error == KAFKA_OFFSET_NOT_AVAILABLE;
+    bool has_changed = error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_UNKNOWN_LEADER_EPOCH ||
+                       error == KAFKA_OFFSET_NOT_AVAILABLE;
+    if (has_changed) return ". Its leader has changed meanwhile, so try again";
+    return error == KAFKA_LEADER_NOT_AVAILABLE ? ". Start the brokers that have its replicas, and repeat the command when it has a leader"
+                                               : "";
 }
 
 static bool complain_of_partition(const struct link_cluster *cluster, struct slice topic, int32_t partition, int16_t error)
 {
     client_complain(cluster->client, "%.*s-%d %s: %s%s", SLICE_ARG(topic), partition, cluster->via ? "at the source" : "here",
-                    kafka_error_name(error), means_new_leader(error) ? ". Its leader has changed meanwhile, so try again" : "");
+                    kafka_error_name(error), advise_on_leader(error));
     return false;
 }
 

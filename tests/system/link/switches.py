@@ -91,6 +91,21 @@ def moved_leader():
 
 
 @case
+def absent_leader():
+    east, west = linked_pair("absent", east=Cluster("absent-east", 3))
+    topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [2]}]}]
+    east.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
+    assert eventually(lambda: east.partitions("orders")[0]["ReplicaNodes"] == [2])
+    west.link("failover dr")
+    east.nodes[2].stop()
+    matches("a reversal that meets no leader says what to do", "^1: .*orders-0 .*Start the brokers", west.link("reverse dr"))
+    east.nodes[2].launch()
+    assert eventually(east.is_whole, 300) and east.end("orders") == 6
+    matches("and it succeeds when the leader is back", "^0: .*reversed link", west.link("reverse dr"))
+    return east, west
+
+
+@case
 def moved_coordinator():
     east = Cluster("moved-east", 2)
     proxies = put_behind_proxies(east)
