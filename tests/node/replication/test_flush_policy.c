@@ -405,7 +405,10 @@ START_TEST(g_loss_a_group_goes_back_when_an_operator_elects_a_broker_that_has_ju
     begin_with(SETTINGS, 3);
     start_replica_that_is_out_of_sync();
     fixture_connect_to(f, 4);
-    while (!image_is_active(broker_node_image(f->nodes[4].broker), 2)) sim_run_for(f->sim, 100);
+    for (int64_t until_us = sim_now_us(f->sim) + (60L * SIM_SECOND); !image_is_active(broker_node_image(f->nodes[4].broker), 2);) {
+        ck_assert_int_lt(sim_now_us(f->sim), until_us);
+        sim_run_for(f->sim, 100);
+    }
     if (_i == 2) ck_assert_int_eq(elect_uncleanly(true, 0), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
     int64_t before_us = sim_now_us(f->sim);
     ck_assert_int_eq(elect_uncleanly(_i > 0, 60000), KAFKA_NONE);

@@ -368,6 +368,19 @@ static void report_log(struct log_reports *reports, int32_t broker_id, int64_t e
     log_reports_add(reports, &meta.image, &request, 0);
 }
 
+START_TEST(an_unclean_election_on_request_needs_no_report_at_an_older_level)
+{
+    const struct image_partition *p = partition_on(IDS(0, 1));
+    records_add_feature(&meta.records, "skiff.version", SKIFF_LEVEL_FLUSH_POLICY - 1);
+    meta_commit(&meta);
+    for (int32_t id = 1; id >= 0; id--) meta_fence(&meta, id);
+    meta_heartbeat(&meta, 1, false, false);
+    ck_assert_int_eq(p->leader, NO_LEADER);
+    ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_NONE);
+    ck_assert_int_eq(p->leader, 1);
+}
+END_TEST
+
 START_TEST(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas)
 {
     const struct image_partition *p = partition_on(IDS(0, 1, 2));
@@ -556,6 +569,7 @@ int main(void)
         TEST(wrong_reassignments_are_refused),
         TEST(internal_topics_get_more_replicas_as_brokers_join),
         TEST(leaders_are_elected_when_asked_for),
+        TEST(an_unclean_election_on_request_needs_no_report_at_an_older_level),
         TEST_LOOP(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas, 0, 2),
         TEST(b_epoch_a_broker_is_unregistered_and_epochs_go_on),
         TEST(q_leader_a_broker_with_the_only_complete_copy_stays_registered),
