@@ -25,6 +25,13 @@ def header(api, version, client_id=b"\0\4diff", tags=None):
     return struct.pack(">hhi", KEYS[api], version, 7) + client_id + tags
 
 
+def decode_request(frame):
+    """The body of a request that a proxy has read, with its size. Its header must have a client id, and no tagged fields."""
+    key, version, _, client_id_size = struct.unpack_from(">hhih", frame, 4)
+    request = SCHEMA[APIS[key] + "Request"]
+    return kmsg.decode(request, version, frame[14 + client_id_size + (version in request.flexible):])
+
+
 def error_codes(value):
     """(field, code) of each in an answer."""
     if isinstance(value, dict):

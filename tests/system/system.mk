@@ -18,7 +18,7 @@ DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a released/mixed_f6ffa4a2 \
                          released/tool_apis_mixed released/links released/implied_upgrade runbook/jobs runbook/alerts tier/released_store)
 DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory verify/mistakes verify/stalled_clients \
-                replication/busy_core)
+                verify/rewound_pipeline replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)

@@ -89,26 +89,21 @@ void workload_consume(struct verifier *v, int32_t index)
 /* ---- readers outside the group ---- */
 
 /* librdkafka demands a group id, but these readers neither join nor commit. */
-static rd_kafka_t *open_reader(struct verifier *v, enum judge_pass pass, bool resumes_tail)
+static rd_kafka_t *open_reader(struct verifier *v, enum judge_pass pass, bool resumes)
 {
     rd_kafka_t *consumer = verifier_open_consumer(v, v->group, pass == JUDGE_FINAL);
     if (!consumer) return NULL;
     rd_kafka_topic_partition_list_t *list = verifier_partitions(v, pass == JUDGE_TAIL ? JUDGE_OUTPUT : JUDGE_INPUT, JUDGE_OUTPUT);
-    for (int i = 0; resumes_tail && i < list->cnt; i++) {
-        list->elems[i].offset = verifier_lock(v)->partitions[i].cursors[JUDGE_TAIL][JUDGE_OUTPUT].offset;
+    for (int i = 0; resumes && i < list->cnt; i++) {
+        rd_kafka_topic_partition_t *entry = &list->elems[i];
+        enum judge_topic topic = strcmp(entry->topic, v->topics[JUDGE_INPUT]) == 0 ? JUDGE_INPUT : JUDGE_OUTPUT;
+        entry->offset = verifier_lock(v)->partitions[entry->partition].cursors[pass][topic].offset;
         verifier_unlock(v);
     }
     (void)verifier_check(v, "assign", v->rd->assign(consumer, list), NULL);
     v->rd->topic_partition_list_destroy(list);
+    v->replaced_consumers += resumes;
     return consumer;
-}
-
-static void read_finally(struct verifier *v)
-{
-    rd_kafka_t *consumer = open_reader(v, JUDGE_FINAL, false);
-    if (!consumer) return;
-    while (v->phase != VERIFY_ENDED) (void)read_and_judge(v, consumer, JUDGE_FINAL);
-    v->rd->destroy(consumer);
 }
 
 void workload_read_output(struct verifier *v, int32_t index)
@@ -118,31 +113,63 @@ void workload_read_output(struct verifier *v, int32_t index)
         rd_kafka_t *consumer = open_reader(v, JUDGE_TAIL, resumes);
         int64_t opened_ms = verifier_now_ms();
         if (!consumer) return;
-        v->replaced_consumers += resumes;
         while (v->phase != VERIFY_ENDED && !verifier_is_stalled(v, JUDGE_PIPELINE, opened_ms))
             (void)read_and_judge(v, consumer, JUDGE_TAIL);
         v->rd->destroy(consumer);
     }
 }
 
+/* Reads both topics from the log start to the goal of its pass. */
+struct log_reader {
+    enum judge_pass pass;
+    rd_kafka_t *consumer; /* NULL: it could not be opened */
+    int64_t remaining, progress_ms;
+};
+
+static struct log_reader open_log_reader(struct verifier *v, enum judge_pass pass)
+{
+    return (struct log_reader){pass, open_reader(v, pass, false), INT64_MAX, verifier_now_ms()};
+}
+
+/* Updates `remaining`. The judge measures no pause for these passes, so the consumer is replaced when it comes no nearer to the goal. */
+static void watch_log_reader(struct verifier *v, struct log_reader *reader)
+{
+    const struct judge *judge = verifier_lock(v);
+    int64_t remaining = judge_remaining(judge, reader->pass, JUDGE_INPUT) + judge_remaining(judge, reader->pass, JUDGE_OUTPUT);
+    verifier_unlock(v);
+    if (remaining == 0 || remaining < reader->remaining) reader->progress_ms = verifier_now_ms();
+    reader->remaining = remaining;
+    if (verifier_now_ms() - reader->progress_ms < VERIFY_STALL_MS) return;
+    v->rd->destroy(reader->consumer);
+    reader->consumer = open_reader(v, reader->pass, true);
+    reader->progress_ms = verifier_now_ms();
+}
+
+static void read_finally(struct verifier *v)
+{
+    struct log_reader reader = open_log_reader(v, JUDGE_FINAL);
+    while (reader.consumer && v->phase != VERIFY_ENDED) {
+        for (int64_t end_ms = verifier_now_ms() + HISTORY_STEP_MS; verifier_now_ms() < end_ms;)
+            (void)read_and_judge(v, reader.consumer, JUDGE_FINAL);
+        watch_log_reader(v, &reader);
+    }
+    if (reader.consumer) v->rd->destroy(reader.consumer);
+}
+
 static void read_history_once(struct verifier *v)
 {
-    rd_kafka_t *consumer = open_reader(v, JUDGE_HISTORY, false);
-    if (!consumer) return;
+    struct log_reader reader = open_log_reader(v, JUDGE_HISTORY);
     judge_restart(verifier_lock(v), JUDGE_HISTORY);
     judge_set_goal(&v->judge, JUDGE_HISTORY);
     verifier_unlock(v);
-    bool is_complete = false;
-    while (v->phase == VERIFY_RUNNING && !is_complete) {
+    while (reader.consumer && v->phase == VERIFY_RUNNING && reader.remaining > 0) {
         int64_t allowed = v->options.rate * HISTORY_SPEEDUP * HISTORY_STEP_MS / 1000;
-        while (allowed > 0 && v->phase == VERIFY_RUNNING && read_and_judge(v, consumer, JUDGE_HISTORY)) allowed--;
-        const struct judge *judge = verifier_lock(v);
-        is_complete = !judge_remaining(judge, JUDGE_HISTORY, JUDGE_INPUT) && !judge_remaining(judge, JUDGE_HISTORY, JUDGE_OUTPUT);
-        verifier_unlock(v);
+        while (allowed > 0 && v->phase == VERIFY_RUNNING && read_and_judge(v, reader.consumer, JUDGE_HISTORY)) allowed--;
+        watch_log_reader(v, &reader);
         verifier_sleep(v, HISTORY_STEP_MS);
     }
-    v->history_passes += is_complete;
-    v->rd->destroy(consumer);
+    v->history_passes += reader.remaining == 0;
+    if (reader.consumer) v->rd->destroy(reader.consumer);
     mem_give_back(); /* the reader's buffers, which malloc would keep */
 }
 

@@ -58,6 +58,7 @@ static bool seek_to_committed(struct pipeline *pipeline)
         if (pipeline->positions[i] >= pipeline->committed[i]) continue;
         judge_commit_rewound(verifier_lock(v), i, pipeline->committed[i]);
         verifier_unlock(v);
+        pipeline->committed[i] = pipeline->positions[i]; /* or each new consumer would wait again, until it is replaced */
     }
     rd_kafka_topic_partition_list_t *list = list_positions(pipeline);
     rd_kafka_resp_err_t error = v->rd->assign(pipeline->consumer, list);

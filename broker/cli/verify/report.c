@@ -144,7 +144,7 @@ static void print_verify_totals(const struct verifier *v, const struct judge_tot
                      in_seconds(pause->longest_ms), pause->partition, seconds_into_run(v, pause->began_ms));
     }
     if (v->replaced_consumers > 0)
-        (void)printf("replaced       %" PRId64 " consumers after a long pause\n", atomic_load(&v->replaced_consumers));
+        (void)printf("replaced       %" PRId64 " consumer(s) after a long pause\n", atomic_load(&v->replaced_consumers));
     for (size_t i = 0; i < ANOMALY_COUNT; i++)
         (void)printf("%s%s %" PRId64, i ? ", " : "anomalies      ", ANOMALY_NAMES[i], totals->anomalies[i]);
     (void)printf("\n");

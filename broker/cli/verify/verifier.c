@@ -11,8 +11,6 @@
     "max.in.flight.requests.per.connection,transactional.id,transaction.timeout.ms,group.id,group.instance.id,enable.auto.commit,"         \
     "auto.offset.reset,isolation.level,check.crcs"
 
-#define STALL_MS 30000 /* longer than a rebalance or a failover takes */
-
 /* Short timeouts, so that the clients soon give up on a node that hangs. */
 static const char *const DEFAULT_SETTINGS[][2] = {
     {"client.id", "skiff-verify"},   {"metadata.max.age.ms", "3000"},   {"socket.timeout.ms", "10000"},    {"request.timeout.ms", "8000"},
@@ -205,10 +203,10 @@ rd_kafka_message_t *verifier_poll(struct verifier *v, rd_kafka_t *consumer)
 
 bool verifier_is_stalled(struct verifier *v, enum judge_stage stage, int64_t opened_ms)
 {
-    if (verifier_now_ms() - opened_ms < STALL_MS) return false;
+    if (verifier_now_ms() - opened_ms < VERIFY_STALL_MS) return false;
     int64_t pause_ms = verifier_lock(v)->totals.pauses[stage].current_ms;
     verifier_unlock(v);
-    return pause_ms >= STALL_MS;
+    return pause_ms >= VERIFY_STALL_MS;
 }
 
 int64_t verifier_log_start(struct verifier *v, rd_kafka_t *consumer, struct judge_place place)

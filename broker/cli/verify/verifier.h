@@ -13,7 +13,8 @@
 #define VERIFY_PRODUCERS_MAX  8
 #define VERIFY_POLL_MS        200
 #define VERIFY_REQUEST_MS     10000
-#define VERIFY_UNKNOWN        3 /* the exit status for "could not check" */
+#define VERIFY_STALL_MS       30000 /* longer than a rebalance or a failover takes */
+#define VERIFY_UNKNOWN        3     /* the exit status for "could not check" */
 
 enum verify_phase { VERIFY_RUNNING, VERIFY_DRAINING, VERIFY_ENDED };
 

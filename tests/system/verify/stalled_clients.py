@@ -4,22 +4,21 @@ import struct
 import sys
 from pathlib import Path
 
-import kmsg
 from rig import Node, check, eventually, finish, matches
 from verifier import Verifier
-from wire_peer import SCHEMA, Peer
+from wire_peer import Peer, decode_request
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
 FETCH = b"\0\x01"
-first_fetches = []  # of the new clients
 
 
-def fetched_topics(frame):
-    version, _, client_id_size = struct.unpack_from(">hih", frame, 6)
-    request = SCHEMA["FetchRequest"]
-    return kmsg.decode(request, version, frame[14 + client_id_size + (version in request.flexible) :])["Topics"]
+def output_offsets(frame):
+    """The offsets at which a Fetch request reads the pipeline's output."""
+    topics = decode_request(frame)["Topics"]
+    wanted = [topic for topic in topics if topic.get("Topic") == output["Name"] or topic.get("TopicId") == output["TopicId"]]
+    return [partition["FetchOffset"] for topic in wanted for partition in topic["Partitions"]]
 
 
 class StallingProxy(LossyProxy):
@@ -29,6 +28,8 @@ class StallingProxy(LossyProxy):
     """
 
     is_stalling = False
+    stalls_next_log_reader = False  # the next new client that reads the output from its start
+    has_seen_resumption = False  # a new client's first fetch has read the output from a later offset
 
     def forward(self, source, target, passes):
         is_new_client, has_fetched = None, False
@@ -37,10 +38,14 @@ class StallingProxy(LossyProxy):
             nonlocal is_new_client, has_fetched
             if is_new_client is None:
                 is_new_client = self.is_stalling and struct.unpack_from(">i", frame, 8)[0] == 1
-            if is_new_client and frame[4:6] == FETCH and not has_fetched:
-                has_fetched = True
-                first_fetches.extend(fetched_topics(frame))
-            return is_new_client or not self.is_stalling or frame[4:6] != FETCH
+            if frame[4:6] != FETCH or not self.is_stalling:
+                return True
+            offsets = output_offsets(frame) if is_new_client else []
+            self.has_seen_resumption |= not has_fetched and any(offsets)
+            has_fetched = True
+            if self.stalls_next_log_reader and 0 in offsets:
+                self.stalls_next_log_reader = is_new_client = False
+            return is_new_client
 
         super().forward(source, target, passes_new_client if source.getsockname() == self.listener.getsockname() else passes)
 
@@ -51,15 +56,20 @@ node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
 node.start()
 verifier = Verifier("stalled", "--bootstrap-server", proxy.bootstrap)
 verifier.await_records()
+output = Peer(proxy.bootstrap).must("Metadata", 12, {"Topics": [{"Name": verifier.topic + "-out"}]})["Topics"][0]
+
 proxy.is_stalling = True
 check("the old consumers get no records", eventually(lambda: max(verifier.values("pause_seconds")) > 20, 300), verifier.log())
 verifier.await_records()
 # The count leaves out the group, whose second member comes and goes anyway, and so can end the pause.
 check("the metrics count the replacements", verifier.count("consumers_replaced") >= 2, verifier.log())
-metadata = Peer(proxy.bootstrap).must("Metadata", 12, {"Topics": [{"Name": verifier.topic + "-out"}]})["Topics"][0]
-of_output = [topic for topic in first_fetches if topic.get("Topic") == metadata["Name"] or topic.get("TopicId") == metadata["TopicId"]]
-resumes = any(partition["FetchOffset"] > 0 for topic in of_output for partition in topic["Partitions"])
-check("the new reader of the output begins where the old one stopped", resumes, of_output)
+check("the new reader of the output begins where the old one stopped", proxy.has_seen_resumption)
+
+proxy.stalls_next_log_reader = True
+verifier.await_that(lambda: not proxy.stalls_next_log_reader)
+verifier.await_more("history_passes", 1)
+proxy.stalls_next_log_reader = True
 verifier.finish()
-matches("the report tells of the replacements", r"a consumer was replaced.*\nreplaced +\d+ consumers", verifier.log())
+check("the last read has met a stall, too", not proxy.stalls_next_log_reader)
+matches("the report tells of the replacements", r"a consumer was replaced.*\nreplaced +\d+ consumer", verifier.log())
 finish()

@@ -1,0 +1,25 @@
+"""See rewound_pipeline.sh."""
+
+import signal
+import sys
+from pathlib import Path
+
+from rig import check, eventually, finish
+from verifier import Verifier
+
+sys.path.append(str(Path(__file__).parents[1] / "link"))
+from clusters import Cluster
+
+cluster = Cluster("node").start()
+verifier = Verifier("rewound", "--bootstrap-server", cluster.address, "--partitions", "1")
+verifier.await_records()
+pipeline = verifier.topic + "-pipeline"
+verifier.process.send_signal(signal.SIGSTOP)
+# This fences the pipeline's producer, so that no transaction overwrites the offset, and the pipeline looks for it.
+cluster.peers[0].insist("InitProducerId", 1, {"TransactionalId": pipeline, "TransactionTimeoutMs": 60000})
+cluster.commit(pipeline, verifier.topic + "-in", 1)
+verifier.process.send_signal(signal.SIGCONT)
+verifier.await_line("commit_rewind: ")
+verifier.await_records()
+check("the pipeline goes on, and its duplicates are found", eventually(lambda: "duplicated: " in verifier.log()), verifier.log())
+finish()
