@@ -5,15 +5,17 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-static void load_log_dirs(struct link_run *run)
+static bool load_log_dirs(struct link_run *run)
 {
     size_t count = 0;
-    run->log_dirs = arena_calloc(run->arena, (size_t)run->own.view.metadata->brokers_count + 1, sizeof(void *));
+    struct describe_log_dirs_response **responses =
+        arena_calloc(run->arena, (size_t)run->own.view.metadata->brokers_count + 1, sizeof(void *));
     CODEC_EACH (broker, run->own.view.metadata, brokers) {
-        struct describe_log_dirs_response *response;
-        (void)admin_describe_log_dirs(run->client, link_cluster_node(&run->own, broker->node_id), true, &response);
-        if (response) run->log_dirs[count++] = response;
+        (void)admin_describe_log_dirs(run->client, link_cluster_node(&run->own, broker->node_id), true, &responses[count]);
+        if (!responses[count++]) return false;
     }
+    run->log_dirs = responses;
+    return true;
 }
 
 static void mark_full_logs(const struct describe_log_dirs_response_results *dir, const struct linked_view *topic, int64_t bytes,
@@ -46,11 +48,11 @@ const bool *link_find_expired(struct link_run *run, const struct linked_view *to
     int64_t now_ms = env_wall_ms(client_env(run->client)), ms = -1, bytes = -1;
     if (!retention.policy || !strstr(retention.policy, "delete")) return flags;
     bool has_age = str_parse_i64(slice_str(retention.ms), &ms) && ms >= 0 && ms <= now_ms;
-    if (has_age && link_cluster_offsets(&run->source, &kept, 1, now_ms - ms))
-        for (int32_t i = 0; i < min_i32(kept.count, topic->count); i++)
-            flags[i] = topic->rows[i] && (kept.of[i] < 0 || kept.of[i] >= topic->rows[i]->log_start);
+    if (has_age && !link_cluster_offsets(&run->source, &kept, 1, now_ms - ms)) return NULL;
+    for (int32_t i = 0; i < min_i32(kept.count, topic->count); i++)
+        flags[i] = topic->rows[i] && (kept.of[i] < 0 || kept.of[i] >= topic->rows[i]->log_start);
     if (!str_parse_i64(slice_str(retention.bytes), &bytes) || bytes < 0) return flags;
-    if (!run->log_dirs) load_log_dirs(run);
+    if (!run->log_dirs && !load_log_dirs(run)) return NULL;
     for (struct describe_log_dirs_response **response = run->log_dirs; *response; response++)
         CODEC_EACH (dir, *response, results) mark_full_logs(dir, topic, bytes, flags);
     return flags;

@@ -303,14 +303,19 @@ static const char *source_setting_of(const struct verdict_topic *topic, const ch
     return link_setting_find(topic->source_settings, topic->n_source_settings, name);
 }
 
-static void find_expired_records(struct link_run *run, const struct link_view *view, struct verdict_topic *topic)
+static void find_expired_records(struct link_run *run, struct link_facts *facts, struct verdict_topic *topic)
 {
     struct link_retention retention = {source_setting_of(topic, "cleanup.policy"), source_setting_of(topic, "retention.ms"),
                                        source_setting_of(topic, "retention.bytes")};
     const bool *flags = NULL;
     for (int32_t i = 0; topic->is_in_step && i < topic->count; i++) {
         if (topic->logs[i].start <= topic->logs[i].source_start) continue;
-        if (!flags) flags = link_find_expired(run, link_view_find(view, topic->name), retention);
+        if (!flags) flags = link_find_expired(run, link_view_find(&facts->view, topic->name), retention);
+        if (!flags) {
+            link_facts_add_unknown(&facts->verdict, DIFFERENCE_UNKNOWN, ARENA_TEXT(run->arena, "the expired records of %s", topic->name),
+                                   client_reason(run->client));
+            return;
+        }
         topic->logs[i].lacks_only_expired = flags[i];
     }
 }
@@ -409,7 +414,7 @@ void link_facts_add_settings(struct link_run *run, struct link_facts *facts)
     describe_compared_topics(&run->own, verdict, names, count);
     if (!verdict->is_source_known) return;
     describe_compared_topics(&run->source, verdict, names, count);
-    VERDICT_EACH(topic, verdict) find_expired_records(run, &facts->view, topic);
+    VERDICT_EACH(topic, verdict) find_expired_records(run, facts, topic);
     if (!list_link_acls(run, &run->own, verdict, &verdict->acls, &verdict->acl_count) ||
         !list_link_acls(run, &run->source, verdict, &verdict->source_acls, &verdict->source_acl_count))
         verdict->acl_count = 0;

@@ -26,9 +26,17 @@ static void plan_followed_topic(struct link_run *run, const struct verdict_topic
         /* A drill may have purged records that the source's consumers have yet to read, as Kafka Streams does. */
         bool lacks_start = topic->logs[i].source_start != VERDICT_NONE && topic->logs[i].start > topic->logs[i].source_start;
         if (lacks_start && !expired) expired = link_find_expired(run, view, link_intended_retention(run, view));
+        if (lacks_start && !expired) {
+            link_lines_add(obstacles, ARENA_TEXT(run->arena, "it is unknown whether the oldest records of %s have expired: %s", topic->name,
+                                                 client_reason(run->client)));
+            return;
+        }
         bool is_kept = topic->fate == TOPIC_COPIED && (!lacks_start || expired[i]);
         if (topic->logs[i].end == VERDICT_NONE)
-            link_lines_add(obstacles, ARENA_TEXT(run->arena, "%s-%d has no leader here, or its link has not quite ended", topic->name, i));
+            link_lines_add(obstacles,
+                           ARENA_TEXT(run->arena,
+                                      "%s-%d has no leader here, or its link has not quite ended: try again, or ask `skiff doctor`",
+                                      topic->name, i));
         else
             link_change_add_cut(run->arena, entry, i, view->rows[i]->leader_epoch, is_kept ? topic->logs[i].end : 0);
     }

@@ -166,7 +166,7 @@ static void keep_their_settings(struct link_run *run, const Skiff__LinkChange *c
     if (error) link_print(run, "warning: the other cluster's topics may get the values of this link's --config: %s", client_reason(client));
 }
 
-/* Whether the other cluster has records below the log starts here that are within its retention. */
+/* Whether the other cluster may have records below the log starts here that are within its retention. */
 static bool has_older_records(struct link_run *run, const struct linked_view *topic, const struct verdict_topic *theirs)
 {
     struct link_retention retention = {link_source_setting(topic->linked, "cleanup.policy"),
@@ -176,7 +176,7 @@ static bool has_older_records(struct link_run *run, const struct linked_view *to
     for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++) {
         if (topic->rows[i] && topic->rows[i]->log_start <= theirs->logs[i].source_start) continue;
         if (!expired) expired = link_find_expired(run, topic, retention);
-        if (!expired[i]) return true;
+        if (!expired || !expired[i]) return true;
     }
     return false;
 }

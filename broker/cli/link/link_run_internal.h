@@ -106,7 +106,8 @@ struct link_retention {
 };
 /* link_expiry.c: the source's, unless --config tells the copy to keep more or less. */
 struct link_retention link_intended_retention(const struct link_run *run, const struct linked_view *topic);
-/* link_expiry.c: a flag for each partition: what the source has below the copy's log start is beyond that retention. */
+/* link_expiry.c: a flag for each partition: what the source has below the copy's log start is beyond that retention.
+ * NULL: that is unknown, and client_reason() says why. */
 const bool *link_find_expired(struct link_run *run, const struct linked_view *topic, struct link_retention retention);
 /* link_verify.c: the stored offset below which the copy may have deleted keys, or 0. */
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition);

@@ -276,7 +276,7 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
         v->is_partial = true;
         return NULL;
     }
-    if (!row) return "could not check: it has no leader here";
+    if (!row) return "could not check: it has no leader here; `skiff doctor` says why";
     int64_t end = row->high_watermark;
     if (linked_state(topic->linked, i) == LINK_OWN)
         end = (size_t)i < topic->linked->n_partitions ? topic->linked->partitions[i]->offset : 0;
@@ -301,6 +301,7 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     if (topic->linked->has_ended || row->log_start <= log.source_start) return NULL;
     v->uncopied += row->log_start - log.source_start;
     if (!v->expired) v->expired = link_find_expired(run, topic, link_intended_retention(run, topic));
+    if (!v->expired) return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
     if (v->expired[i]) return NULL;
     return ARENA_TEXT(run->arena, "it lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here",
                       (long long)log.source_start, (long long)row->log_start - 1);

@@ -102,6 +102,14 @@ static bool complain_of_partition(const struct link_cluster *cluster, struct sli
     return false;
 }
 
+/* The cluster has just sent its metadata, so a leader that does not respond has probably stopped since then. */
+static bool complain_of_silence(const struct link_cluster *cluster)
+{
+    if (client_failure(cluster->client))
+        client_complain(cluster->client, "%s. If that broker has just stopped, try again", client_reason(cluster->client));
+    return false;
+}
+
 static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, const struct map *topics, int64_t timestamp,
                             enum admin_reader reader)
 {
@@ -116,7 +124,8 @@ static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, con
     }
     if (request.topics_count == 0) return true;
     int32_t node = link_cluster_node(cluster, broker_id);
-    if (admin_list_offsets(cluster->client, node, request.topics, request.topics_count, reader, &response)) return false;
+    if (admin_list_offsets(cluster->client, node, request.topics, request.topics_count, reader, &response))
+        return complain_of_silence(cluster);
     CODEC_EACH (listed, response, topics)
         CODEC_EACH (partition, listed, partitions) {
             struct topic_offsets *topic = map_get(topics, listed->name);
@@ -175,6 +184,10 @@ const struct fetch_response_partitions *link_cluster_fetch(struct link_cluster *
                                 .is_replica = !cluster->via || cluster->link->is_skiff};
     struct fetch_response_partitions *fetched;
     int16_t error = admin_fetch(cluster->client, link_cluster_node(cluster, known->leader_id), fetch, &fetched);
-    if (error && !client_failure(cluster->client)) (void)complain_of_partition(cluster, fetch.partition.topic, place.partition, error);
-    return error ? NULL : fetched;
+    if (!error) return fetched;
+    if (client_failure(cluster->client))
+        (void)complain_of_silence(cluster);
+    else
+        (void)complain_of_partition(cluster, fetch.partition.topic, place.partition, error);
+    return NULL;
 }

@@ -161,7 +161,7 @@ const char *link_partitions_line(struct arena *arena, const char *topic, int32_t
 
 const char *link_partition_blocker(const Skiff__LinkProgress *row, int64_t quiet_ms, struct arena *arena)
 {
-    if (!row) return "no leader here has answered";
+    if (!row) return "no leader here has answered; `skiff doctor` says why";
     if (row->state == LINK_OWN) return NULL;
     if (row->state != LINK_COPYING)
         return ARENA_TEXT(arena, "%s%s%s", link_state_name((enum link_state)row->state), *row->problem ? ": " : "", row->problem);

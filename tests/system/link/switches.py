@@ -14,6 +14,7 @@ import wire_cases
 from clusters import TRANSACTIONAL, Cluster, Transaction, batch
 from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
+from wire_peer import decode_request
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
@@ -56,6 +57,20 @@ class HoldingProxy(LossyProxy):
             return passes(frame)
 
         super().forward(source, target, holds_request)
+
+
+class TimeLookupBreaker(LossyProxy):
+    """Closes the connection at each ListOffsets request for a time."""
+
+    is_breaking = False
+
+    def forward(self, source, target, passes):
+        def passes_request(frame):
+            if not self.is_breaking or frame[4:6] != LIST_OFFSETS:
+                return True
+            return all(partition["Timestamp"] < 0 for topic in decode_request(frame)["Topics"] for partition in topic["Partitions"])
+
+        super().forward(source, target, passes_request if source.getsockname() == self.listener.getsockname() else passes)
 
 
 def put_behind_proxies(cluster):
@@ -102,6 +117,32 @@ def absent_leader():
     east.nodes[2].launch()
     assert eventually(east.is_whole, 300) and east.end("orders") == 6
     matches("and it succeeds when the leader is back", "^0: .*reversed link", west.link("reverse dr"))
+    return east, west
+
+
+@case
+def unknown_expiry():
+    """The copy lacks records that the source is free to delete, but the source breaks off the request that would show this."""
+    no_retention = {"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}
+    east, west = Cluster("expiry-east", settings=no_retention), Cluster("expiry-west", settings=no_retention)
+    proxy = TimeLookupBreaker(east.nodes[0].ports["PLAINTEXT"])
+    east.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    linked_pair("expiry", east=east, west=west)
+    east.create("old", "retention.ms=600000")
+    east.write("old", wire_cases.batch([b"expired"] * 4, timestamp=int(time.time() - 3600) * 1000))
+    east.write("old", batch("kept"))
+    assert west.has_copy_of(east, "old")
+    west.ask("DeleteRecords", 1, wire_cases.cut("old", (0, 4)))
+    matches("a copy may lack expired records", "^0: the copy matches", west.link("verify dr"))
+    proxy.is_breaking = True
+    shown = west.link("verify dr")
+    matches("without the source's response, that cannot be checked", "^1: .*old-0: could not check: .*just stopped, try again", shown)
+    check("and the login is not suspected", "TLS" not in shown, shown)
+    matches("a promotion says what it does not know", "unknown: the expired records of old: ", west.link("promote dr --dry-run"))
+    west.link("failover dr")
+    matches("and follow sets nothing aside", "^1: .*nothing was cut.*oldest records of old", west.link("follow dr"))
+    proxy.is_breaking = False
+    matches("until the source responds", "^0: (?!.*aside).*follows its source again", west.link("follow dr"))
     return east, west
 
 
