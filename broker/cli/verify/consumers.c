@@ -124,20 +124,26 @@ struct log_reader {
     enum judge_pass pass;
     rd_kafka_t *consumer; /* NULL: it could not be opened */
     int64_t remaining, progress_ms;
+    int64_t backlog; /* at the last progress */
 };
 
 static struct log_reader open_log_reader(struct verifier *v, enum judge_pass pass)
 {
-    return (struct log_reader){pass, open_reader(v, pass, false), INT64_MAX, verifier_now_ms()};
+    return (struct log_reader){pass, open_reader(v, pass, false), INT64_MAX, verifier_now_ms(), INT64_MAX};
 }
 
-/* Updates `remaining`. The judge measures no pause for these passes, so the consumer is replaced when it comes no nearer to the goal. */
+/* Updates `remaining`. The judge measures no pause for these passes, so the consumer is replaced when it comes no nearer to the goal.
+ * That is no stall while the goal is not written yet, or while the consumer catches up with partitions that have passed theirs. */
 static void watch_log_reader(struct verifier *v, struct log_reader *reader)
 {
     const struct judge *judge = verifier_lock(v);
     int64_t remaining = judge_remaining(judge, reader->pass, JUDGE_INPUT) + judge_remaining(judge, reader->pass, JUDGE_OUTPUT);
+    struct judge_backlog backlog = judge_backlog(judge, reader->pass);
     verifier_unlock(v);
-    if (remaining == 0 || remaining < reader->remaining) reader->progress_ms = verifier_now_ms();
+    if (remaining < reader->remaining || backlog.below_goal == 0 || backlog.all < reader->backlog) {
+        reader->progress_ms = verifier_now_ms();
+        reader->backlog = backlog.all;
+    }
     reader->remaining = remaining;
     if (verifier_now_ms() - reader->progress_ms < VERIFY_STALL_MS) return;
     v->rd->destroy(reader->consumer);

@@ -54,6 +54,10 @@ node = Node("node", {"PLAINTEXT": "PLAINTEXT"}, {})
 proxy = StallingProxy(node.ports["PLAINTEXT"])
 node.settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
 node.start()
+direct = Node("direct", {"PLAINTEXT": "PLAINTEXT"}, {})
+direct.start()
+# Each of its partitions gets a record only once in 45 seconds, which is no stall.
+sparse = Verifier("sparse", "--bootstrap-server", direct.address("PLAINTEXT"), "--rate", "1", "--partitions", "45")
 verifier = Verifier("stalled", "--bootstrap-server", proxy.bootstrap)
 verifier.await_records()
 output = Peer(proxy.bootstrap).must("Metadata", 12, {"Topics": [{"Name": verifier.topic + "-out"}]})["Topics"][0]
@@ -72,4 +76,8 @@ proxy.stalls_next_log_reader = True
 verifier.finish()
 check("the last read has met a stall, too", not proxy.stalls_next_log_reader)
 matches("the report tells of the replacements", r"a consumer was replaced.*\nreplaced +\d+ consumer", verifier.log())
+
+sparse.await_that(lambda: sparse.count("history_passes") >= 1)
+has_paused = max(sparse.values("longest_pause_seconds")) > 20  # on a very busy machine
+check("a reader that waits for unsent records is not replaced", has_paused or sparse.count("consumers_replaced") == 0, sparse.log())
 finish()

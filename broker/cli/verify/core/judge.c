@@ -284,3 +284,14 @@ int64_t judge_remaining(const struct judge *judge, enum judge_pass pass, enum ju
     }
     return count;
 }
+
+struct judge_backlog judge_backlog(const struct judge *judge, enum judge_pass pass)
+{
+    struct judge_backlog backlog = {0};
+    for (const struct judge_partition *p = judge->partitions; p < judge->partitions + judge->partition_count; p++)
+        for (const struct judge_cursor *cursor = p->cursors[pass]; cursor < p->cursors[pass] + JUDGE_TOPICS; cursor++) {
+            backlog.all += max_i64(0, p->acked_end - cursor->sequence);
+            backlog.below_goal += max_i64(0, min_i64(p->acked_end, cursor->goal) - cursor->sequence);
+        }
+    return backlog;
+}

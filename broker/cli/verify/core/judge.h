@@ -124,6 +124,11 @@ void judge_restart(struct judge *judge, enum judge_pass pass);
 void judge_set_goal(struct judge *judge, enum judge_pass pass);
 /* How many records are between the pass and its goal. */
 int64_t judge_remaining(const struct judge *judge, enum judge_pass pass, enum judge_topic topic);
+/* The acknowledged records of both topics that the pass has not read: all of them, and those below its goal. */
+struct judge_backlog {
+    int64_t all, below_goal;
+};
+struct judge_backlog judge_backlog(const struct judge *judge, enum judge_pass pass);
 int64_t judge_anomaly_count(const struct judge_totals *totals);
 
 #endif

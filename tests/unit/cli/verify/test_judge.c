@@ -253,6 +253,18 @@ START_TEST(only_a_later_record_completes_a_pass)
 }
 END_TEST
 
+START_TEST(the_backlog_of_a_pass_has_only_acknowledged_records)
+{
+    write_acked(2);
+    judge_set_goal(&judge, JUDGE_TAIL);
+    READ(0, 0, 1);
+    ck_assert_int_eq(judge_backlog(&judge, JUDGE_TAIL).below_goal, 2); /* of the output */
+    for (int64_t offset = 2; offset < 5; offset++) write_at(offset);
+    ck_assert_int_eq(judge_backlog(&judge, JUDGE_TAIL).below_goal, 1 + 3);
+    ck_assert_int_eq(judge_backlog(&judge, JUDGE_TAIL).all, 3 + 5);
+}
+END_TEST
+
 START_TEST(a_pause_spans_failures_but_no_idle_time)
 {
     judge.now_ms = 100;
@@ -308,6 +320,7 @@ int main(void)
         TEST(a_commit_goes_back_or_vanishes),
         TEST(a_failed_commit_may_arrive_late),
         TEST(only_a_later_record_completes_a_pass),
+        TEST(the_backlog_of_a_pass_has_only_acknowledged_records),
         TEST(a_pause_spans_failures_but_no_idle_time),
         TEST(a_stamp_notices_each_changed_bit),
     };
