@@ -21,7 +21,7 @@ struct source_connection {
     struct source_client *client;
     char host[HOST_MAX + 1];
     uint16_t port;
-    bool is_fetcher, has_responded;
+    bool is_fetcher, is_admitted;
     uint64_t serial;
     struct channel *channel; /* NULL: its calls wait for the login's settings */
     struct list calls;
@@ -108,7 +108,7 @@ static void on_source_closed(void *user, struct channel *channel, enum err err, 
 {
     struct source_connection *connection = user;
     struct source_client *client = connection->client;
-    bool may_need_login = !connection->has_responded && !*client->link && !*client->config_path && err != ERR_REFUSED &&
+    bool may_need_login = !connection->is_admitted && !*client->link && !*client->config_path && err != ERR_REFUSED &&
                           err != ERR_UNRESOLVED && err != ERR_TIMEOUT;
     (void)channel;
     if (err == ERR_TLS || err == ERR_LOGIN)
@@ -129,8 +129,8 @@ static void on_source_response(struct channel_call *raw, enum err err, struct bu
     struct source_call *call = CONTAINER_OF(raw, struct source_call, raw);
     struct source_connection *connection = raw->user;
     if (err == ERR_TIMEOUT) on_source_closed(connection, NULL, err, now_us);
-    if (err) return; /* after any other error the channel calls on_source_closed() */
-    connection->has_responded = true;
+    if (err) return;                                              /* after any other error the channel calls on_source_closed() */
+    connection->is_admitted |= call->api_key != API_API_VERSIONS; /* which a broker serves before the login */
     list_remove(&call->node);
     call->done(call, frame, body);
 }

@@ -5,17 +5,19 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-static bool load_log_dirs(struct link_run *run)
+static void load_log_dirs(struct link_run *run)
 {
     size_t count = 0;
-    struct describe_log_dirs_response **responses =
-        arena_calloc(run->arena, (size_t)run->own.view.metadata->brokers_count + 1, sizeof(void *));
+    run->log_dirs = arena_calloc(run->arena, (size_t)run->own.view.metadata->brokers_count + 1, sizeof(void *));
+    run->log_dirs_doubt = NULL;
     CODEC_EACH (broker, run->own.view.metadata, brokers) {
-        (void)admin_describe_log_dirs(run->client, link_cluster_node(&run->own, broker->node_id), true, &responses[count]);
-        if (!responses[count++]) return false;
+        struct describe_log_dirs_response *response;
+        if (admin_describe_log_dirs(run->client, link_cluster_node(&run->own, broker->node_id), true, &response))
+            run->log_dirs_doubt =
+                ARENA_TEXT(run->arena, "the sizes of the logs on broker %d are unknown: %s", broker->node_id, client_reason(run->client));
+        else
+            run->log_dirs[count++] = response;
     }
-    run->log_dirs = responses;
-    return true;
 }
 
 static void mark_full_logs(const struct describe_log_dirs_response_results *dir, const struct linked_view *topic, int64_t bytes,
@@ -41,19 +43,23 @@ struct link_retention link_intended_retention(const struct link_run *run, const 
                                    intended_setting(run, topic, "retention.bytes")};
 }
 
-const bool *link_find_expired(struct link_run *run, const struct linked_view *topic, struct link_retention retention)
+struct link_expiry link_find_expired(struct link_run *run, const struct linked_view *topic, struct link_retention retention)
 {
     bool *flags = arena_calloc(run->arena, (size_t)topic->count, sizeof *flags);
+    struct link_expiry expiry = {.is_expired = flags};
     struct topic_offsets kept = {.name = topic->name};
     int64_t now_ms = env_wall_ms(client_env(run->client)), ms = -1, bytes = -1;
-    if (!retention.policy || !strstr(retention.policy, "delete")) return flags;
+    if (!retention.policy || !strstr(retention.policy, "delete")) return expiry;
     bool has_age = str_parse_i64(slice_str(retention.ms), &ms) && ms >= 0 && ms <= now_ms;
-    if (has_age && !link_cluster_offsets(&run->source, &kept, 1, now_ms - ms)) return NULL;
-    for (int32_t i = 0; i < min_i32(kept.count, topic->count); i++)
-        flags[i] = topic->rows[i] && (kept.of[i] < 0 || kept.of[i] >= topic->rows[i]->log_start);
-    if (!str_parse_i64(slice_str(retention.bytes), &bytes) || bytes < 0) return flags;
-    if (!run->log_dirs && !load_log_dirs(run)) return NULL;
+    if (has_age && !link_cluster_offsets(&run->source, &kept, 1, now_ms - ms))
+        expiry.doubt = ARENA_TEXT(run->arena, "%s", client_reason(run->client));
+    else
+        for (int32_t i = 0; i < min_i32(kept.count, topic->count); i++)
+            flags[i] = topic->rows[i] && (kept.of[i] < 0 || kept.of[i] >= topic->rows[i]->log_start);
+    if (!str_parse_i64(slice_str(retention.bytes), &bytes) || bytes < 0) return expiry;
+    if (!run->log_dirs) load_log_dirs(run);
     for (struct describe_log_dirs_response **response = run->log_dirs; *response; response++)
         CODEC_EACH (dir, *response, results) mark_full_logs(dir, topic, bytes, flags);
-    return flags;
+    if (!expiry.doubt) expiry.doubt = run->log_dirs_doubt;
+    return expiry;
 }

@@ -21,17 +21,18 @@ static void plan_followed_topic(struct link_run *run, const struct verdict_topic
     entry->n_settings = topic->linked->n_settings;
     entry->source_settings = topic->linked->source_settings;
     entry->n_source_settings = topic->linked->n_source_settings;
-    const bool *expired = NULL;
+    struct link_expiry expiry = {0};
     for (int32_t i = 0; i < topic->count; i++) {
         /* A drill may have purged records that the source's consumers have yet to read, as Kafka Streams does. */
         bool lacks_start = topic->logs[i].source_start != VERDICT_NONE && topic->logs[i].start > topic->logs[i].source_start;
-        if (lacks_start && !expired) expired = link_find_expired(run, view, link_intended_retention(run, view));
-        if (lacks_start && !expired) {
+        if (lacks_start && !expiry.is_expired) expiry = link_find_expired(run, view, link_intended_retention(run, view));
+        bool lacks_needed_start = lacks_start && !expiry.is_expired[i];
+        if (lacks_needed_start && expiry.doubt) {
             link_lines_add(obstacles, ARENA_TEXT(run->arena, "it is unknown whether the oldest records of %s have expired: %s", topic->name,
-                                                 client_reason(run->client)));
+                                                 expiry.doubt));
             return;
         }
-        bool is_kept = topic->fate == TOPIC_COPIED && (!lacks_start || expired[i]);
+        bool is_kept = topic->fate == TOPIC_COPIED && !lacks_needed_start;
         if (topic->logs[i].end == VERDICT_NONE)
             link_lines_add(obstacles,
                            ARENA_TEXT(run->arena,

@@ -176,6 +176,10 @@ static bool renew_verdict(struct promotion *p, enum verdict_step step)
     if (!link_run_load_source(run) || !link_facts_load(run, &p->facts, step) || !link_facts_ask_source(run, &p->facts)) return false;
     if (!link_facts_compare_keys(run, &p->facts)) return false;
     link_facts_add_settings(run, &p->facts);
+    if (p->facts.expiry_doubt && !cli_has(run->command, "--accept-loss")) {
+        client_complain(run->client, "%s", p->facts.expiry_doubt);
+        return link_run_fail(run, "it is unknown whether the records that the copy lacks have expired");
+    }
     if (!link_offsets_read(run, &run->own, verdict)) return false;
     link_facts_add_share_settings(run, verdict);
     return true;

@@ -175,8 +175,8 @@ static bool has_older_records(struct link_run *run, const struct linked_view *to
     const bool *expired = NULL;
     for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++) {
         if (topic->rows[i] && topic->rows[i]->log_start <= theirs->logs[i].source_start) continue;
-        if (!expired) expired = link_find_expired(run, topic, retention);
-        if (!expired || !expired[i]) return true;
+        if (!expired) expired = link_find_expired(run, topic, retention).is_expired;
+        if (!expired[i]) return true;
     }
     return false;
 }

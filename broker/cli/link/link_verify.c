@@ -260,7 +260,7 @@ void link_clear_unsure_end(struct link_run *run, const struct linked_view *topic
 struct verification {
     struct link_run *run;
     const struct topic_offsets *starts, *ends;
-    const bool *expired; /* of the current topic; NULL until it is needed */
+    struct link_expiry expiry; /* of the current topic; empty until it is needed */
     int64_t compared, uncopied, partitions;
     bool is_partial; /* the source has deleted a topic, or --config compacts what the source keeps */
 };
@@ -294,15 +294,15 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
         return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
     if (difference) return difference;
     v->compared += max_i64(end - shared_log_start(&log), 0);
-    if (row != topic->rows[i]) v->expired = NULL;
+    if (row != topic->rows[i]) v->expiry = (struct link_expiry){0};
     row = topic->rows[i];
     link_clear_unsure_end(run, topic, i, end);
     /* After the link's end, this cluster's retention is its own affair. */
     if (topic->linked->has_ended || row->log_start <= log.source_start) return NULL;
     v->uncopied += row->log_start - log.source_start;
-    if (!v->expired) v->expired = link_find_expired(run, topic, link_intended_retention(run, topic));
-    if (!v->expired) return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
-    if (v->expired[i]) return NULL;
+    if (!v->expiry.is_expired) v->expiry = link_find_expired(run, topic, link_intended_retention(run, topic));
+    if (v->expiry.is_expired[i]) return NULL;
+    if (v->expiry.doubt) return ARENA_TEXT(run->arena, "could not check: %s", v->expiry.doubt);
     return ARENA_TEXT(run->arena, "it lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here",
                       (long long)log.source_start, (long long)row->log_start - 1);
 }
@@ -340,7 +340,7 @@ bool link_verify(struct link_run *run)
     struct progress *progress = progress_begin("comparing partitions");
     for (size_t t = 0; t < run->view.topic_count; t++)
         for (int32_t i = 0; i < run->view.topics[t].count; i++) {
-            if (i == 0) v.expired = NULL;
+            if (i == 0) v.expiry = (struct link_expiry){0};
             const char *wrong = verify_partition(&v, t, i);
             if (wrong) link_lines_add(&findings, ARENA_TEXT(run->arena, "%s-%d: %s", run->view.topics[t].name, i, wrong));
             progress_update(progress, ++v.partitions, 0);

@@ -22,6 +22,8 @@ from lossy_proxy import LossyProxy
 CASES = []
 MANY_PARTITIONS = 300
 FETCH, LIST_OFFSETS, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x02", b"\0\x08", b"\0\x20"
+DESCRIBE_LOG_DIRS = b"\0\x23"
+NO_RETENTION = {"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}
 
 
 def case(function):
@@ -59,18 +61,30 @@ class HoldingProxy(LossyProxy):
         super().forward(source, target, holds_request)
 
 
-class TimeLookupBreaker(LossyProxy):
-    """Closes the connection at each ListOffsets request for a time."""
+class BreakingProxy(LossyProxy):
+    """Closes the connection at each request for which a function is true."""
 
-    is_breaking = False
+    breaks = None
 
     def forward(self, source, target, passes):
         def passes_request(frame):
-            if not self.is_breaking or frame[4:6] != LIST_OFFSETS:
-                return True
-            return all(partition["Timestamp"] < 0 for topic in decode_request(frame)["Topics"] for partition in topic["Partitions"])
+            return not ((breaks := self.breaks) and breaks(frame))
 
         super().forward(source, target, passes_request if source.getsockname() == self.listener.getsockname() else passes)
+
+
+def is_lookup_by_time(frame):
+    topics = decode_request(frame)["Topics"] if frame[4:6] == LIST_OFFSETS else []
+    return any(partition["Timestamp"] >= 0 for topic in topics for partition in topic["Partitions"])
+
+
+def trim_copy(east, west, topic, *settings):
+    """Makes a topic with four records that are an hour old and a new one. The copy lacks the old ones."""
+    east.create(topic, *settings)
+    east.write(topic, wire_cases.batch([b"old"] * 4, timestamp=int(time.time() - 3600) * 1000))
+    east.write(topic, batch("new"))
+    assert west.has_copy_of(east, topic)
+    west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 4)))
 
 
 def put_behind_proxies(cluster):
@@ -123,26 +137,45 @@ def absent_leader():
 @case
 def unknown_expiry():
     """The copy lacks records that the source is free to delete, but the source breaks off the request that would show this."""
-    no_retention = {"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}
-    east, west = Cluster("expiry-east", settings=no_retention), Cluster("expiry-west", settings=no_retention)
-    proxy = TimeLookupBreaker(east.nodes[0].ports["PLAINTEXT"])
+    east, west = Cluster("expiry-east", settings=NO_RETENTION), Cluster("expiry-west", settings=NO_RETENTION)
+    proxy = BreakingProxy(east.nodes[0].ports["PLAINTEXT"])
     east.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
     linked_pair("expiry", east=east, west=west)
-    east.create("old", "retention.ms=600000")
-    east.write("old", wire_cases.batch([b"expired"] * 4, timestamp=int(time.time() - 3600) * 1000))
-    east.write("old", batch("kept"))
-    assert west.has_copy_of(east, "old")
-    west.ask("DeleteRecords", 1, wire_cases.cut("old", (0, 4)))
+    trim_copy(east, west, "old", "retention.ms=600000")
     matches("a copy may lack expired records", "^0: the copy matches", west.link("verify dr"))
-    proxy.is_breaking = True
+    proxy.breaks = is_lookup_by_time
     shown = west.link("verify dr")
     matches("without the source's response, that cannot be checked", "^1: .*old-0: could not check: .*just stopped, try again", shown)
     check("and the login is not suspected", "TLS" not in shown, shown)
-    matches("a promotion says what it does not know", "unknown: the expired records of old: ", west.link("promote dr --dry-run"))
+    matches("a promotion calls nothing lost", "^1: (?!.*lost).*unknown whether .* have expired: .*try again", west.link("promote dr"))
     west.link("failover dr")
     matches("and follow sets nothing aside", "^1: .*nothing was cut.*oldest records of old", west.link("follow dr"))
-    proxy.is_breaking = False
+    proxy.breaks = None
     matches("until the source responds", "^0: (?!.*aside).*follows its source again", west.link("follow dr"))
+    return east, west
+
+
+@case
+def unknown_sizes():
+    """Both topics have a limit of bytes, and the copy's broker breaks off the request for the sizes of its logs."""
+    west = Cluster("sizes-west", settings=NO_RETENTION)
+    proxy = BreakingProxy(west.nodes[0].ports["PLAINTEXT"])
+    west.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    east, west = linked_pair("sizes", east=Cluster("sizes-east", settings=NO_RETENTION), west=west)
+    proxy.breaks = lambda frame: frame[4:6] == DESCRIBE_LOG_DIRS
+    trim_copy(east, west, "aged", "retention.ms=600000", "retention.bytes=1")
+    matches("sizes do not matter if the records have expired by age", "^0: the copy matches", west.link("verify dr"))
+    trim_copy(east, west, "full", "retention.bytes=1")
+    matches("otherwise the check is incomplete", "^1: .*full-0: could not check: the sizes of the logs", west.link("verify dr"))
+    return east, west
+
+
+@case
+def source_with_login():
+    east = Cluster("login-east", settings={"sasl.enabled.mechanisms": "SCRAM-SHA-256"}, protocols={"SASL": "SASL_PLAINTEXT"}).start()
+    west = Cluster("login-west").start()
+    shown = west.link(f"create dr --source {east.nodes[0].address('SASL')} --topic *")
+    matches("a source that wants a login gets the hint", "^1: .*without --source-config", shown)
     return east, west
 
 
