@@ -89,17 +89,33 @@ class Service:
         return before
 
 
+def waits_for_events(thread):
+    """Whether a stopped thread is in a system call whose first argument is an epoll descriptor."""
+    number, argument = pathlib.Path(f"/proc/{thread}/syscall").read_text().split()[:2]
+    with contextlib.suppress(FileNotFoundError):
+        return number != "-1" and os.readlink(f"/proc/{thread}/fd/{int(argument, 16)}") == "anon_inode:[eventpoll]"
+    return False
+
+
 @contextlib.contextmanager
 def stopped_thread(pid, name):
-    """Stops one thread of a child, as a debugger does."""
-    seize, interrupt, detach, all_threads = 0x4206, 0x4207, 17, 0x40000000
+    """Stops one loop of a child while it waits for events. Elsewhere it may hold a lock, and so stop the thread that reports it."""
+    seize, interrupt, resume, detach, all_threads = 0x4206, 0x4207, 7, 17, 0x40000000
     ptrace = ctypes.CDLL(None).ptrace
     thread = pid if name == "main" else next(
         int(task.name) for task in pathlib.Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text().strip() == name)
-    if ptrace(seize, thread, None, None) != 0:
+    if not os.path.exists(f"/proc/{thread}/syscall") or ptrace(seize, thread, None, None) != 0:
         raise Skipped(why_lacking("ptrace") or "a thread of the node cannot be stopped")
-    ptrace(interrupt, thread, None, None)
-    os.waitpid(thread, all_threads)
+
+    def stop_if_waiting():
+        ptrace(interrupt, thread, None, None)
+        os.waitpid(thread, all_threads)
+        if waits_for_events(thread):
+            return True
+        ptrace(resume, thread, None, None)
+        return False
+
+    wait_until(stop_if_waiting)
     try:
         yield
     finally:
