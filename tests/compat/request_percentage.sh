@@ -6,7 +6,7 @@
 . "$root/tests/system/net/crowd.sh"
 limits() { "$tools/limits" "$address" "$@"; }
 set_quota() { must "$1: request_percentage=${2:-none}" limits quota client-id "" request_percentage="$2"; } # SYSTEM PERCENT
-is_throttled() { (($(told throttled "$(limits ask 50)") > 0)); }
+is_throttled() { (($(told throttled "$(limits ask 400)") > 0)); } # fewer requests stay below the limit on a fast machine
 quickest_ms() { # of some rounds: on a machine with much else to do, the others say more about that
   for _ in 1 2 3 4 5 6; do told ms "$(limits ask 400)"; done | sort -n | head -n 1
 }
