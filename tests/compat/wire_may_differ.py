@@ -13,6 +13,7 @@ MAY_DIFFER = [
      "a topic of which nothing is asked is answered with nothing"),
     # ---- time ----
     (".*", r".*TimeoutMs (0|1|-1|-2|the least)", "", "it is done, or refused, at once; Kafka's clock runs out first"),
+    ("ShareFetch", r"\d+ MaxWaitMs (0|1|-1|-2|the least)", r"Records(\[\])?: Kafka (b''|'absent'),", "on a busy machine, Kafka's wait can end before it has acquired the records"),
     # ---- one API each ----
     ("Produce", ".*", r"ErrorMessage: Kafka None, Skiff 'text'", "says what is wrong"),
     ("Produce", ".*", r"LogStartOffset: Kafka \d+, Skiff -1", "with an error; a batch is checked before its log is looked at"),
