@@ -433,6 +433,7 @@ struct replica_info {
     int64_t log_start, log_end, durable_end, high_watermark, last_stable_offset;
     int64_t visible_end; /* the high watermark as consumers see it */
     int64_t size_bytes;
+    int64_t whole_bytes, whole_start; /* plog_whole_size() */
     size_t replica_count, isr_count;
     bool is_under_min_isr;
     bool is_cleanable;   /* its topic, this node and skiff.version allow compaction */

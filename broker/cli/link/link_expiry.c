@@ -1,35 +1,10 @@
 /* Each cluster deletes whole segments, and theirs end at other offsets. So with the same retention a copy often begins later than its
  * source. This finds out whether the source is free to delete the records in between. */
+#include "broker/cli/link/batch_reader_internal.h"
 #include "broker/cli/link/link_run_internal.h"
 #include "broker/link/core/settings.h"
 #include "common/checked.h"
 #include "common/str.h"
-
-static void load_log_dirs(struct link_run *run)
-{
-    size_t count = 0;
-    run->log_dirs = arena_calloc(run->arena, (size_t)run->own.view.metadata->brokers_count + 1, sizeof(void *));
-    run->log_dirs_doubt = NULL;
-    CODEC_EACH (broker, run->own.view.metadata, brokers) {
-        struct describe_log_dirs_response *response;
-        if (admin_describe_log_dirs(run->client, link_cluster_node(&run->own, broker->node_id), true, &response))
-            run->log_dirs_doubt =
-                ARENA_TEXT(run->arena, "the sizes of the logs on broker %d are unknown: %s", broker->node_id, client_reason(run->client));
-        else
-            run->log_dirs[count++] = response;
-    }
-}
-
-static void mark_full_logs(const struct describe_log_dirs_response_results *dir, const struct linked_view *topic, int64_t bytes,
-                           bool *flags)
-{
-    CODEC_EACH (listed, dir, topics) {
-        if (!slice_equal_str(listed->name, topic->name)) continue;
-        CODEC_EACH (log, listed, partitions)
-            if (log->partition_index >= 0 && log->partition_index < topic->count && log->partition_size >= bytes)
-                flags[log->partition_index] = true;
-    }
-}
 
 static const char *intended_setting(const struct link_run *run, const struct linked_view *topic, const char *name)
 {
@@ -43,23 +18,68 @@ struct link_retention link_intended_retention(const struct link_run *run, const 
                                    intended_setting(run, topic, "retention.bytes")};
 }
 
-struct link_expiry link_find_expired(struct link_run *run, const struct linked_view *topic, struct link_retention retention)
+static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)
 {
-    bool *flags = arena_calloc(run->arena, (size_t)topic->count, sizeof *flags);
-    struct link_expiry expiry = {.is_expired = flags};
-    struct topic_offsets kept = {.name = topic->name};
-    int64_t now_ms = env_wall_ms(client_env(run->client)), ms = -1, bytes = -1;
-    if (!retention.policy || !strstr(retention.policy, "delete")) return expiry;
-    bool has_age = str_parse_i64(slice_str(retention.ms), &ms) && ms >= 0 && ms <= now_ms;
-    if (has_age && !link_cluster_offsets(&run->source, &kept, 1, now_ms - ms))
-        expiry.doubt = ARENA_TEXT(run->arena, "%s", client_reason(run->client));
-    else
-        for (int32_t i = 0; i < min_i32(kept.count, topic->count); i++)
-            flags[i] = topic->rows[i] && (kept.of[i] < 0 || kept.of[i] >= topic->rows[i]->log_start);
-    if (!str_parse_i64(slice_str(retention.bytes), &bytes) || bytes < 0) return expiry;
-    if (!run->log_dirs) load_log_dirs(run);
-    for (struct describe_log_dirs_response **response = run->log_dirs; *response; response++)
-        CODEC_EACH (dir, *response, results) mark_full_logs(dir, topic, bytes, flags);
-    if (!expiry.doubt) expiry.doubt = run->log_dirs_doubt;
-    return expiry;
+    int64_t now_ms = env_wall_ms(client_env(run->client)), ms = -1;
+    struct topic_offsets *kept = &expiry->kept;
+    if (!str_parse_i64(slice_str(expiry->retention.ms), &ms) || ms < 0 || ms > now_ms) return false;
+    if (!kept->name) {
+        kept->name = expiry->topic->name;
+        if (!link_cluster_offsets(&run->source, kept, 1, now_ms - ms))
+            expiry->kept_doubt = ARENA_TEXT(run->arena, "%s", client_reason(run->client));
+    }
+    expiry->doubt = expiry->kept_doubt;
+    if (expiry->doubt || partition >= kept->count) return false;
+    return kept->of[partition] < 0 || kept->of[partition] >= expiry->topic->rows[partition]->log_start;
+}
+
+struct byte_count {
+    struct link_run *run;
+    const char *topic;
+    int32_t partition;
+    const char *problem; /* why a read has failed, or NULL */
+};
+
+/* Reads the copy's batches between two offsets, and returns their size. It stops when that is more than `enough`. */
+static int64_t count_copy_bytes(struct byte_count *count, int64_t first, int64_t end, int64_t enough)
+{
+    struct link_run *run = count->run;
+    struct batch_reader reader = {&run->own, {count->topic, count->partition, first}, .end = end};
+    int64_t bytes = 0;
+    while (!count->problem && bytes <= enough && batch_reader_next(&reader)) bytes += (int64_t)reader.batch.bytes.n;
+    if (reader.has_failed) count->problem = ARENA_TEXT(run->arena, "the copy cannot be read: %s", client_reason(run->client));
+    batch_reader_deinit(&reader);
+    return bytes;
+}
+
+/* Whether the batches from the log start to `end` have at least `limit` bytes. The size of the files cannot tell: the first segment may
+ * hold deleted records, and a drill has written those from `end` on. Retention leaves less than a segment above the limit, so this reads
+ * about two segments at most. Only a broker of an older release, which reports no size, makes it read `limit` bytes. */
+static bool fills_size_limit(struct byte_count *count, const Skiff__LinkProgress *row, int64_t end, int64_t limit)
+{
+    if (row->whole_bytes == 0 || row->whole_start >= end) return count_copy_bytes(count, row->log_start, end, limit) >= limit;
+    int64_t surplus = row->whole_bytes - limit;
+    if (surplus < 0 || end < row->log_end) surplus += count_copy_bytes(count, row->log_start, row->whole_start, INT64_MAX);
+    return surplus >= 0 && count_copy_bytes(count, end, row->log_end, surplus) <= surplus;
+}
+
+static bool has_expired_by_size(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+{
+    const Skiff__LinkProgress *row = expiry->topic->rows[partition];
+    struct byte_count count = {run, expiry->topic->name, partition, NULL};
+    int64_t limit = -1;
+    if (!str_parse_i64(slice_str(expiry->retention.bytes), &limit) || limit < 0) return false;
+    bool is_full = fills_size_limit(&count, row, min_i64(end, row->log_end), limit);
+    if (!expiry->doubt) expiry->doubt = count.problem;
+    return is_full && !count.problem;
+}
+
+bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+{
+    const char *policy = expiry->retention.policy;
+    expiry->doubt = policy ? NULL : "the source has not reported the topic's retention: try again";
+    if (!policy || !strstr(policy, "delete") || !expiry->topic->rows[partition]) return false;
+    if (!has_expired_by_age(run, expiry, partition) && !has_expired_by_size(run, expiry, partition, end)) return false;
+    expiry->doubt = NULL;
+    return true;
 }

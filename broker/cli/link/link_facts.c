@@ -303,20 +303,17 @@ static const char *source_setting_of(const struct verdict_topic *topic, const ch
     return link_setting_find(topic->source_settings, topic->n_source_settings, name);
 }
 
-/* Returns why it is unknown whether some records that the copy lacks have expired, or NULL. */
-static const char *find_expired_records(struct link_run *run, const struct link_view *view, struct verdict_topic *topic)
+static void find_expired_records(struct link_run *run, const struct link_view *view, struct verdict_topic *topic)
 {
     struct link_retention retention = {source_setting_of(topic, "cleanup.policy"), source_setting_of(topic, "retention.ms"),
                                        source_setting_of(topic, "retention.bytes")};
-    struct link_expiry expiry = {0};
-    const char *doubt = NULL;
+    struct link_expiry expiry = {link_view_find(view, topic->name), .retention = retention};
     for (int32_t i = 0; topic->is_in_step && i < topic->count; i++) {
-        if (topic->logs[i].start <= topic->logs[i].source_start) continue;
-        if (!expiry.is_expired) expiry = link_find_expired(run, link_view_find(view, topic->name), retention);
-        topic->logs[i].lacks_only_expired = expiry.is_expired[i];
-        if (!expiry.is_expired[i]) doubt = expiry.doubt;
+        struct verdict_log *log = &topic->logs[i];
+        if (log->start <= log->source_start) continue;
+        log->lacks_only_expired = link_has_expired(run, &expiry, i, INT64_MAX);
+        log->expiry_doubt = expiry.doubt;
     }
-    return doubt;
 }
 
 /* ---- settings of share groups ---- */
@@ -413,13 +410,7 @@ void link_facts_add_settings(struct link_run *run, struct link_facts *facts)
     describe_compared_topics(&run->own, verdict, names, count);
     if (!verdict->is_source_known) return;
     describe_compared_topics(&run->source, verdict, names, count);
-    VERDICT_EACH(topic, verdict)
-    {
-        const char *doubt = find_expired_records(run, &facts->view, topic);
-        if (!doubt) continue;
-        link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN, ARENA_TEXT(run->arena, "the expired records of %s", topic->name), doubt);
-        facts->expiry_doubt = doubt;
-    }
+    VERDICT_EACH(topic, verdict) find_expired_records(run, &facts->view, topic);
     if (!list_link_acls(run, &run->own, verdict, &verdict->acls, &verdict->acl_count) ||
         !list_link_acls(run, &run->source, verdict, &verdict->source_acls, &verdict->source_acl_count))
         verdict->acl_count = 0;

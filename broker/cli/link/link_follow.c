@@ -21,25 +21,27 @@ static void plan_followed_topic(struct link_run *run, const struct verdict_topic
     entry->n_settings = topic->linked->n_settings;
     entry->source_settings = topic->linked->source_settings;
     entry->n_source_settings = topic->linked->n_source_settings;
-    struct link_expiry expiry = {0};
+    struct link_expiry expiry = {view, .retention = link_intended_retention(run, view)};
     for (int32_t i = 0; i < topic->count; i++) {
-        /* A drill may have purged records that the source's consumers have yet to read, as Kafka Streams does. */
-        bool lacks_start = topic->logs[i].source_start != VERDICT_NONE && topic->logs[i].start > topic->logs[i].source_start;
-        if (lacks_start && !expiry.is_expired) expiry = link_find_expired(run, view, link_intended_retention(run, view));
-        bool lacks_needed_start = lacks_start && !expiry.is_expired[i];
+        /* A drill may have purged records that the source's consumers have yet to read, as Kafka Streams does. What it has written may
+         * also have pushed them out of a log with retention.bytes. */
+        const struct verdict_log *log = &topic->logs[i];
+        bool lacks_start = log->source_start != VERDICT_NONE && log->start > log->source_start;
+        bool could_be_kept = topic->fate == TOPIC_COPIED && log->end > 0;
+        bool lacks_needed_start = could_be_kept && lacks_start && !link_has_expired(run, &expiry, i, log->end);
         if (lacks_needed_start && expiry.doubt) {
             link_lines_add(obstacles, ARENA_TEXT(run->arena, "it is unknown whether the oldest records of %s have expired: %s", topic->name,
                                                  expiry.doubt));
             return;
         }
-        bool is_kept = topic->fate == TOPIC_COPIED && !lacks_needed_start;
-        if (topic->logs[i].end == VERDICT_NONE)
+        bool is_kept = could_be_kept && !lacks_needed_start;
+        if (log->end == VERDICT_NONE)
             link_lines_add(obstacles,
                            ARENA_TEXT(run->arena,
                                       "%s-%d has no leader here, or its link has not quite ended: try again, or ask `skiff doctor`",
                                       topic->name, i));
         else
-            link_change_add_cut(run->arena, entry, i, view->rows[i]->leader_epoch, is_kept ? topic->logs[i].end : 0);
+            link_change_add_cut(run->arena, entry, i, view->rows[i]->leader_epoch, is_kept ? log->end : 0);
     }
 }
 

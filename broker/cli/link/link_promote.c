@@ -176,10 +176,6 @@ static bool renew_verdict(struct promotion *p, enum verdict_step step)
     if (!link_run_load_source(run) || !link_facts_load(run, &p->facts, step) || !link_facts_ask_source(run, &p->facts)) return false;
     if (!link_facts_compare_keys(run, &p->facts)) return false;
     link_facts_add_settings(run, &p->facts);
-    if (p->facts.expiry_doubt && !cli_has(run->command, "--accept-loss")) {
-        client_complain(run->client, "%s", p->facts.expiry_doubt);
-        return link_run_fail(run, "it is unknown whether the records that the copy lacks have expired");
-    }
     if (!link_offsets_read(run, &run->own, verdict)) return false;
     link_facts_add_share_settings(run, verdict);
     return true;
@@ -227,10 +223,17 @@ static bool judge_beforehand(struct promotion *p)
     return true;
 }
 
+static bool may_lack_needed_records(const struct verdict *verdict)
+{
+    for (size_t i = 0; i < verdict->difference_count; i++)
+        if (verdict_expiry_doubt(&verdict->differences[i])) return true;
+    return false;
+}
+
 static bool is_verdict_accepted(const struct link_run *run, const struct verdict *verdict)
 {
-    return cli_has(run->command, "--strict") ? verdict->difference_count == 0
-                                             : verdict->outcome != OUTCOME_LOSS || cli_has(run->command, "--accept-loss");
+    if (cli_has(run->command, "--strict")) return verdict->difference_count == 0;
+    return cli_has(run->command, "--accept-loss") || (verdict->outcome != OUTCOME_LOSS && !may_lack_needed_records(verdict));
 }
 
 /* For the last sentence. NULL: nothing is lost. */
@@ -259,6 +262,8 @@ static bool pronounce_verdict(struct promotion *p)
     link_report(run, verdict, &p->reasons, !is_accepted || p->reasons.count > 0);
     if (!is_accepted && cli_has(run->command, "--strict"))
         cli_note(run->command, "%s: --strict allows no difference, and the list above has %zu", what, verdict->difference_count);
+    else if (!is_accepted && verdict->outcome != OUTCOME_LOSS)
+        cli_note(run->command, "%s: the copy lacks old records that may not have expired, for the reason above", what);
     else if (!is_accepted)
         cli_note(run->command, "%s: consumers would miss what the list above calls lost. --accept-loss promotes all the same", what);
     return (p->reasons.count == 0 || link_run_refuse(run, what, &p->reasons)) && is_accepted;

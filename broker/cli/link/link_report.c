@@ -83,6 +83,13 @@ static const char *cost_of_gap(const struct difference *d)
     return d->is_loss ? ", and a group has not come so far" : "";
 }
 
+static const char *describe_expiry(struct arena *arena, const struct difference *d)
+{
+    const char *doubt = verdict_expiry_doubt(d);
+    if (doubt) return ARENA_TEXT(arena, ". It is unknown whether they have expired: %s", doubt);
+    return d->is_loss ? "" : ". They have expired at the source, too";
+}
+
 static const char *describe_difference(const struct link_run *run, const struct verdict *verdict, const struct difference *d)
 {
     struct arena *arena = run->arena;
@@ -104,7 +111,7 @@ static const char *describe_difference(const struct link_run *run, const struct 
                               : "");
     case DIFFERENCE_OLD_RECORDS:
         return ARENA_TEXT(arena, "%s lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here%s",
-                          place, first, last, d->is_loss ? "" : ". They have expired at the source, too");
+                          place, first, last, describe_expiry(arena, d));
     case DIFFERENCE_NEW_RECORDS: return ARENA_TEXT(arena, "%s, offsets %lld to %lld", place, first, last);
     case DIFFERENCE_SHORTER_SOURCE:
         return ARENA_TEXT(arena,
@@ -152,7 +159,7 @@ static const char *describe_difference(const struct link_run *run, const struct 
 static const char *label_of_difference(const struct verdict *verdict, const struct difference *d)
 {
     if (d->is_loss) return "lost: ";
-    if (d->kind == DIFFERENCE_UNKNOWN || d->kind == DIFFERENCE_UNKNOWN_OFFSETS) return "unknown: ";
+    if (d->kind == DIFFERENCE_UNKNOWN || d->kind == DIFFERENCE_UNKNOWN_OFFSETS || verdict_expiry_doubt(d)) return "unknown: ";
     if (d->topic && d->topic->is_forgotten && verdict->step != STEP_REVERSAL) return "unknown: ";
     return d->kind == DIFFERENCE_SET_ASIDE || verdict->step == STEP_REVERSAL ? "" : "differs: ";
 }

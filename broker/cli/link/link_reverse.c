@@ -172,11 +172,10 @@ static bool has_older_records(struct link_run *run, const struct linked_view *to
     struct link_retention retention = {link_source_setting(topic->linked, "cleanup.policy"),
                                        link_source_setting(topic->linked, "retention.ms"),
                                        link_source_setting(topic->linked, "retention.bytes")};
-    const bool *expired = NULL;
+    struct link_expiry expiry = {topic, .retention = retention};
     for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++) {
         if (topic->rows[i] && topic->rows[i]->log_start <= theirs->logs[i].source_start) continue;
-        if (!expired) expired = link_find_expired(run, topic, retention).is_expired;
-        if (!expired[i]) return true;
+        if (!link_has_expired(run, &expiry, i, INT64_MAX)) return true;
     }
     return false;
 }

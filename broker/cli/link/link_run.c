@@ -75,7 +75,6 @@ bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_m
 {
     link_run_sleep_until(run, client_now_us(run->client) + pause_ms * 1000);
     arena_rewind(run->arena, mark);
-    run->log_dirs = NULL;
     if (!link_run_load(run)) return false;
     if (!run->view.link) cli_note(run->command, "link %s is not there any more", run->selection.name);
     return run->view.link != NULL;

@@ -20,8 +20,6 @@ struct link_run {
     struct arena *arena;
     struct link_cluster own, source;
     struct link_view view;
-    struct describe_log_dirs_response **log_dirs; /* of link_expiry.c, when it has asked; NULL ends them */
-    const char *log_dirs_doubt;                   /* why they are incomplete, or NULL */
 };
 
 /* Prints "WHAT: client_reason()", and returns false. */
@@ -107,12 +105,18 @@ struct link_retention {
 };
 /* link_expiry.c: the source's, unless --config tells the copy to keep more or less. */
 struct link_retention link_intended_retention(const struct link_run *run, const struct linked_view *topic);
+/* The state of link_has_expired() for one topic. The caller sets `topic` and `retention`, and leaves the rest zero. */
 struct link_expiry {
-    const bool *is_expired; /* for each partition: what the source has below the copy's log start is beyond the retention */
-    const char *doubt;      /* why a flag that is not set may be wrong, or NULL */
+    const struct linked_view *topic;
+    struct link_retention retention;
+    const char *doubt; /* why the last call could not tell, or NULL */
+
+    struct topic_offsets kept; /* the source's first offsets within retention.ms; without a name until they are asked for */
+    const char *kept_doubt;
 };
-/* link_expiry.c: asks both clusters. */
-struct link_expiry link_find_expired(struct link_run *run, const struct linked_view *topic, struct link_retention retention);
+/* link_expiry.c: whether what the source has below the copy's log start is beyond the retention. Records of the copy from offset `end` on
+ * do not count for retention.bytes. False if that is unknown, too. */
+bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end);
 /* link_verify.c: the stored offset below which the copy may have deleted keys, or 0. */
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition);
 /* link_verify.c: removes that mark after a comparison up to `end` has found no difference, unless this is a dry run. */

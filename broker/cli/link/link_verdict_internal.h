@@ -10,7 +10,6 @@
 struct link_facts {
     struct verdict verdict;
     struct link_view view;
-    const char *expiry_doubt; /* why records may count as lost although they have expired, or NULL */
 };
 
 /* ---- link_facts.c, in the order in which they are called ---- */

@@ -300,8 +300,8 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     /* After the link's end, this cluster's retention is its own affair. */
     if (topic->linked->has_ended || row->log_start <= log.source_start) return NULL;
     v->uncopied += row->log_start - log.source_start;
-    if (!v->expiry.is_expired) v->expiry = link_find_expired(run, topic, link_intended_retention(run, topic));
-    if (v->expiry.is_expired[i]) return NULL;
+    if (!v->expiry.topic) v->expiry = (struct link_expiry){topic, .retention = link_intended_retention(run, topic)};
+    if (link_has_expired(run, &v->expiry, i, INT64_MAX)) return NULL;
     if (v->expiry.doubt) return ARENA_TEXT(run->arena, "could not check: %s", v->expiry.doubt);
     return ARENA_TEXT(run->arena, "it lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here",
                       (long long)log.source_start, (long long)row->log_start - 1);

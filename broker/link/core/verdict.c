@@ -45,7 +45,7 @@ static void judge_log(struct verdict *verdict, const struct verdict_topic *topic
     if (!topic->is_in_step) return;
     /* Each cluster deletes whole segments, and theirs end at other offsets. A group that has yet to read these is a loss of its own. */
     found.kind = DIFFERENCE_OLD_RECORDS;
-    found.is_loss = !log->lacks_only_expired;
+    found.is_loss = !log->lacks_only_expired && !log->expiry_doubt;
     add_range(verdict, found, log->source_start, min_i64(log->start, log->source_end));
     found.kind = DIFFERENCE_DELETED_KEYS;
     found.is_loss = true;

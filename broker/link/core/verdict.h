@@ -25,7 +25,8 @@ struct verdict_log {
     int64_t cut;
     int64_t emptied_at; /* a cut at or below the log's start, where the log then begins again at 0; otherwise 0 */
     int64_t source_start, source_end;
-    bool lacks_only_expired; /* what the source has below `start` is beyond its retention */
+    bool lacks_only_expired;  /* what the source has below `start` is beyond its retention */
+    const char *expiry_doubt; /* why that is unknown, or NULL */
     struct link_gaps gaps;
     int64_t first_unread; /* a conclusion: the lowest offset of a group, or INT64_MAX */
     bool has_open_transaction;
@@ -180,6 +181,8 @@ struct verdict_reader *verdict_open_reader(struct verdict *verdict, struct verdi
 /* Notes that the step cuts the log there. */
 void verdict_cut(struct verdict_log *log, int64_t offset);
 void verdict_add_difference(struct verdict *verdict, struct difference difference);
+/* For old records that the copy lacks, why it is unknown whether they have expired. Otherwise NULL. */
+const char *verdict_expiry_doubt(const struct difference *difference);
 
 /* ---- group offsets (offset_plan.c) ---- */
 

@@ -86,9 +86,15 @@ void verdict_cut(struct verdict_log *log, int64_t offset)
     log->end = is_whole ? 0 : offset;
 }
 
+const char *verdict_expiry_doubt(const struct difference *difference)
+{
+    return difference->kind == DIFFERENCE_OLD_RECORDS ? difference->topic->logs[difference->partition].expiry_doubt : NULL;
+}
+
 static enum verdict_outcome outcome_of_difference(const struct difference *difference)
 {
     if (difference->is_loss) return OUTCOME_LOSS;
+    if (verdict_expiry_doubt(difference)) return OUTCOME_UNKNOWN;
     if (difference->kind == DIFFERENCE_UNKNOWN_OFFSETS || (difference->topic && difference->topic->is_forgotten)) return OUTCOME_UNKNOWN;
     return difference->kind == DIFFERENCE_GAP || difference->kind == DIFFERENCE_OLD_RECORDS ? OUTCOME_LACKS_OLD_RECORDS : OUTCOME_WHOLE;
 }

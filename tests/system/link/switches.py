@@ -22,7 +22,6 @@ from lossy_proxy import LossyProxy
 CASES = []
 MANY_PARTITIONS = 300
 FETCH, LIST_OFFSETS, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x02", b"\0\x08", b"\0\x20"
-DESCRIBE_LOG_DIRS = b"\0\x23"
 NO_RETENTION = {"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}
 
 
@@ -140,6 +139,7 @@ def unknown_expiry():
     east, west = Cluster("expiry-east", settings=NO_RETENTION), Cluster("expiry-west", settings=NO_RETENTION)
     proxy = BreakingProxy(east.nodes[0].ports["PLAINTEXT"])
     east.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    east.address = proxy.bootstrap
     linked_pair("expiry", east=east, west=west)
     trim_copy(east, west, "old", "retention.ms=600000")
     matches("a copy may lack expired records", "^0: the copy matches", west.link("verify dr"))
@@ -148,6 +148,11 @@ def unknown_expiry():
     matches("without the source's response, that cannot be checked", "^1: .*old-0: could not check: .*just stopped, try again", shown)
     check("and the login is not suspected", "TLS" not in shown, shown)
     matches("a promotion calls nothing lost", "^1: (?!.*lost).*unknown whether .* have expired: .*try again", west.link("promote dr"))
+    matches("nor does one that accepts a loss", "^0: (?!.*lost).*unknown: old-0 lacks", west.link("promote dr --dry-run --accept-loss"))
+    matches("nor a failover", "^0: (?!.*lost:).*unknown: old-0 lacks", west.link("failover dr --dry-run"))
+    proxy.breaks = lambda frame: frame[4:6] == DESCRIBE_CONFIGS
+    matches("the same holds if the retention is unknown", "^1: (?!.*lost).*unknown: old-0 lacks", west.link("promote dr --dry-run"))
+    proxy.breaks = is_lookup_by_time
     west.link("failover dr")
     matches("and follow sets nothing aside", "^1: .*nothing was cut.*oldest records of old", west.link("follow dr"))
     proxy.breaks = None
@@ -156,17 +161,46 @@ def unknown_expiry():
 
 
 @case
-def unknown_sizes():
-    """Both topics have a limit of bytes, and the copy's broker breaks off the request for the sizes of its logs."""
+def size_limit_after_drill():
+    """Each batch has 10 KB, and a segment holds one. The source keeps all its four batches, and a drill makes the copy lose the first."""
+    east, west = linked_pair("limit", east=Cluster("limit-east", settings=NO_RETENTION), west=Cluster("limit-west", settings=NO_RETENTION))
+    limits = {"pushed": 35000, "full": 25000}
+    for topic, limit in limits.items():
+        east.create(topic, f"retention.bytes={limit}", "segment.ms=1000")
+        for i in range(4):
+            east.write(topic, wire_cases.batch([b"x" * 10000], timestamp=int(time.time() - 60 + 2 * i) * 1000))
+    west.await_copy("dr", east, *limits)
+    west.link("failover dr")
+    for topic, size in {"pushed": 10000, "full": 10}.items():
+        west.write(topic, batch("d" * size))
+        west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 1)))
+    west.link("follow dr")
+    check("records that a drill has pushed over the size limit are copied again", west.has_copy_of(east, "pushed"))
+    assert eventually(lambda: west.end("full") == east.end("full"))
+    same("but not those that are beyond the limit without the drill", 1, west.begin("full"))
+    matches("and both copies are good", "^0: the copy matches", west.link("verify dr"))
+    return east, west
+
+
+@case
+def size_limit_within_segment():
+    """The first segment of each copy still holds the records that DeleteRecords has removed. The copy's broker can break off reads."""
     west = Cluster("sizes-west", settings=NO_RETENTION)
     proxy = BreakingProxy(west.nodes[0].ports["PLAINTEXT"])
     west.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
     east, west = linked_pair("sizes", east=Cluster("sizes-east", settings=NO_RETENTION), west=west)
-    proxy.breaks = lambda frame: frame[4:6] == DESCRIBE_LOG_DIRS
-    trim_copy(east, west, "aged", "retention.ms=600000", "retention.bytes=1")
-    matches("sizes do not matter if the records have expired by age", "^0: the copy matches", west.link("verify dr"))
-    trim_copy(east, west, "full", "retention.bytes=1")
-    matches("otherwise the check is incomplete", "^1: .*full-0: could not check: the sizes of the logs", west.link("verify dr"))
+    for topic, start in {"full": 1, "purged": 2}.items():
+        east.create(topic, "retention.bytes=25000")
+        for _ in range(4):
+            east.write(topic, batch("x" * 10000))
+        west.await_copy("dr", east, topic)
+        west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, start)))
+    shown = west.link("promote dr --dry-run")
+    matches("deleted records do not fill the size limit", "^1: .*lost: purged-0 lacks", shown)
+    matches("but the rest of their segment does", "differs: full-0 lacks[^\n]*They have expired", shown)
+    proxy.breaks = lambda frame: frame[4:6] == FETCH
+    shown = west.link("promote dr --topic full --dry-run")
+    matches("if that cannot be read, the verdict says so", "^1: (?!.*lost).*unknown: full-0 lacks.*the copy cannot be read", shown)
     return east, west
 
 
