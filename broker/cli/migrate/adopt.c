@@ -106,11 +106,22 @@ static enum err write_adoption(struct migration *migration)
     return err;
 }
 
+/* A Kafka that is started by mistake empties the checkpoints of log starts when it gives up, and deleted records would come back. A file in
+ * the place of its metadata folder stops it before that. */
+static enum err keep_kafka_out(struct migration *migration)
+{
+    const char *first = migration->dirs[0].path;
+    if (folder_has(first, KRAFT_FOLDER)) return ERR_OK;
+    return file_replace_wait(migration->env, first, KRAFT_FOLDER,
+                             SLICE_LITERAL("This file keeps Apache Kafka from starting here. `skiff export-kafka` removes it.\n"));
+}
+
 static enum err keep_adoption_marker(struct migration *migration, const char *marker)
 {
     const char *kept =
         (const char *)arena_printf(&migration->arena, "%.*s" ADOPTED_FOLDER, (int)(strlen(marker) - strlen(NODE_DIRS_ADOPTING)), marker).p;
-    enum err err = folder_remove(migration->env, kept);
+    enum err err = keep_kafka_out(migration);
+    if (!err) err = folder_remove(migration->env, kept);
     return err ? err : env_rename(migration->env, marker, kept);
 }
 

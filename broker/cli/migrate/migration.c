@@ -231,7 +231,7 @@ static bool check_whose_dirs(struct migration *migration)
     if (folder_has(first, direction->is_from_kafka ? NODE_DIRS_EXPORTING : NODE_DIRS_ADOPTING))
         return findings_refuse(&migration->findings, "`skiff %s` was interrupted here: run it again first",
                                direction->is_from_kafka ? "export-kafka" : "adopt");
-    return folder_has(first, direction->old_metadata) ||
+    return folder_has(folder_join(&migration->arena, first, direction->old_metadata), ".") ||
            findings_refuse(&migration->findings, "%s has no %s: it is not %s's, or this was done already", first, direction->old_metadata,
                            direction->from);
 }

@@ -19,7 +19,9 @@ check "its metadata is a snapshot and a log" compgen -G "$work/cluster/0/data/__
 check "a segment of the table is empty" test -n "$(find "$work"/cluster/*/data*/table-0 -name '*.log' -empty)"
 
 hand_over adopt 0 1 2
+checkpoints=$(cat "$work"/cluster/0/data*/*-offset-checkpoint)
 check "Kafka does not start by mistake" eval '! timeout 200 "$theirs" server --config "$(config_of 0)"'
+same "and leaves the checkpoints alone" "$checkpoints" "$(cat "$work"/cluster/0/data*/*-offset-checkpoint)"
 must "Skiff starts" start_as "$ours" 3
 check_cluster Skiff first
 for node in 0 1 2; do
