@@ -648,7 +648,6 @@ const struct peer_network *replica_manager_network(const struct replica_manager 
 static struct replica_info info_of(const struct replica *replica)
 {
     const struct partition *p = &replica->partition;
-    int64_t whole_start = 0, whole_bytes = plog_whole_size(replica->log, &whole_start);
     return (struct replica_info){
         .role = p->role,
         .leader_id = p->leader_id,
@@ -662,8 +661,6 @@ static struct replica_info info_of(const struct replica *replica)
         .last_stable_offset = replica_committed_end(replica, true),
         .visible_end = replica_visible_end(replica, false),
         .size_bytes = plog_size(replica->log),
-        .whole_bytes = whole_bytes,
-        .whole_start = whole_start,
         .replica_count = p->replica_count,
         .isr_count = (size_t)isr_count(p->isr),
         .is_under_min_isr = p->replica_count > 0 && isr_count(p->isr) < isr_effective_minimum(p->min_insync, p->replica_count),

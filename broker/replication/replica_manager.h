@@ -433,7 +433,6 @@ struct replica_info {
     int64_t log_start, log_end, durable_end, high_watermark, last_stable_offset;
     int64_t visible_end; /* the high watermark as consumers see it */
     int64_t size_bytes;
-    int64_t whole_bytes, whole_start; /* plog_whole_size() */
     size_t replica_count, isr_count;
     bool is_under_min_isr;
     bool is_cleanable;   /* its topic, this node and skiff.version allow compaction */
@@ -445,6 +444,9 @@ struct replica_info {
 bool replica_manager_info(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, struct replica_info *info);
 /* Whether the replica is here, and refuses records for lack of space. */
 bool replica_manager_lacks_space(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
+/* The size of the replica's segments that hold no offset below its first one, in the object store and on the disk together. *from gets
+ * the first offset in them. 0 also if the replica is not here, or has not loaded its manifest. */
+int64_t replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t *from);
 size_t replica_manager_count(const struct replica_manager *manager);
 /* For metrics and checkers: every partition of the node, in the order in which it came here. */
 void replica_manager_each(const struct replica_manager *manager,

@@ -158,6 +158,24 @@ int64_t replica_bytes_after_segment(const struct replica *replica, int64_t offse
     return bytes;
 }
 
+int64_t replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t *from)
+{
+    const struct replica *replica = replica_find(manager, topic_id, partition);
+    if (!replica) return 0;
+    const struct replica_tier *tier = tier_part(replica)->tier;
+    const Skiff__TierManifest *manifest = tier ? tier->manifest.message : NULL;
+    int64_t start = *from = replica_first_offset(replica);
+    if (start >= plog_start(replica->log)) {
+        struct plog_closed_segment first;
+        if (plog_closed_segment_at(replica->log, start, &first) && first.base_offset < start) *from = first.end;
+        return plog_bytes_from(replica->log, start);
+    }
+    size_t at = manifest ? tier_segment_at(manifest, start) : 0;
+    if (!manifest || at == manifest->n_segments) return 0;
+    if (manifest->segments[at]->from < start) *from = manifest->segments[at]->end;
+    return tier_stored_bytes(manifest, *from) + plog_bytes_from(replica->log, manifest->end);
+}
+
 int64_t replica_tiered_first_offset(const struct replica *replica)
 {
     const struct image_tier *state = replica_tier_state(replica);

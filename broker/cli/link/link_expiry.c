@@ -6,32 +6,74 @@
 #include "common/checked.h"
 #include "common/str.h"
 
-static const char *intended_setting(const struct link_run *run, const struct linked_view *topic, const char *name)
+#define NO_LIMIT INT64_MAX
+
+struct link_retention link_retention_in(Skiff__LinkSetting *const *settings, size_t count)
 {
-    const char *given = link_setting_find(run->view.link->settings, run->view.link->n_settings, name);
-    return given ? given : link_source_setting(topic->linked, name);
+    return (struct link_retention){link_setting_find(settings, count, "cleanup.policy"), link_setting_find(settings, count, "retention.ms"),
+                                   link_setting_find(settings, count, "retention.bytes")};
 }
 
-struct link_retention link_intended_retention(const struct link_run *run, const struct linked_view *topic)
+struct link_retention link_stored_retention(const struct linked_view *topic)
 {
-    return (struct link_retention){intended_setting(run, topic, "cleanup.policy"), intended_setting(run, topic, "retention.ms"),
-                                   intended_setting(run, topic, "retention.bytes")};
+    return (struct link_retention){link_source_setting(topic->linked, "cleanup.policy"), link_source_setting(topic->linked, "retention.ms"),
+                                   link_source_setting(topic->linked, "retention.bytes")};
+}
+
+struct link_retention link_intended_retention(const struct link_run *run, struct link_retention at_source)
+{
+    struct link_retention given = link_retention_in(run->view.link->settings, run->view.link->n_settings);
+    return (struct link_retention){given.policy ? given.policy : at_source.policy, given.ms ? given.ms : at_source.ms,
+                                   given.bytes ? given.bytes : at_source.bytes};
+}
+
+/* `text` is one of the retention's two limits. */
+static int64_t retention_limit(struct link_retention retention, const char *text)
+{
+    int64_t limit = -1;
+    bool is_set = retention.policy && strstr(retention.policy, "delete") && text && str_parse_i64(slice_str(text), &limit);
+    return is_set && limit >= 0 ? limit : NO_LIMIT;
+}
+
+/* ---- by age ---- */
+
+struct age_question {
+    struct link_cluster *cluster;
+    struct link_kept_offsets *kept; /* remembers the response for the topic's other partitions */
+    int64_t since_ms;
+};
+
+/* Returns the first offset whose record has that time or a later one, INT64_MAX if there is none, or -1 if that is unknown. */
+static int64_t first_offset_since(struct link_run *run, struct link_expiry *expiry, int32_t partition, struct age_question question)
+{
+    struct link_kept_offsets *kept = question.kept;
+    if (question.since_ms < 0) return 0;
+    if (!kept->offsets.name) {
+        kept->offsets.name = expiry->topic->name;
+        if (!link_cluster_offsets(question.cluster, &kept->offsets, 1, question.since_ms))
+            kept->doubt = ARENA_TEXT(run->arena, "%s", client_reason(run->client));
+    }
+    expiry->doubt = kept->doubt;
+    if (kept->doubt || partition >= kept->offsets.count) return -1;
+    return kept->offsets.of[partition] < 0 ? INT64_MAX : kept->offsets.of[partition];
+}
+
+static int64_t oldest_kept_ms(const struct link_run *run, struct link_retention retention)
+{
+    return env_wall_ms(client_env(run->client)) - retention_limit(retention, retention.ms);
 }
 
 static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)
 {
-    int64_t now_ms = env_wall_ms(client_env(run->client)), ms = -1;
-    struct topic_offsets *kept = &expiry->kept;
-    if (!str_parse_i64(slice_str(expiry->retention.ms), &ms) || ms < 0 || ms > now_ms) return false;
-    if (!kept->name) {
-        kept->name = expiry->topic->name;
-        if (!link_cluster_offsets(&run->source, kept, 1, now_ms - ms))
-            expiry->kept_doubt = ARENA_TEXT(run->arena, "%s", client_reason(run->client));
-    }
-    expiry->doubt = expiry->kept_doubt;
-    if (expiry->doubt || partition >= kept->count) return false;
-    return kept->of[partition] < 0 || kept->of[partition] >= expiry->topic->rows[partition]->log_start;
+    struct age_question young = {&run->source, &expiry->at_source, oldest_kept_ms(run, expiry->retention)};
+    int64_t first = first_offset_since(run, expiry, partition, young);
+    if (first != INT64_MAX) return first >= expiry->topic->rows[partition]->log_start;
+    /* A lookup does not find records without a timestamp, however young they are. */
+    first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->with_timestamp, 0});
+    return first >= 0 && first != INT64_MAX;
 }
+
+/* ---- by size ---- */
 
 struct byte_count {
     struct link_run *run;
@@ -54,7 +96,7 @@ static int64_t count_copy_bytes(struct byte_count *count, int64_t first, int64_t
 
 /* Whether the batches from the log start to `end` have at least `limit` bytes. The size of the files cannot tell: the first segment may
  * hold deleted records, and a drill has written those from `end` on. Retention leaves less than a segment above the limit, so this reads
- * about two segments at most. Only a broker of an older release, which reports no size, makes it read `limit` bytes. */
+ * about two segments at most. Only a leader that reports no size, as in older releases, makes it read `limit` bytes. */
 static bool fills_size_limit(struct byte_count *count, const Skiff__LinkProgress *row, int64_t end, int64_t limit)
 {
     if (row->whole_bytes == 0 || row->whole_start >= end) return count_copy_bytes(count, row->log_start, end, limit) >= limit;
@@ -63,23 +105,47 @@ static bool fills_size_limit(struct byte_count *count, const Skiff__LinkProgress
     return surplus >= 0 && count_copy_bytes(count, end, row->log_end, surplus) <= surplus;
 }
 
-static bool has_expired_by_size(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+/* False if a read fails, too. */
+static bool is_copy_full(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end, int64_t limit)
 {
     const Skiff__LinkProgress *row = expiry->topic->rows[partition];
     struct byte_count count = {run, expiry->topic->name, partition, NULL};
-    int64_t limit = -1;
-    if (!str_parse_i64(slice_str(expiry->retention.bytes), &limit) || limit < 0) return false;
-    bool is_full = fills_size_limit(&count, row, min_i64(end, row->log_end), limit);
+    bool is_full = limit != NO_LIMIT && fills_size_limit(&count, row, min_i64(end, row->log_end), limit);
     if (!expiry->doubt) expiry->doubt = count.problem;
     return is_full && !count.problem;
 }
 
+/* ---- the questions ---- */
+
+static bool is_retention_known(struct link_expiry *expiry)
+{
+    bool is_known = expiry->retention.policy && expiry->retention.ms && expiry->retention.bytes;
+    expiry->doubt =
+        is_known ? NULL : "the source has not reported the topic's retention: try again, or allow the link's user DescribeConfigs";
+    return is_known;
+}
+
 bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
 {
-    const char *policy = expiry->retention.policy;
-    expiry->doubt = policy ? NULL : "the source has not reported the topic's retention: try again";
-    if (!policy || !strstr(policy, "delete") || !expiry->topic->rows[partition]) return false;
-    if (!has_expired_by_age(run, expiry, partition) && !has_expired_by_size(run, expiry, partition, end)) return false;
-    expiry->doubt = NULL;
-    return true;
+    const struct link_retention retention = expiry->retention;
+    const Skiff__LinkProgress *row = expiry->topic->rows[partition];
+    if (!is_retention_known(expiry) || !row) return false;
+    bool is_expired = has_expired_by_age(run, expiry, partition) ||
+                      is_copy_full(run, expiry, partition, end, retention_limit(retention, retention.bytes));
+    if (is_expired) expiry->doubt = NULL;
+    return is_expired;
+}
+
+bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+{
+    const struct link_retention retention = expiry->retention, own = expiry->own;
+    const Skiff__LinkProgress *row = expiry->topic->rows[partition];
+    int64_t own_bytes = retention_limit(own, own.bytes);
+    if (!is_retention_known(expiry) || !row) return true;
+    struct age_question young = {&run->own, &expiry->here, oldest_kept_ms(run, own)};
+    bool is_shorter = retention_limit(own, own.ms) < retention_limit(retention, retention.ms);
+    if (is_shorter && first_offset_since(run, expiry, partition, young) > row->log_start) return true;
+    bool has_later_records = row->log_end > end + 1; /* the batch that ends a link takes one offset */
+    bool is_pressed = has_later_records || own_bytes < retention_limit(retention, retention.bytes);
+    return (is_pressed && is_copy_full(run, expiry, partition, INT64_MAX, own_bytes)) || expiry->doubt;
 }

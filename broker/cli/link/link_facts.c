@@ -298,16 +298,10 @@ static void describe_compared_topics(struct link_cluster *cluster, struct verdic
                                problem);
 }
 
-static const char *source_setting_of(const struct verdict_topic *topic, const char *name)
-{
-    return link_setting_find(topic->source_settings, topic->n_source_settings, name);
-}
-
 static void find_expired_records(struct link_run *run, const struct link_view *view, struct verdict_topic *topic)
 {
-    struct link_retention retention = {source_setting_of(topic, "cleanup.policy"), source_setting_of(topic, "retention.ms"),
-                                       source_setting_of(topic, "retention.bytes")};
-    struct link_expiry expiry = {link_view_find(view, topic->name), .retention = retention};
+    struct link_expiry expiry = {link_view_find(view, topic->name),
+                                 .retention = link_retention_in(topic->source_settings, topic->n_source_settings)};
     for (int32_t i = 0; topic->is_in_step && i < topic->count; i++) {
         struct verdict_log *log = &topic->logs[i];
         if (log->start <= log->source_start) continue;
@@ -396,9 +390,8 @@ static bool list_link_acls(struct link_run *run, struct link_cluster *cluster, s
     return true;
 }
 
-void link_facts_add_settings(struct link_run *run, struct link_facts *facts)
+void link_facts_add_topic_settings(struct link_run *run, struct verdict *verdict)
 {
-    struct verdict *verdict = &facts->verdict;
     struct slice *names = arena_calloc(run->arena, verdict->topic_count, sizeof *names);
     size_t count = 0;
     VERDICT_EACH(topic, verdict)
@@ -408,8 +401,14 @@ void link_facts_add_settings(struct link_run *run, struct link_facts *facts)
         if (!verdict->is_source_known) take_stored_settings(verdict, topic);
     }
     describe_compared_topics(&run->own, verdict, names, count);
+    if (verdict->is_source_known) describe_compared_topics(&run->source, verdict, names, count);
+}
+
+void link_facts_add_settings(struct link_run *run, struct link_facts *facts)
+{
+    struct verdict *verdict = &facts->verdict;
+    link_facts_add_topic_settings(run, verdict);
     if (!verdict->is_source_known) return;
-    describe_compared_topics(&run->source, verdict, names, count);
     VERDICT_EACH(topic, verdict) find_expired_records(run, &facts->view, topic);
     if (!list_link_acls(run, &run->own, verdict, &verdict->acls, &verdict->acl_count) ||
         !list_link_acls(run, &run->source, verdict, &verdict->source_acls, &verdict->source_acl_count))

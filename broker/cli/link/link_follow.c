@@ -4,6 +4,29 @@
 
 #define NOT_FOLLOWED "nothing was cut"
 
+/* The retention may have changed in either cluster since the link ended. Without a response from this one, the link's values count. */
+static struct link_expiry expiry_for_following(const struct link_run *run, const struct verdict_topic *topic,
+                                               const struct linked_view *view)
+{
+    struct link_retention at_source = link_retention_in(topic->source_settings, topic->n_source_settings);
+    struct link_retention own = link_retention_in(topic->settings, topic->n_settings);
+    return (struct link_expiry){view, .retention = link_intended_retention(run, at_source),
+                                .own = own.policy ? own : link_intended_retention(run, link_stored_retention(view))};
+}
+
+/* Whether the partition keeps its copied records, or must be copied anew. A drill may have purged records that the source's consumers have
+ * yet to read, as Kafka Streams does. Retention may delete such records too. Each replica does that by itself and at any time before the
+ * cut, so the leader's log start does not show it. */
+static bool can_keep_copy(struct link_run *run, struct link_expiry *expiry, const struct verdict_topic *topic, int32_t partition)
+{
+    const struct verdict_log *log = &topic->logs[partition];
+    expiry->doubt = NULL;
+    if (topic->fate != TOPIC_COPIED || log->end <= 0) return false;
+    if (log->source_start == VERDICT_NONE) return true;
+    if (log->start > log->source_start && !link_has_expired(run, expiry, partition, log->end)) return false;
+    return !link_may_expire_early(run, expiry, partition, log->end);
+}
+
 static void plan_followed_topic(struct link_run *run, const struct verdict_topic *topic, const struct linked_view *view,
                                 Skiff__LinkChange *change, struct link_lines *obstacles)
 {
@@ -21,20 +44,15 @@ static void plan_followed_topic(struct link_run *run, const struct verdict_topic
     entry->n_settings = topic->linked->n_settings;
     entry->source_settings = topic->linked->source_settings;
     entry->n_source_settings = topic->linked->n_source_settings;
-    struct link_expiry expiry = {view, .retention = link_intended_retention(run, view)};
+    struct link_expiry expiry = expiry_for_following(run, topic, view);
     for (int32_t i = 0; i < topic->count; i++) {
-        /* A drill may have purged records that the source's consumers have yet to read, as Kafka Streams does. What it has written may
-         * also have pushed them out of a log with retention.bytes. */
         const struct verdict_log *log = &topic->logs[i];
-        bool lacks_start = log->source_start != VERDICT_NONE && log->start > log->source_start;
-        bool could_be_kept = topic->fate == TOPIC_COPIED && log->end > 0;
-        bool lacks_needed_start = could_be_kept && lacks_start && !link_has_expired(run, &expiry, i, log->end);
-        if (lacks_needed_start && expiry.doubt) {
+        bool is_kept = can_keep_copy(run, &expiry, topic, i);
+        if (expiry.doubt) {
             link_lines_add(obstacles, ARENA_TEXT(run->arena, "it is unknown whether the oldest records of %s have expired: %s", topic->name,
                                                  expiry.doubt));
             return;
         }
-        bool is_kept = could_be_kept && !lacks_needed_start;
         if (log->end == VERDICT_NONE)
             link_lines_add(obstacles,
                            ARENA_TEXT(run->arena,
@@ -72,11 +90,18 @@ static void free_followed_names(struct link_run *run, const struct verdict *verd
     }
 }
 
+static bool load_followed_facts(struct link_run *run, struct link_facts *facts)
+{
+    if (!link_run_load_source(run) || !link_facts_load(run, facts, STEP_FOLLOW) || !link_facts_ask_source(run, facts)) return false;
+    link_facts_add_topic_settings(run, &facts->verdict);
+    return true;
+}
+
 static bool plan_following(struct link_run *run, struct link_facts *facts, Skiff__LinkChange *change)
 {
     struct verdict *verdict = &facts->verdict;
     struct link_lines obstacles = {0};
-    if (!link_run_load_source(run) || !link_facts_load(run, facts, STEP_FOLLOW) || !link_facts_ask_source(run, facts)) return false;
+    if (!load_followed_facts(run, facts)) return false;
     VERDICT_EACH(topic, verdict)
     {
         if (topic->is_in_step && link_run_leaves_alone(run, topic->name))
@@ -112,12 +137,39 @@ static enum kafka_error release_followed_topics(struct link_run *run, const Skif
     return link_cluster_change(&run->source, change);
 }
 
+static void recheck_kept_copies(struct link_run *run, const struct link_facts *facts, const Skiff__LinkTopicChange *entry,
+                                struct link_lines *obstacles)
+{
+    const struct verdict_topic *topic = verdict_find_topic(&facts->verdict, slice_str(entry->name));
+    const struct linked_view *view = link_view_find(&facts->view, entry->name);
+    if (!topic || !view) return;
+    struct link_expiry expiry = expiry_for_following(run, topic, view);
+    for (size_t i = 0; i < entry->n_partitions; i++) {
+        int32_t partition = entry->partitions[i]->index;
+        if (entry->partitions[i]->to->offset > 0 && partition < topic->count && !can_keep_copy(run, &expiry, topic, partition))
+            link_lines_add(obstacles, ARENA_TEXT(run->arena, "%s-%d may have lost its oldest records meanwhile: run this command again",
+                                                 topic->name, partition));
+    }
+}
+
+/* The drill's clients can go on while a person reads the plan. */
+static bool is_plan_still_good(struct link_run *run, const Skiff__LinkChange *change)
+{
+    if (cli_has(run->command, "--yes") || !confirm_has_terminal()) return true;
+    struct link_facts facts = {0};
+    struct link_lines obstacles = {0};
+    bool is_loaded = load_followed_facts(run, &facts);
+    for (size_t t = 0; is_loaded && t < change->n_topics; t++) recheck_kept_copies(run, &facts, change->topics[t], &obstacles);
+    verdict_deinit(&facts.verdict);
+    return is_loaded && (obstacles.count == 0 || link_run_refuse(run, NOT_FOLLOWED, &obstacles));
+}
+
 static bool carry_out_following(struct link_run *run, const struct verdict *verdict, const Skiff__LinkChange *change)
 {
     if (!confirm_on_terminal(run->command, run->client, "set aside what was written here: link %s from %s, %zu topic(s)", change->name,
                              change->link->source, change->n_topics))
         return false;
-    if (!link_offsets_commit_and_cut(run, &run->own, verdict, change, NOT_FOLLOWED)) return false;
+    if (!is_plan_still_good(run, change) || !link_offsets_commit_and_cut(run, &run->own, verdict, change, NOT_FOLLOWED)) return false;
     admin_await_metadata(run->client);
     if (change->link->is_skiff) {
         if (!link_run_load(run) || !run->view.link) return false;

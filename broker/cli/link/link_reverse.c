@@ -169,10 +169,7 @@ static void keep_their_settings(struct link_run *run, const Skiff__LinkChange *c
 /* Whether the other cluster may have records below the log starts here that are within its retention. */
 static bool has_older_records(struct link_run *run, const struct linked_view *topic, const struct verdict_topic *theirs)
 {
-    struct link_retention retention = {link_source_setting(topic->linked, "cleanup.policy"),
-                                       link_source_setting(topic->linked, "retention.ms"),
-                                       link_source_setting(topic->linked, "retention.bytes")};
-    struct link_expiry expiry = {topic, .retention = retention};
+    struct link_expiry expiry = {topic, .retention = link_stored_retention(topic)};
     for (int32_t i = 0; i < min_i32(topic->count, theirs->count); i++) {
         if (topic->rows[i] && topic->rows[i]->log_start <= theirs->logs[i].source_start) continue;
         if (!link_has_expired(run, &expiry, i, INT64_MAX)) return true;

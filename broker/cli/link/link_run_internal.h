@@ -103,20 +103,31 @@ NODISCARD bool link_compare(struct link_run *run, struct compared_log *log, bool
 struct link_retention {
     const char *policy, *ms, *bytes; /* NULL: unknown */
 };
+/* link_expiry.c: the retention among these settings. */
+struct link_retention link_retention_in(Skiff__LinkSetting *const *settings, size_t count);
+/* link_expiry.c: the source's, as the link has last seen it. */
+struct link_retention link_stored_retention(const struct linked_view *topic);
 /* link_expiry.c: the source's, unless --config tells the copy to keep more or less. */
-struct link_retention link_intended_retention(const struct link_run *run, const struct linked_view *topic);
-/* The state of link_has_expired() for one topic. The caller sets `topic` and `retention`, and leaves the rest zero. */
+struct link_retention link_intended_retention(const struct link_run *run, struct link_retention at_source);
+/* The first offset of each partition from some time on. It has no name until a cluster has been asked. */
+struct link_kept_offsets {
+    struct topic_offsets offsets;
+    const char *doubt;
+};
+/* The state of the next two functions for one topic. The caller sets `topic` and the retentions, and leaves the rest zero. */
 struct link_expiry {
     const struct linked_view *topic;
     struct link_retention retention;
-    const char *doubt; /* why the last call could not tell, or NULL */
-
-    struct topic_offsets kept; /* the source's first offsets within retention.ms; without a name until they are asked for */
-    const char *kept_doubt;
+    struct link_retention own; /* in effect at the copy; only for link_may_expire_early() */
+    const char *doubt;         /* why the last call could not tell, or NULL */
+    struct link_kept_offsets at_source, with_timestamp, here;
 };
 /* link_expiry.c: whether what the source has below the copy's log start is beyond the retention. Records of the copy from offset `end` on
  * do not count for retention.bytes. False if that is unknown, too. */
 bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end);
+/* link_expiry.c: whether a replica of the copy is free to delete records below `end` that are within `retention`, because of a shorter
+ * retention here, or of the records from `end` on. True if that is unknown, too. */
+bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end);
 /* link_verify.c: the stored offset below which the copy may have deleted keys, or 0. */
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition);
 /* link_verify.c: removes that mark after a comparison up to `end` has found no difference, unless this is a dry run. */

@@ -25,6 +25,8 @@ void link_facts_add_uncopied(struct link_run *run, struct verdict *verdict, cons
 bool link_facts_add_source_logs(struct link_run *run, struct verdict *verdict);
 /* Compares the partitions that may have deleted keys, or may lack records, with the source. */
 bool link_facts_compare_keys(struct link_run *run, struct link_facts *facts);
+/* Adds the settings of the step's topics in both clusters, or that they are unknown. */
+void link_facts_add_topic_settings(struct link_run *run, struct verdict *verdict);
 /* Adds settings and ACLs, or that they are unknown, and which records have expired by the source's settings. */
 void link_facts_add_settings(struct link_run *run, struct link_facts *facts);
 /* Compares the settings that decide which records a share group gets. The groups of both clusters must have been read. */

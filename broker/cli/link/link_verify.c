@@ -288,7 +288,7 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     const char *difference = NULL;
     v->uncopied += v->ends[t].of[i] - end;
     bool may_lack = linked_view_may_lack_records(topic, i);
-    bool is_meant_to = strstr(link_intended_retention(run, topic).policy, "compact") != NULL;
+    bool is_meant_to = strstr(link_intended_retention(run, link_stored_retention(topic)).policy, "compact") != NULL;
     v->is_partial |= may_lack && is_meant_to;
     if (!link_compare(run, &log, may_lack && !is_meant_to, &difference))
         return ARENA_TEXT(run->arena, "could not check: %s", client_reason(run->client));
@@ -300,7 +300,7 @@ static const char *verify_partition(struct verification *v, size_t t, int32_t i)
     /* After the link's end, this cluster's retention is its own affair. */
     if (topic->linked->has_ended || row->log_start <= log.source_start) return NULL;
     v->uncopied += row->log_start - log.source_start;
-    if (!v->expiry.topic) v->expiry = (struct link_expiry){topic, .retention = link_intended_retention(run, topic)};
+    if (!v->expiry.topic) v->expiry = (struct link_expiry){topic, .retention = link_intended_retention(run, link_stored_retention(topic))};
     if (link_has_expired(run, &v->expiry, i, INT64_MAX)) return NULL;
     if (v->expiry.doubt) return ARENA_TEXT(run->arena, "could not check: %s", v->expiry.doubt);
     return ARENA_TEXT(run->arena, "it lacks the source's oldest offsets, %lld to %lld, which retention or a request has deleted here",

@@ -214,15 +214,6 @@ bool plog_is_busy(const struct plog *log) { return log->truncation != TRUNCATION
 
 int64_t plog_size(const struct plog *log) { return log->closed_bytes + plog_active(log)->size; }
 
-int64_t plog_whole_size(const struct plog *log, int64_t *from)
-{
-    int64_t size = plog_size(log);
-    uint32_t first = 0;
-    for (; first < log->segment_count && log->segments[first]->base_offset < log->start; first++) size -= log->segments[first]->size;
-    *from = first < log->segment_count ? log->segments[first]->base_offset : plog_end(log);
-    return size;
-}
-
 int32_t plog_last_epoch(const struct plog *log)
 {
     return MUTANT("emptied_log_forgets_epoch") && log->start == plog_end(log) ? -1 : epoch_cache_last(&log->epochs);

@@ -177,8 +177,6 @@ void plog_note_missing(struct plog *log, int64_t from);
 int64_t plog_checkpoint_start(const struct plog *log);
 int64_t plog_size(const struct plog *log);   /* bytes in all segments */
 bool plog_is_failed(const struct plog *log); /* after ERR_IO */
-/* The size of the segments that hold no offset below the log start. *from gets their first offset, or else the log end. */
-int64_t plog_whole_size(const struct plog *log, int64_t *from);
 /* The log has failed only because another one has its directory. It has touched no file. */
 bool plog_is_name_taken(const struct plog *log);
 

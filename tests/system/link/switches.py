@@ -1,9 +1,12 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
 import itertools
+import os
+import pty
 import re
 import shutil
 import struct
+import subprocess
 import sys
 import threading
 import time
@@ -12,7 +15,7 @@ from pathlib import Path
 
 import wire_cases
 from clusters import TRANSACTIONAL, Cluster, Transaction, batch
-from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
+from rig import AUTHORIZER, TOOL, check, eventually, finish, matches, same, tool
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 from wire_peer import decode_request
 
@@ -160,25 +163,80 @@ def unknown_expiry():
     return east, west
 
 
+def write_segments(cluster, topic):
+    """Writes four batches of 10 KB that are about an hour old. With segment.ms=1000, each gets a segment."""
+    for i in range(4):
+        cluster.write(topic, wire_cases.batch([b"x" * 10000], timestamp=int(time.time() - 3600 + 2 * i) * 1000))
+
+
 @case
-def size_limit_after_drill():
-    """Each batch has 10 KB, and a segment holds one. The source keeps all its four batches, and a drill makes the copy lose the first."""
+def retention_in_drill():
+    """The source keeps all its records. Retention runs only where DeleteRecords starts it."""
     east, west = linked_pair("limit", east=Cluster("limit-east", settings=NO_RETENTION), west=Cluster("limit-west", settings=NO_RETENTION))
-    limits = {"pushed": 35000, "full": 25000}
+    limits = {"pushed": 35000, "due": 35000, "roomy": 99000, "full": 25000, "raised": 25000}
     for topic, limit in limits.items():
-        east.create(topic, f"retention.bytes={limit}", "segment.ms=1000")
-        for i in range(4):
-            east.write(topic, wire_cases.batch([b"x" * 10000], timestamp=int(time.time() - 60 + 2 * i) * 1000))
-    west.await_copy("dr", east, *limits)
+        east.create(topic, "segment.ms=1000", f"retention.bytes={limit}")
+    east.create("longer", "retention.ms=600000")
+    for topic in (*limits, "longer"):
+        write_segments(east, topic)
+    east.create("timeless")
+    east.write("timeless", wire_cases.batch([b"a", b"b"], timestamp=-1))
+    west.await_copy("dr", east, *limits, "longer", "timeless")
     west.link("failover dr")
-    for topic, size in {"pushed": 10000, "full": 10}.items():
-        west.write(topic, batch("d" * size))
+    for topic in ("pushed", "due", "roomy"):
+        west.write(topic, batch("d" * 10000))
+    for topic in ("pushed", "full", "raised", "timeless"):
         west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 1)))
+    east.run("configs", "--alter", "--topic", "raised", "--add-config", "retention.bytes=99000")
+    east.run("configs", "--alter", "--topic", "longer", "--add-config", "retention.ms=-1")
+    assert eventually(lambda: "retention.ms=-1" in east.run("configs", "--describe", "--topic", "longer"))
+    cuts = dict(re.findall(r"(\w+)-0: each replica sets offsets (\d+)", west.link("follow dr")))
+    same("records that a drill has pushed over the size limit are copied again", "1", cuts.get("pushed"))
+    same("also if a replica has yet to delete them", "0", cuts.get("due"))
+    same("or if the source's size limit has been raised", "1", cuts.get("raised"))
+    same("or its retention.ms", "0", cuts.get("longer"))
+    same("or if they have no timestamp", "1", cuts.get("timeless"))
+    same("a log below its limit loses only the drill's records", "4", cuts.get("roomy"))
+    same("and a full one that the drill has left alone loses nothing", None, cuts.get("full"))
+    check("the link gets the records back", all(west.has_copy_of(east, topic) for topic in ("pushed", "due", "timeless")))
+    return east, west
+
+
+@case
+def purge_during_prompt():
+    east, west = linked_pair("prompt")
+    west.link("failover dr")
+    person, terminal = pty.openpty()
+    command = [TOOL, "link", "follow", "dr", "--bootstrap-server", west.address]
+    with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as follow:
+        os.close(terminal)
+        shown = b""
+        while b"[y/N]" not in shown:
+            shown += os.read(person, 4096)
+        west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 2)))
+        os.write(person, b"yes\n")
+        shown = f"{follow.wait()}: {os.read(person, 4096).decode()}"
+    os.close(person)
+    matches("follow looks again after its prompt", "^1: .*nothing was cut.*orders-0 may have lost", shown)
     west.link("follow dr")
-    check("records that a drill has pushed over the size limit are copied again", west.has_copy_of(east, "pushed"))
-    assert eventually(lambda: west.end("full") == east.end("full"))
-    same("but not those that are beyond the limit without the drill", 1, west.begin("full"))
-    matches("and both copies are good", "^0: the copy matches", west.link("verify dr"))
+    check("and the next run gets the records back", west.has_copy_of(east, "orders"))
+    return east, west
+
+
+@case
+def size_limit_with_tiers():
+    west = tiered_cluster("stored-west")
+    west.nodes[0].settings |= {"remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200}
+    west.nodes[0].settings["log.initial.task.delay.ms"] = 0
+    east, west = linked_pair("stored", east=Cluster("stored-east", settings=NO_RETENTION), west=west)
+    east.create("big", "retention.bytes=25000", "segment.ms=1000")
+    assert west.has_copy_of(east, "big")
+    west.run("configs", "--alter", "--topic", "big", "--add-config", "remote.storage.enable=true,local.retention.bytes=1")
+    write_segments(east, "big")
+    request = wire_cases.list_offsets(-4, "big")  # for the first local offset
+    assert eventually(lambda: west.ask("ListOffsets", 8, request)["Topics"][0]["Partitions"][0]["Offset"] >= 3)
+    assert eventually(lambda: west.begin("big") == 1)
+    matches("records in the object store count towards the size limit", "^0: the copy matches", west.link("verify dr"))
     return east, west
 
 
