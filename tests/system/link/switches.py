@@ -437,13 +437,15 @@ def disk_from_before_a_resync(name="snapshot", is_undeleted=False):
     matches("the link is deleted", "^0: ", west.link("delete dr"))
     west.ask("DeleteRecords", 1, wire_cases.cut("passed", (0, 4)))
     deleted = [topic for topic in counts if is_undeleted and topic != "equal"]
+    # The link may have replaced an empty copy by itself, and then two deleted topics have that name.
+    ids = {topic: re.search(r"TopicId: (\S+)", west.run("topics", "--describe", "--topic", topic))[1] for topic in deleted}
     for topic in deleted:
         west.ask("DeleteTopics", 3, wire_cases.delete(None, 3, topic))
     restart(put_snapshot_back, counts.keys() - deleted)
     if deleted:
         check_restart("a deleted topic with an old log makes no restart copy another topic anew", ["equal"])
     for topic in deleted:
-        west.run("topic", "undelete", topic)
+        west.run("topic", "undelete", topic, f"--id={ids[topic]}")
     await_sync(counts)
     for topic, count in counts.items():
         expected = [b"later-%d" % i for i in range(4 if topic == "passed" else 0, count)]
