@@ -20,7 +20,11 @@ static Skiff__LinkProgress *progress_of_log(const struct links *links, struct uu
     row->stable_end = info.last_stable_offset;
     /* Commands take a value above the log's start for compaction. The start of a tiered log's local part is no sign of that. */
     row->lowest_cut = info.lowest_cut > info.local_start ? info.lowest_cut : min_i64(info.lowest_cut, info.log_start);
-    row->whole_bytes = replica_manager_whole_size(links->options.replicas, topic_id, index, &row->whole_start);
+    struct replica_whole_size whole = replica_manager_whole_size(links->options.replicas, topic_id, index);
+    row->whole_bytes = whole.bytes;
+    row->whole_start = whole.start;
+    row->uncounted_start = whole.uncounted_start;
+    row->uncounted_end = whole.uncounted_end;
     row->source_end = row->lag_ms = row->confirmed_ms = -1;
     row->state = LINK_OWN;
     if (info.is_under_min_isr) row->problem = pb_lend("it has too few replicas in sync here");

@@ -444,9 +444,13 @@ struct replica_info {
 bool replica_manager_info(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, struct replica_info *info);
 /* Whether the replica is here, and refuses records for lack of space. */
 bool replica_manager_lacks_space(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
-/* The size of the replica's segments that hold no offset below its first one, in the object store and on the disk together. *from gets
- * the first offset in them. 0 also if the replica is not here, or has not loaded its manifest. */
-int64_t replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t *from);
+/* The segments of a replica that hold no offset below its first one, in the object store and on the disk together. */
+struct replica_whole_size {
+    int64_t bytes;                          /* 0 also if the replica is not here, or has not loaded its manifest */
+    int64_t start;                          /* the first offset in them */
+    int64_t uncounted_start, uncounted_end; /* the rest of a local segment that begins below the end of the store */
+};
+struct replica_whole_size replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 size_t replica_manager_count(const struct replica_manager *manager);
 /* For metrics and checkers: every partition of the node, in the order in which it came here. */
 void replica_manager_each(const struct replica_manager *manager,

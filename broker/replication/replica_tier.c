@@ -158,22 +158,28 @@ int64_t replica_bytes_after_segment(const struct replica *replica, int64_t offse
     return bytes;
 }
 
-int64_t replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, int64_t *from)
+/* The local segments that hold no offset below this one. */
+static struct replica_whole_size local_whole_size(const struct plog *log, int64_t offset)
+{
+    struct plog_closed_segment first;
+    int64_t start = max_i64(offset, plog_start(log)), bytes = plog_bytes_from(log, start);
+    if (plog_closed_segment_at(log, start, &first) && first.base_offset < start) start = first.end;
+    return (struct replica_whole_size){.bytes = bytes, .start = bytes > 0 ? start : plog_end(log)};
+}
+
+struct replica_whole_size replica_manager_whole_size(const struct replica_manager *manager, struct uuid topic_id, int32_t partition)
 {
     const struct replica *replica = replica_find(manager, topic_id, partition);
-    if (!replica) return 0;
+    if (!replica) return (struct replica_whole_size){0};
+    int64_t start = replica_first_offset(replica);
+    if (start >= plog_start(replica->log)) return local_whole_size(replica->log, start);
     const struct replica_tier *tier = tier_part(replica)->tier;
     const Skiff__TierManifest *manifest = tier ? tier->manifest.message : NULL;
-    int64_t start = *from = replica_first_offset(replica);
-    if (start >= plog_start(replica->log)) {
-        struct plog_closed_segment first;
-        if (plog_closed_segment_at(replica->log, start, &first) && first.base_offset < start) *from = first.end;
-        return plog_bytes_from(replica->log, start);
-    }
     size_t at = manifest ? tier_segment_at(manifest, start) : 0;
-    if (!manifest || at == manifest->n_segments) return 0;
-    if (manifest->segments[at]->from < start) *from = manifest->segments[at]->end;
-    return tier_stored_bytes(manifest, *from) + plog_bytes_from(replica->log, manifest->end);
+    if (!manifest || at == manifest->n_segments) return (struct replica_whole_size){0};
+    if (manifest->segments[at]->from < start) start = manifest->segments[at]->end;
+    struct replica_whole_size local = local_whole_size(replica->log, manifest->end);
+    return (struct replica_whole_size){tier_stored_bytes(manifest, start) + local.bytes, start, manifest->end, local.start};
 }
 
 int64_t replica_tiered_first_offset(const struct replica *replica)

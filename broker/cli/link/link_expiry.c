@@ -40,14 +40,14 @@ static int64_t retention_limit(struct link_retention retention, const char *text
 struct age_question {
     struct link_cluster *cluster;
     struct link_kept_offsets *kept; /* remembers the response for the topic's other partitions */
-    int64_t since_ms;
+    int64_t since_ms;               /* or OFFSETS_EARLIEST, or NO_LIMIT */
 };
 
 /* Returns the first offset whose record has that time or a later one, INT64_MAX if there is none, or -1 if that is unknown. */
 static int64_t first_offset_since(struct link_run *run, struct link_expiry *expiry, int32_t partition, struct age_question question)
 {
     struct link_kept_offsets *kept = question.kept;
-    if (question.since_ms < 0) return 0;
+    if (question.since_ms == NO_LIMIT) return 0;
     if (!kept->offsets.name) {
         kept->offsets.name = expiry->topic->name;
         if (!link_cluster_offsets(question.cluster, &kept->offsets, 1, question.since_ms))
@@ -60,17 +60,24 @@ static int64_t first_offset_since(struct link_run *run, struct link_expiry *expi
 
 static int64_t oldest_kept_ms(const struct link_run *run, struct link_retention retention)
 {
-    return env_wall_ms(client_env(run->client)) - retention_limit(retention, retention.ms);
+    int64_t oldest_ms = env_wall_ms(client_env(run->client)) - retention_limit(retention, retention.ms);
+    return oldest_ms < 0 ? NO_LIMIT : oldest_ms;
 }
 
 static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)
 {
     struct age_question young = {&run->source, &expiry->at_source, oldest_kept_ms(run, expiry->retention)};
     int64_t first = first_offset_since(run, expiry, partition, young);
-    if (first != INT64_MAX) return first >= expiry->topic->rows[partition]->log_start;
-    /* A lookup does not find records without a timestamp, however young they are. */
+    int64_t start = expiry->topic->rows[partition]->log_start;
+    if (first < start) return false;
+    /* A lookup passes over records without a timestamp, however young they are. It also passes over what compaction has removed. */
     first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->with_timestamp, 0});
-    return first >= 0 && first != INT64_MAX;
+    if (first < (strstr(expiry->retention.policy, "compact") ? INT64_MAX : start)) return first >= 0;
+    /* The source may also have deleted those records since the caller looked. */
+    first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->source_starts, OFFSETS_EARLIEST});
+    expiry->lacks_timestamps = first >= 0 && first < start;
+    if (expiry->lacks_timestamps) expiry->doubt = "they have no timestamps";
+    return first >= start;
 }
 
 /* ---- by size ---- */
@@ -94,25 +101,41 @@ static int64_t count_copy_bytes(struct byte_count *count, int64_t first, int64_t
     return bytes;
 }
 
-/* Whether the batches from the log start to `end` have at least `limit` bytes. The size of the files cannot tell: the first segment may
- * hold deleted records, and a drill has written those from `end` on. Retention leaves less than a segment above the limit, so this reads
- * about two segments at most. Only a leader that reports no size, as in older releases, makes it read `limit` bytes. */
-static bool fills_size_limit(struct byte_count *count, const Skiff__LinkProgress *row, int64_t end, int64_t limit)
+/* Whether the batches in the range have at least `limit` bytes. The size of the files cannot tell: the first segment may hold deleted
+ * records, and a drill has written the last ones. Retention leaves less than a segment above the limit, so this reads a few segments at
+ * most. Only a leader that reports no size, as in older releases, makes it read `limit` bytes. */
+static bool fills_size_limit(struct byte_count *count, const Skiff__LinkProgress *row, struct link_range range, int64_t limit)
 {
-    if (row->whole_bytes == 0 || row->whole_start >= end) return count_copy_bytes(count, row->log_start, end, limit) >= limit;
+    if (row->whole_bytes == 0 || row->whole_start >= range.end) return count_copy_bytes(count, range.start, range.end, limit) >= limit;
     int64_t surplus = row->whole_bytes - limit;
-    if (surplus < 0 || end < row->log_end) surplus += count_copy_bytes(count, row->log_start, row->whole_start, INT64_MAX);
-    return surplus >= 0 && count_copy_bytes(count, end, row->log_end, surplus) <= surplus;
+    if (surplus < 0 || range.start > row->whole_start || range.end < row->log_end) {
+        surplus += count_copy_bytes(count, range.start, row->whole_start, INT64_MAX);
+        surplus += count_copy_bytes(count, row->uncounted_start, row->uncounted_end, INT64_MAX);
+    }
+    surplus -= count_copy_bytes(count, row->whole_start, range.start, surplus);
+    surplus -= count_copy_bytes(count, range.end, row->log_end, surplus);
+    return surplus >= 0;
 }
 
 /* False if a read fails, too. */
-static bool is_copy_full(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end, int64_t limit)
+static bool is_copy_full(struct link_run *run, struct link_expiry *expiry, int32_t partition, struct link_range range, int64_t limit)
 {
-    const Skiff__LinkProgress *row = expiry->topic->rows[partition];
     struct byte_count count = {run, expiry->topic->name, partition, NULL};
-    bool is_full = limit != NO_LIMIT && fills_size_limit(&count, row, min_i64(end, row->log_end), limit);
+    bool is_full = limit != NO_LIMIT && fills_size_limit(&count, expiry->topic->rows[partition], range, limit);
     if (!expiry->doubt) expiry->doubt = count.problem;
     return is_full && !count.problem;
+}
+
+/* The failover's own batches do not count: the one that ends the link, and the markers of the transactions that it aborts. */
+static bool has_records_from(struct link_run *run, const struct linked_view *topic, int32_t partition, int64_t offset)
+{
+    const Skiff__LinkProgress *row = topic->rows[partition];
+    if (row->log_end <= offset + 1) return false;
+    struct batch_reader reader = {&run->own, {topic->name, partition, offset}, .end = row->log_end};
+    bool has_records = false;
+    while (!has_records && batch_reader_next(&reader)) has_records = reader.batch.count > 0 && !record_batch_is_control(&reader.batch);
+    batch_reader_deinit(&reader);
+    return has_records || reader.place.offset < row->log_end;
 }
 
 /* ---- the questions ---- */
@@ -120,6 +143,7 @@ static bool is_copy_full(struct link_run *run, struct link_expiry *expiry, int32
 static bool is_retention_known(struct link_expiry *expiry)
 {
     bool is_known = expiry->retention.policy && expiry->retention.ms && expiry->retention.bytes;
+    expiry->lacks_timestamps = false;
     expiry->doubt =
         is_known ? NULL : "the source has not reported the topic's retention: try again, or allow the link's user DescribeConfigs";
     return is_known;
@@ -130,13 +154,14 @@ bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t 
     const struct link_retention retention = expiry->retention;
     const Skiff__LinkProgress *row = expiry->topic->rows[partition];
     if (!is_retention_known(expiry) || !row) return false;
+    struct link_range copied = {row->log_start, min_i64(end, row->log_end)};
     bool is_expired = has_expired_by_age(run, expiry, partition) ||
-                      is_copy_full(run, expiry, partition, end, retention_limit(retention, retention.bytes));
+                      is_copy_full(run, expiry, partition, copied, retention_limit(retention, retention.bytes));
     if (is_expired) expiry->doubt = NULL;
     return is_expired;
 }
 
-bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, struct link_range needed)
 {
     const struct link_retention retention = expiry->retention, own = expiry->own;
     const Skiff__LinkProgress *row = expiry->topic->rows[partition];
@@ -144,8 +169,9 @@ bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int
     if (!is_retention_known(expiry) || !row) return true;
     struct age_question young = {&run->own, &expiry->here, oldest_kept_ms(run, own)};
     bool is_shorter = retention_limit(own, own.ms) < retention_limit(retention, retention.ms);
-    if (is_shorter && first_offset_since(run, expiry, partition, young) > row->log_start) return true;
-    bool has_later_records = row->log_end > end + 1; /* the batch that ends a link takes one offset */
-    bool is_pressed = has_later_records || own_bytes < retention_limit(retention, retention.bytes);
-    return (is_pressed && is_copy_full(run, expiry, partition, INT64_MAX, own_bytes)) || expiry->doubt;
+    if (is_shorter && first_offset_since(run, expiry, partition, young) > needed.start) return true;
+    if (expiry->doubt || own_bytes == NO_LIMIT) return expiry->doubt;
+    if (own_bytes >= retention_limit(retention, retention.bytes) && !has_records_from(run, expiry->topic, partition, needed.end))
+        return false;
+    return is_copy_full(run, expiry, partition, (struct link_range){needed.start, row->log_end}, own_bytes) || expiry->doubt;
 }

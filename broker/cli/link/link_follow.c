@@ -1,6 +1,7 @@
 /* `skiff link follow`: cuts the topics where their link ended, and copies them again. */
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/link/link_verdict_internal.h"
+#include "common/checked.h"
 
 #define NOT_FOLLOWED "nothing was cut"
 
@@ -23,8 +24,13 @@ static bool can_keep_copy(struct link_run *run, struct link_expiry *expiry, cons
     expiry->doubt = NULL;
     if (topic->fate != TOPIC_COPIED || log->end <= 0) return false;
     if (log->source_start == VERDICT_NONE) return true;
-    if (log->start > log->source_start && !link_has_expired(run, expiry, partition, log->end)) return false;
-    return !link_may_expire_early(run, expiry, partition, log->end);
+    if (log->start > log->source_start && !link_has_expired(run, expiry, partition, log->end)) {
+        if (expiry->lacks_timestamps) expiry->doubt = NULL;
+        return false;
+    }
+    /* A new copy cannot bring back what the source no longer has, and a standby with a longer retention may have much of that. */
+    struct link_range needed = {max_i64(log->start, log->source_start), log->end};
+    return needed.start >= needed.end || !link_may_expire_early(run, expiry, partition, needed);
 }
 
 static void plan_followed_topic(struct link_run *run, const struct verdict_topic *topic, const struct linked_view *view,

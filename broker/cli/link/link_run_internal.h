@@ -120,14 +120,18 @@ struct link_expiry {
     struct link_retention retention;
     struct link_retention own; /* in effect at the copy; only for link_may_expire_early() */
     const char *doubt;         /* why the last call could not tell, or NULL */
-    struct link_kept_offsets at_source, with_timestamp, here;
+    bool lacks_timestamps;     /* that is the doubt, so another try would not help */
+    struct link_kept_offsets at_source, with_timestamp, source_starts, here;
 };
 /* link_expiry.c: whether what the source has below the copy's log start is beyond the retention. Records of the copy from offset `end` on
  * do not count for retention.bytes. False if that is unknown, too. */
 bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end);
-/* link_expiry.c: whether a replica of the copy is free to delete records below `end` that are within `retention`, because of a shorter
- * retention here, or of the records from `end` on. True if that is unknown, too. */
-bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end);
+struct link_range {
+    int64_t start, end;
+};
+/* link_expiry.c: whether a replica of the copy is free to delete records in the range that are within `retention`, because of a shorter
+ * retention here, or of the records above the range. True if that is unknown, too. */
+bool link_may_expire_early(struct link_run *run, struct link_expiry *expiry, int32_t partition, struct link_range needed);
 /* link_verify.c: the stored offset below which the copy may have deleted keys, or 0. */
 int64_t link_unsure_end(const Skiff__LinkedTopic *linked, int32_t partition);
 /* link_verify.c: removes that mark after a comparison up to `end` has found no difference, unless this is a dry run. */

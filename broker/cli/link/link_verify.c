@@ -206,6 +206,7 @@ static void take_new_starts(struct link_run *run, struct compared_log *log, int6
     Skiff__LinkProgress *row = arena_calloc(run->arena, 1, sizeof *row);
     *row = *log->topic->rows[log->partition];
     row->log_start = min_i64(ours, log->end);
+    if (row->log_start > row->whole_start) row->whole_bytes = 0; /* that size includes deleted records now */
     log->topic->rows[log->partition] = row;
 }
 

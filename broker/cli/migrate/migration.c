@@ -232,8 +232,8 @@ static bool check_whose_dirs(struct migration *migration)
         return findings_refuse(&migration->findings, "`skiff %s` was interrupted here: run it again first",
                                direction->is_from_kafka ? "export-kafka" : "adopt");
     return folder_has(folder_join(&migration->arena, first, direction->old_metadata), ".") ||
-           findings_refuse(&migration->findings, "%s has no %s: it is not %s's, or this was done already", first, direction->old_metadata,
-                           direction->from);
+           findings_refuse(&migration->findings, "%s has no folder %s: it is not %s's, or this was done already", first,
+                           direction->old_metadata, direction->from);
 }
 
 static int migrate_node(struct migration *migration, const struct cli_command *command, const char *saved)

@@ -25,6 +25,7 @@ from lossy_proxy import LossyProxy
 CASES = []
 MANY_PARTITIONS = 300
 FETCH, LIST_OFFSETS, OFFSET_COMMIT, DESCRIBE_CONFIGS = b"\0\x01", b"\0\x02", b"\0\x08", b"\0\x20"
+EARLIEST, EARLIEST_LOCAL, LAST_TIERED = -2, -4, -5
 NO_RETENTION = {"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}
 
 
@@ -43,10 +44,10 @@ def linked_pair(name, options="", east=None, west=None):
     return east, west
 
 
-def tiered_cluster(name):
+def tiered_cluster(name, count=1):
     bucket = Path(name + "-bucket").absolute()
     bucket.mkdir()
-    return Cluster(name, settings={"remote.log.storage.system.enable": "true", "remote.log.storage.url": f"file://{bucket}"})
+    return Cluster(name, count, settings={"remote.log.storage.system.enable": "true", "remote.log.storage.url": f"file://{bucket}"})
 
 
 class HoldingProxy(LossyProxy):
@@ -173,17 +174,19 @@ def write_segments(cluster, topic):
 def retention_in_drill():
     """The source keeps all its records. Retention runs only where DeleteRecords starts it."""
     east, west = linked_pair("limit", east=Cluster("limit-east", settings=NO_RETENTION), west=Cluster("limit-west", settings=NO_RETENTION))
-    limits = {"pushed": 35000, "due": 35000, "roomy": 99000, "full": 25000, "raised": 25000}
+    limits = {"pushed": 35000, "due": 35000, "roomy": 99000, "full": 25000, "raised": 25000, "archive": 35000}
     for topic, limit in limits.items():
         east.create(topic, "segment.ms=1000", f"retention.bytes={limit}")
     east.create("longer", "retention.ms=600000")
     for topic in (*limits, "longer"):
         write_segments(east, topic)
     east.create("timeless")
-    east.write("timeless", wire_cases.batch([b"a", b"b"], timestamp=-1))
+    east.write("timeless", wire_cases.batch([b"a"], timestamp=-1))
+    east.write("timeless", batch("b"))
     west.await_copy("dr", east, *limits, "longer", "timeless")
     west.link("failover dr")
-    for topic in ("pushed", "due", "roomy"):
+    east.ask("DeleteRecords", 1, wire_cases.cut("archive", (0, 3)))
+    for topic in ("pushed", "due", "roomy", "archive"):
         west.write(topic, batch("d" * 10000))
     for topic in ("pushed", "full", "raised", "timeless"):
         west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 1)))
@@ -197,7 +200,8 @@ def retention_in_drill():
     same("or its retention.ms", "0", cuts.get("longer"))
     same("or if they have no timestamp", "1", cuts.get("timeless"))
     same("a log below its limit loses only the drill's records", "4", cuts.get("roomy"))
-    same("and a full one that the drill has left alone loses nothing", None, cuts.get("full"))
+    same("and so does a full one whose oldest records the source no longer has", "4", cuts.get("archive"))
+    same("a full one that the drill has left alone loses nothing", None, cuts.get("full"))
     check("the link gets the records back", all(west.has_copy_of(east, topic) for topic in ("pushed", "due", "timeless")))
     return east, west
 
@@ -224,19 +228,48 @@ def purge_during_prompt():
 
 
 @case
+def size_limit_after_abort():
+    east, west = linked_pair("mark", east=Cluster("mark-east", settings=NO_RETENTION), west=Cluster("mark-west", settings=NO_RETENTION))
+    east.create("full", "retention.bytes=1")
+    east.write("full", batch("plain"))
+    Transaction(east, "open", "full")
+    assert west.has_copy_of(east, "full")
+    west.link("failover dr")
+    matches("the failover's abort marker does not make a full log begin anew", "^0: .*full-0: [^\n]* 2 to 3 aside", west.link("follow dr"))
+    return east, west
+
+
+@case
 def size_limit_with_tiers():
-    west = tiered_cluster("stored-west")
-    west.nodes[0].settings |= {"remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200}
-    west.nodes[0].settings["log.initial.task.delay.ms"] = 0
+    """The tiered leader closes an idle segment by the clock, and its follower does not. Then the follower leads."""
+    west = tiered_cluster("stored-west", 2)
+    for node in west.nodes:
+        node.settings |= {"remote.log.manager.task.interval.ms": 99, "log.retention.check.interval.ms": 99, "log.initial.task.delay.ms": 0}
     east, west = linked_pair("stored", east=Cluster("stored-east", settings=NO_RETENTION), west=west)
-    east.create("big", "retention.bytes=25000", "segment.ms=1000")
+    east.create("big", "retention.bytes=45000", "segment.ms=1000")
     assert west.has_copy_of(east, "big")
     west.run("configs", "--alter", "--topic", "big", "--add-config", "remote.storage.enable=true,local.retention.bytes=1")
+
+    def await_offset(kind, offset):
+        request = wire_cases.list_offsets(kind, "big")
+        assert eventually(lambda: west.ask("ListOffsets", 9, request)["Topics"][0]["Partitions"][0]["Offset"] >= offset)
+
     write_segments(east, "big")
-    request = wire_cases.list_offsets(-4, "big")  # for the first local offset
-    assert eventually(lambda: west.ask("ListOffsets", 8, request)["Topics"][0]["Partitions"][0]["Offset"] >= 3)
-    assert eventually(lambda: west.begin("big") == 1)
+    await_offset(LAST_TIERED, 3)
+    west.run("configs", "--alter", "--topic", "big", "--add-config", "segment.ms=86400000")
+    query = wire_cases.describe(2, "big", ["segment.ms"])
+    assert eventually(lambda: all("86400000" in str(peer.ask("DescribeConfigs", 1, query)) for peer in west.peers))
+    for _ in range(2):
+        east.write("big", batch("x" * 10000))
+    await_offset(EARLIEST, 1)
+    await_offset(EARLIEST_LOCAL, 3)
     matches("records in the object store count towards the size limit", "^0: the copy matches", west.link("verify dr"))
+    assert eventually(lambda: len(west.partitions("big")[0]["IsrNodes"]) == 2)
+    other = 1 - west.partitions("big")[0]["LeaderId"]
+    moves = [{"Name": "big", "Partitions": [{"PartitionIndex": 0, "Replicas": [other]}]}]
+    west.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": moves})
+    assert eventually(lambda: west.partitions("big")[0]["LeaderId"] == other)
+    check("and so does a local segment that begins below the store's end", eventually(lambda: west.link("verify dr").startswith("0: ")))
     return east, west
 
 
