@@ -8,6 +8,12 @@ from rig import AUTHORIZER, SERVER, certificate, check, eventually, finish, jaas
 OPEN_PORTS = "warning +node 0, the controller's port, and that of zookeeper.connect: anybody is let in without TLS and SASL"
 
 
+def ask_doctor(cluster: Cluster) -> str:
+    """A node that has just started may still be missing from the metadata, and then doctor does not examine it."""
+    assert eventually(lambda: cluster.ask("doctor")[1].count("sends clients to") == len(cluster.nodes))
+    return cluster.ask("doctor")[1]
+
+
 def new_cluster_with_passwords() -> None:
     cluster = Cluster("sasl", "SASL_SSL", {**TLS, **PLAIN, **AUTHORIZER, "super.users": "User:ops"})
     cluster.listener = "INNER"
@@ -33,7 +39,7 @@ def nodes_that_are_no_super_users() -> None:
         node.settings["ssl.keystore.location"] = certificate(node.name, f"/CN={node.name}", "ca")
         check(f"{node.name} rejoins with TLS between brokers, before the others have it", node.start())
         if node is cluster.nodes[0]:
-            matches("doctor says who keeps its ports open", OPEN_PORTS + r" \(broker [12] has PLAINTEXT", cluster.ask("doctor")[1])
+            matches("doctor says who keeps its ports open", OPEN_PORTS + r" \(broker [12] has PLAINTEXT", ask_doctor(cluster))
     check("the ports close when the last one has it", eventually(lambda: cluster.open_ports() == 0))
     users = [word for node in cluster.nodes for word in ("--allow-principal", f"User:CN={node.name}")]
     same("an ACL makes them nodes", 0, cluster.ask("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
@@ -71,10 +77,10 @@ def upgraded_cluster() -> None:
     strangers = cluster.connect()
     check("at level 8 the ports serve nodes without a login", all(map(answers_stranger, strangers)))
     matches("the log says until when", "WARN.*let anybody in .*skiff cluster upgrade", cluster.nodes[1].log())
-    matches("and so does doctor", OPEN_PORTS + r"\s+cure +[^\n]*skiff cluster upgrade", cluster.ask("doctor")[1])
+    matches("and so does doctor", OPEN_PORTS + r"\s+cure +[^\n]*skiff cluster upgrade", ask_doctor(cluster))
     same("the level is raised", 0, cluster.ask("cluster", "upgrade", "--yes")[0])
     check("the ports close without a restart", eventually(lambda: cluster.open_ports() == 0))
-    matches("which doctor sees", "ok +node 0, the controller's port", cluster.ask("doctor")[1])
+    matches("which doctor sees", "ok +node 0, the controller's port", ask_doctor(cluster))
     check("also for connections that were open", not any(map(answers_stranger, strangers)))
     check("the nodes come back after a full stop", cluster.restart())
     change_scram_password(cluster)
@@ -89,7 +95,7 @@ def upgrade_with_wrong_password() -> None:
     second.settings["sasl.jaas.config"] = typo
     cluster.nodes[0].start()  # so that it is the active controller
     check("at level 8 a node with a wrong password joins", second.start() and cluster.is_whole())
-    matches("doctor names it", r"warning +node 1, its login at the active controller has failed", cluster.ask("doctor")[1])
+    matches("doctor names it", r"warning +node 1, its login at the active controller has failed", ask_doctor(cluster))
     matches("the level is not raised", "Could not upgrade.*reaches controller 0 only without them", cluster.ask(*upgrade)[1])
     second.stop()
     second.settings["sasl.jaas.config"] = PLAIN["sasl.jaas.config"]
