@@ -6,6 +6,7 @@
 limits() { "$tools/limits" "$address" "$@"; }
 # Whoever asks: brokers hear of a quota one after the other.
 is_refused() { [[ $(limits create 7 "$1" 4) =~ ^error=89\ throttle_ms=[1-9] ]]; }
+is_throttled() { (($(told throttled "$(limits ask 100)") > 0)); }
 
 start_cluster 3
 address=$(address_of 0)
@@ -21,14 +22,15 @@ must "no quota any more" limits quota client-id "" controller_mutation_rate=
 same "nobody is refused" "error=0 throttle_ms=0" "$(limits create 7 third 4)"
 
 # ---- time ------------------------------------------------------------------------------------------------------------
-report=$(limits ask 200)
+report=$(limits ask 400)
 echo "# without a quota: $report"
-same "without a quota everything is answered" 200 "$(told answered "$report")"
+same "without a quota everything is answered" 400 "$(told answered "$report")"
 quick=$(told ms "$report")
 # A tenth of a percent is a millisecond of each second: what is asked below takes several.
 must "a tenth of a percent of the thread for each client" limits quota client-id "" request_percentage=0.1
-report=$(limits ask 200)
+check "the client uses up what it may take at once" await 60 is_throttled
+report=$(limits ask 400)
 echo "# with a quota: $report"
-same "with one, too" 200 "$(told answered "$report")"
+same "with one, too" 400 "$(told answered "$report")"
 at_least "but it takes longer" $((quick + 300)) "$(told ms "$report")" ms
 must "no quota any more" limits quota client-id "" request_percentage=
