@@ -35,12 +35,14 @@ static int64_t retention_limit(struct link_retention retention, const char *text
     return is_set && limit >= 0 ? limit : NO_LIMIT;
 }
 
+static bool has_records(const struct record_batch *batch) { return batch->count > 0 && !record_batch_is_control(batch); }
+
 /* ---- by age ---- */
 
 struct age_question {
     struct link_cluster *cluster;
     struct link_kept_offsets *kept; /* remembers the response for the topic's other partitions */
-    int64_t since_ms;               /* or OFFSETS_EARLIEST, or NO_LIMIT */
+    int64_t since_ms;               /* or NO_LIMIT */
 };
 
 /* Returns the first offset whose record has that time or a later one, INT64_MAX if there is none, or -1 if that is unknown. */
@@ -64,20 +66,27 @@ static int64_t oldest_kept_ms(const struct link_run *run, struct link_retention 
     return oldest_ms < 0 ? NO_LIMIT : oldest_ms;
 }
 
+/* The source has no record with a timestamp below `end`. Returns whether it has no other record there either, as after compaction. */
+static bool is_source_empty_below(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+{
+    struct batch_reader reader = {&run->source, {expiry->topic->name, partition, 0}, .end = end, .skips_deleted = true};
+    while (!expiry->lacks_timestamps && batch_reader_next(&reader))
+        expiry->lacks_timestamps = has_records(&reader.batch) && reader.batch.max_timestamp < 0;
+    if (expiry->lacks_timestamps) expiry->doubt = "they have no timestamps";
+    if (reader.has_failed) expiry->doubt = ARENA_TEXT(run->arena, "the source cannot be read: %s", client_reason(run->client));
+    batch_reader_deinit(&reader);
+    return !expiry->doubt;
+}
+
 static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)
 {
     struct age_question young = {&run->source, &expiry->at_source, oldest_kept_ms(run, expiry->retention)};
     int64_t first = first_offset_since(run, expiry, partition, young);
     int64_t start = expiry->topic->rows[partition]->log_start;
     if (first < start) return false;
-    /* A lookup passes over records without a timestamp, however young they are. It also passes over what compaction has removed. */
+    /* A lookup passes over records without a timestamp, however young they are. */
     first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->with_timestamp, 0});
-    if (first < (strstr(expiry->retention.policy, "compact") ? INT64_MAX : start)) return first >= 0;
-    /* The source may also have deleted those records since the caller looked. */
-    first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->source_starts, OFFSETS_EARLIEST});
-    expiry->lacks_timestamps = first >= 0 && first < start;
-    if (expiry->lacks_timestamps) expiry->doubt = "they have no timestamps";
-    return first >= start;
+    return first < start ? first >= 0 : is_source_empty_below(run, expiry, partition, start);
 }
 
 /* ---- by size ---- */
@@ -132,10 +141,10 @@ static bool has_records_from(struct link_run *run, const struct linked_view *top
     const Skiff__LinkProgress *row = topic->rows[partition];
     if (row->log_end <= offset + 1) return false;
     struct batch_reader reader = {&run->own, {topic->name, partition, offset}, .end = row->log_end};
-    bool has_records = false;
-    while (!has_records && batch_reader_next(&reader)) has_records = reader.batch.count > 0 && !record_batch_is_control(&reader.batch);
+    bool is_found = false;
+    while (!is_found && batch_reader_next(&reader)) is_found = has_records(&reader.batch);
     batch_reader_deinit(&reader);
-    return has_records || reader.place.offset < row->log_end;
+    return is_found || reader.place.offset < row->log_end;
 }
 
 /* ---- the questions ---- */

@@ -228,6 +228,27 @@ def purge_during_prompt():
 
 
 @case
+def history_of_a_compacted_topic():
+    """The source has compacted away more than the standby's retention has deleted."""
+    east, west = linked_pair("history", "--config cleanup.policy=delete", west=Cluster("history-west", settings=NO_RETENTION))
+    east.create("state", "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=86400000")
+    for age in (80, 60, 40, 20, 0):
+        east.write("state", wire_cases.batch([b"x"], key=b"k", timestamp=int((time.time() - age) * 1000)))
+    assert west.has_copy_of(east, "state")
+    east.run("configs", "--alter", "--topic", "state", "--add-config", "min.compaction.lag.ms=0")
+    assert eventually(lambda: int(east.run("consume", "state", "--exit-at-end", "--print", "offset").split()[0]) >= 3)
+    west.ask("DeleteRecords", 1, wire_cases.cut("state", (0, 1)))
+    matches("a copy does not lack what the source has compacted away", "^0: ", west.link("verify dr"))
+    west.link("failover dr")
+    matches("the drill ends", "^0: ", west.link("follow dr"))
+    east.write("state", batch("later", key=b"k"))
+    assert eventually(lambda: west.end("state") == 6)
+    kept = west.run("consume", "state", "--exit-at-end", "--print", "offset").split()
+    same("and the standby keeps the history", ["1", "2", "3", "4", "5"], kept)
+    return east, west
+
+
+@case
 def size_limit_after_abort():
     east, west = linked_pair("mark", east=Cluster("mark-east", settings=NO_RETENTION), west=Cluster("mark-west", settings=NO_RETENTION))
     east.create("full", "retention.bytes=1")
