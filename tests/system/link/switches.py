@@ -1171,11 +1171,12 @@ def deleted_group():
     deleted_at = time.monotonic()
 
     def has_newer_moment():
+        east.write("orders", batch("x"))  # The link stores a moment only if it differs from the last one.
         elapsed = time.monotonic() - deleted_at
         age = re.search(r"would go back ([\d.]+) s", west.link("status dr"))
-        return age and float(age[1]) + 5 < elapsed
+        return age and float(age[1]) + 1 < elapsed
 
-    assert eventually(has_newer_moment)
+    assert eventually(has_newer_moment) and west.has_copy_of(east, "orders")
     matches(
         "a failover names a group that the source has deleted", "^0: (?!.*group kept has).*group gone has offsets", west.link("failover dr")
     )
