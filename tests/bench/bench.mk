@@ -15,6 +15,8 @@ bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
 bench-link: all $(B)/load
 	$(MEASURED) tests/bench/link.sh
+bench-packages: packages
+	tests/bench/packages.sh
 bench-tables: all
 	$(MEASURED) tests/bench/tables.sh
 bench-security: all $(B)/load $(B)/acl-check
@@ -27,4 +29,4 @@ bench bench-link bench-security bench-tables check-instructions: $(if $(SKIFF_SE
 MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
 	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.sh
-.PHONY: check-instructions bench bench-tools bench-link bench-security bench-tables bench-record-checks
+.PHONY: check-instructions bench bench-tools bench-link bench-packages bench-security bench-tables bench-record-checks

@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -167,6 +168,21 @@ START_TEST(file_calls_go_on_after_a_signal)
     kernel.interruptions = 3;
     ck_assert_int_eq(env_commit_wait(world.env, &world.file, 1, NULL, 0), ERR_OK);
     ck_assert_int_eq(kernel.interruptions, 0);
+    world_deinit(&world);
+}
+END_TEST
+
+/* Freeing reserved blocks waits for the disk, which would slow the end of each test that uses such a node. */
+START_TEST(file_gets_no_reserved_space_once_flushes_are_skipped)
+{
+    struct world world;
+    struct stat status;
+    const int64_t size = 1 << 20;
+    world_init(&world);
+    io_skip_flushes();
+    ck_assert_int_eq(env_allocate(world.env, world.file, 0, size), ERR_OK);
+    ck_assert_int_eq(stat(world.path, &status), 0);
+    ck_assert_int_lt(status.st_blocks * 512, size);
     world_deinit(&world);
 }
 END_TEST
@@ -343,6 +359,7 @@ int main(void)
         TEST(lane_flushes_of_one_round_run_at_the_same_time),
         TEST(timer_that_became_due_while_the_machine_slept_fires_soon_after),
         TEST(timer_is_on_time_where_the_machine_has_slept_before),
+        TEST(file_gets_no_reserved_space_once_flushes_are_skipped), /* It is last, because flushes cannot be turned on again. */
     };
     return check_main("io_system", tests, COUNT_OF(tests), NULL, NULL);
 }
