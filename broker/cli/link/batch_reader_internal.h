@@ -5,6 +5,8 @@
 #include "broker/client/views/link_cluster.h"
 #include "proto/records/record_batch.h"
 
+#define OPENED_BYTES_MAX (1 << 30) /* of a compressed batch */
+
 struct batch_reader {
     /* The caller sets these, and leaves the rest zero. */
     struct link_cluster *cluster;

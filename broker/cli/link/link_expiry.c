@@ -42,7 +42,7 @@ static bool has_records(const struct record_batch *batch) { return batch->count 
 struct age_question {
     struct link_cluster *cluster;
     struct link_kept_offsets *kept; /* remembers the response for the topic's other partitions */
-    int64_t since_ms;               /* or NO_LIMIT */
+    int64_t since_ms;               /* or OFFSETS_EARLIEST, or NO_LIMIT */
 };
 
 /* Returns the first offset whose record has that time or a later one, INT64_MAX if there is none, or -1 if that is unknown. */
@@ -66,16 +66,37 @@ static int64_t oldest_kept_ms(const struct link_run *run, struct link_retention 
     return oldest_ms < 0 ? NO_LIMIT : oldest_ms;
 }
 
-/* The source has no record with a timestamp below `end`. Returns whether it has no other record there either, as after compaction. */
-static bool is_source_empty_below(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t end)
+/* Returns whether the batch's records in the range are all beyond the retention. One that cannot be opened counts as young. */
+static bool has_batch_expired(struct link_expiry *expiry, const struct record_batch *batch, struct link_range range, int64_t oldest_ms)
 {
-    struct batch_reader reader = {&run->source, {expiry->topic->name, partition, 0}, .end = end, .skips_deleted = true};
-    while (!expiry->lacks_timestamps && batch_reader_next(&reader))
-        expiry->lacks_timestamps = has_records(&reader.batch) && reader.batch.max_timestamp < 0;
+    struct record_iterator iterator = {0};
+    struct record record;
+    bool is_expired = record_iterator_init(&iterator, batch, OPENED_BYTES_MAX) == ERR_OK;
+    while (is_expired && record_iterator_next(&iterator, &record)) {
+        if (record.offset < range.start || record.offset >= range.end) continue;
+        expiry->lacks_timestamps = oldest_ms != NO_LIMIT && record.timestamp < 0;
+        is_expired = oldest_ms != NO_LIMIT && record.timestamp >= 0 && record.timestamp < oldest_ms;
+    }
+    is_expired = is_expired && record_iterator_is_whole(&iterator);
+    record_iterator_deinit(&iterator);
+    return is_expired;
+}
+
+/* Reads what the source has below the copy's start, up to the first record that it has to keep. Compaction may have left none there. */
+static bool has_expired_by_records(struct link_run *run, struct link_expiry *expiry, int32_t partition)
+{
+    struct age_question earliest = {&run->source, &expiry->source_starts, OFFSETS_EARLIEST};
+    struct link_range lacking = {first_offset_since(run, expiry, partition, earliest), expiry->topic->rows[partition]->log_start};
+    if (lacking.start < 0 || lacking.start == INT64_MAX) return false;
+    struct batch_reader reader = {&run->source, {expiry->topic->name, partition, lacking.start}, .end = lacking.end, .skips_deleted = true};
+    int64_t oldest_ms = oldest_kept_ms(run, expiry->retention);
+    bool is_expired = true;
+    while (is_expired && batch_reader_next(&reader))
+        is_expired = !has_records(&reader.batch) || has_batch_expired(expiry, &reader.batch, lacking, oldest_ms);
     if (expiry->lacks_timestamps) expiry->doubt = "they have no timestamps";
     if (reader.has_failed) expiry->doubt = ARENA_TEXT(run->arena, "the source cannot be read: %s", client_reason(run->client));
     batch_reader_deinit(&reader);
-    return !expiry->doubt;
+    return is_expired && !reader.has_failed;
 }
 
 static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)
@@ -86,7 +107,7 @@ static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry,
     if (first < start) return false;
     /* A lookup passes over records without a timestamp, however young they are. */
     first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->with_timestamp, 0});
-    return first < start ? first >= 0 : is_source_empty_below(run, expiry, partition, start);
+    return first < start ? first >= 0 : has_expired_by_records(run, expiry, partition);
 }
 
 /* ---- by size ---- */
@@ -166,6 +187,9 @@ bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t 
     struct link_range copied = {row->log_start, min_i64(end, row->log_end)};
     bool is_expired = has_expired_by_age(run, expiry, partition) ||
                       is_copy_full(run, expiry, partition, copied, retention_limit(retention, retention.bytes));
+    /* Without a limit by age no record expires, but the source may have none in that range. */
+    if (!is_expired && !expiry->doubt && oldest_kept_ms(run, retention) == NO_LIMIT)
+        is_expired = has_expired_by_records(run, expiry, partition);
     if (is_expired) expiry->doubt = NULL;
     return is_expired;
 }

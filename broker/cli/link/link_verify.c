@@ -8,8 +8,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 
-#define OPENED_BYTES_MAX (1 << 30)
-
 static const char ONLY_IN_COPY[] = "only the copy has the record", ONLY_IN_SOURCE[] = "only the source has the record";
 
 /* A record that only one side has. */

@@ -44,6 +44,10 @@ def linked_pair(name, options="", east=None, west=None):
     return east, west
 
 
+def offsets_of_records(cluster, topic):
+    return [int(offset) for offset in cluster.run("consume", topic, "--exit-at-end", "--print", "offset").split()]
+
+
 def tiered_cluster(name, count=1):
     bucket = Path(name + "-bucket").absolute()
     bucket.mkdir()
@@ -231,20 +235,56 @@ def purge_during_prompt():
 def history_of_a_compacted_topic():
     """The source has compacted away more than the standby's retention has deleted."""
     east, west = linked_pair("history", "--config cleanup.policy=delete", west=Cluster("history-west", settings=NO_RETENTION))
-    east.create("state", "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=86400000")
-    for age in (80, 60, 40, 20, 0):
-        east.write("state", wire_cases.batch([b"x"], key=b"k", timestamp=int((time.time() - age) * 1000)))
-    assert west.has_copy_of(east, "state")
-    east.run("configs", "--alter", "--topic", "state", "--add-config", "min.compaction.lag.ms=0")
-    assert eventually(lambda: int(east.run("consume", "state", "--exit-at-end", "--print", "offset").split()[0]) >= 3)
-    west.ask("DeleteRecords", 1, wire_cases.cut("state", (0, 1)))
+    compacted = "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=86400000"
+    topics = {"state": "retention.ms=86400000", "forever": "retention.ms=-1"}
+    for topic, retention in topics.items():
+        east.create(topic, *compacted, retention)
+        for age in (80, 60, 40, 20, 0):
+            east.write(topic, wire_cases.batch([b"x"], key=b"k", timestamp=int((time.time() - age) * 1000)))
+        assert west.has_copy_of(east, topic)
+        east.run("configs", "--alter", "--topic", topic, "--add-config", "min.compaction.lag.ms=0")
+    assert eventually(lambda: all(offsets_of_records(east, topic)[0] >= 3 for topic in topics))
+    for topic in topics:
+        west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 1)))
     matches("a copy does not lack what the source has compacted away", "^0: ", west.link("verify dr"))
     west.link("failover dr")
     matches("the drill ends", "^0: ", west.link("follow dr"))
-    east.write("state", batch("later", key=b"k"))
-    assert eventually(lambda: west.end("state") == 6)
-    kept = west.run("consume", "state", "--exit-at-end", "--print", "offset").split()
-    same("and the standby keeps the history", ["1", "2", "3", "4", "5"], kept)
+    for topic, retention in topics.items():
+        east.write(topic, batch("later", key=b"k"))
+        assert eventually(lambda topic=topic: west.end(topic) == 6)
+        same(f"and the standby keeps the history with {retention}", [1, 2, 3, 4, 5], offsets_of_records(west, topic))
+    return east, west
+
+
+@case
+def start_inside_a_batch():
+    """The header of a batch has only the latest timestamp, and keeps the first offset after compaction."""
+    east, west = linked_pair(
+        "inside", east=Cluster("inside-east", settings=NO_RETENTION), west=Cluster("inside-west", settings=NO_RETENTION)
+    )
+    now = int(time.time() * 1000)
+    east.create("mixed")
+    records = wire_cases.record(0, b"a", b"x") + wire_cases.record(1, b"b", b"x", timestamp_delta=now + 1)
+    east.write("mixed", wire_cases.batch([b"x"] * 2, timestamp=-1, latest=now, records=records))
+    east.create(
+        "thinned", "cleanup.policy=compact,delete", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=86400000"
+    )
+    east.write(
+        "thinned", wire_cases.batch([b"x"] * 2, timestamp=-1, records=wire_cases.record(0, b"k", b"x") + wire_cases.record(1, b"j", b"x"))
+    )
+    for _ in range(3):
+        east.write("thinned", wire_cases.batch([b"x" * 600000], key=b"k", timestamp=now - 60000))
+    west.await_copy("dr", east, "mixed", "thinned")
+    east.run("configs", "--alter", "--topic", "thinned", "--add-config", "min.compaction.lag.ms=0")
+    assert eventually(lambda: offsets_of_records(east, "thinned")[0] == 1)
+    for topic in "mixed", "thinned":
+        west.ask("DeleteRecords", 1, wire_cases.cut(topic, (0, 1)))
+    matches("a record that compaction has taken out of a batch is not missed", "^0: ", west.link("verify dr --topic thinned"))
+    matches("one without a timestamp is, though its batch has one", "^1: .*no timestamps", west.link("verify dr --topic mixed"))
+    matches("and it blocks a promotion", "^1: .*mixed-0", west.link("promote dr --dry-run"))
+    west.link("failover dr")
+    west.link("follow dr")
+    check("follow gets it back", eventually(lambda: offsets_of_records(west, "mixed") == [0, 1]))
     return east, west
 
 
