@@ -130,6 +130,11 @@ bool link_resync(struct link_run *run)
     }
     if (change->n_topics == 0 && left.count == 0) {
         cli_note(run->command, is_stuck ? "nothing can be resynced" : "no partition is stuck, and no compacted one differs");
+        /* A link that has just started, or was altered, has yet to find its stuck partitions again. */
+        struct link_lag lag = link_view_lag(&run->view);
+        if (lag.state == LINK_COPYING && lag.records < 0)
+            cli_note(run->command,
+                     "the link has not checked each partition with the source yet. If one gets stuck, run this command again");
         return !is_stuck;
     }
     bool is_done = change->n_topics == 0 || carry_out_resync(run, &facts, change), is_guarded = facts.verdict.knows_origins;

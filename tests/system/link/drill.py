@@ -199,7 +199,8 @@ matches(
 )
 assert eventually(lambda: offset("ahead", "ahead.in") == offset("exact", "exact.in") == offset("exact", "exact.idle") == share_start() == 2)
 west.link("alter resync --rate 1")
-matches("a resync that cannot get far", "^0: .*resyncing", west.link("resync resync"))
+# The altered link starts anew, and then has to find the stuck partition again.
+check("a resync that cannot get far", eventually(lambda: re.search("(?s)^0: .*resyncing", west.link("resync resync"))))
 east.kill()
 matches("a failover in a resync", "^0: .*group resync is set", west.link("failover resync"))
 same("the group reads the input again whose output was set aside", 0, offset("resync", "resync.in"))
