@@ -42,7 +42,7 @@ static bool has_records(const struct record_batch *batch) { return batch->count 
 struct age_question {
     struct link_cluster *cluster;
     struct link_kept_offsets *kept; /* remembers the response for the topic's other partitions */
-    int64_t since_ms;               /* or OFFSETS_EARLIEST, or NO_LIMIT */
+    int64_t since_ms;               /* or OFFSETS_EARLIEST, OFFSETS_LATEST or NO_LIMIT */
 };
 
 /* Returns the first offset whose record has that time or a later one, INT64_MAX if there is none, or -1 if that is unknown. */
@@ -85,18 +85,22 @@ static bool has_batch_expired(struct link_expiry *expiry, const struct record_ba
 /* Reads what the source has below the copy's start, up to the first record that it has to keep. Compaction may have left none there. */
 static bool has_expired_by_records(struct link_run *run, struct link_expiry *expiry, int32_t partition)
 {
-    struct age_question earliest = {&run->source, &expiry->source_starts, OFFSETS_EARLIEST};
-    struct link_range lacking = {first_offset_since(run, expiry, partition, earliest), expiry->topic->rows[partition]->log_start};
-    if (lacking.start < 0 || lacking.start == INT64_MAX) return false;
+    int64_t start = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->starts, OFFSETS_EARLIEST});
+    if (start < 0 || start == INT64_MAX) return false;
+    int64_t end = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->ends, OFFSETS_LATEST});
+    if (end < 0) return false;
+    struct link_range lacking = {start, min_i64(end, expiry->topic->rows[partition]->log_start)};
     struct batch_reader reader = {&run->source, {expiry->topic->name, partition, lacking.start}, .end = lacking.end, .skips_deleted = true};
     int64_t oldest_ms = oldest_kept_ms(run, expiry->retention);
     bool is_expired = true;
     while (is_expired && batch_reader_next(&reader))
         is_expired = !has_records(&reader.batch) || has_batch_expired(expiry, &reader.batch, lacking, oldest_ms);
     if (expiry->lacks_timestamps) expiry->doubt = "they have no timestamps";
+    /* The reader stops at the high watermark, which after a restart can be below acknowledged records. */
+    if (is_expired && reader.place.offset < lacking.end) expiry->doubt = "the source's high watermark is still below them, so try again";
     if (reader.has_failed) expiry->doubt = ARENA_TEXT(run->arena, "the source cannot be read: %s", client_reason(run->client));
     batch_reader_deinit(&reader);
-    return is_expired && !reader.has_failed;
+    return is_expired && !expiry->doubt;
 }
 
 static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry, int32_t partition)

@@ -121,7 +121,7 @@ struct link_expiry {
     struct link_retention own; /* in effect at the copy; only for link_may_expire_early() */
     const char *doubt;         /* why the last call could not tell, or NULL */
     bool lacks_timestamps;     /* that is the doubt, so another try would not help */
-    struct link_kept_offsets at_source, with_timestamp, source_starts, here;
+    struct link_kept_offsets at_source, with_timestamp, starts, ends, here;
 };
 /* link_expiry.c: whether what the source has below the copy's log start is beyond the retention. Records of the copy from offset `end` on
  * do not count for retention.bytes. False if that is unknown, too. */

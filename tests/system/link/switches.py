@@ -289,6 +289,58 @@ def start_inside_a_batch():
 
 
 @case
+def stale_high_watermark():
+    """The source returns without a follower, so its high watermark is below the records that a drill has purged at the standby."""
+    east = Cluster("stale-east", 3, settings={"replica.high.watermark.checkpoint.interval.ms": 3600000}).start()
+    west = Cluster("stale-west").start()
+    east.run(
+        "topics",
+        "--create",
+        "--topic",
+        "t",
+        "--replica-assignment",
+        "0:1",
+        "--config",
+        "retention.ms=-1",
+        "--config",
+        "min.insync.replicas=2",
+    )
+    west.create_link("dr", east)
+    for value in "abcdef":
+        east.write("t", batch(value))
+    west.await_copy("dr", east, "t")
+    east.kill()
+    west.link("failover dr")
+    west.ask("DeleteRecords", 1, wire_cases.cut("t", (0, 4)))
+    for node in east.nodes[0], east.nodes[2]:
+        node.launch()
+    assert eventually(lambda: re.search("(?s)^0: |high watermark", west.link("follow dr --dry-run")))
+    matches("follow does not take unread records for expired ones", "^1: .*nothing was cut.*high watermark", west.link("follow dr"))
+    east.nodes[1].launch()
+    assert eventually(lambda: west.link("follow dr").startswith("0: "))
+    check("and gets them back when the source is whole", eventually(lambda: west.begin("t") == 0) and west.has_copy_of(east, "t"))
+    return east, west
+
+
+@case
+def source_that_cannot_be_read():
+    east = Cluster("unread-east")
+    proxy = BreakingProxy(east.nodes[0].ports["PLAINTEXT"])
+    east.nodes[0].settings["advertised.listeners"] = "PLAINTEXT://" + proxy.bootstrap
+    east.address = proxy.bootstrap
+    east, west = linked_pair("unread", east=east)
+    proxy.breaks = lambda frame: frame[4:6] == FETCH
+    restart(west)
+    check("resync says what the link has yet to check", eventually(lambda: "has not checked each partition" in west.link("resync dr")))
+    east.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 6)))
+    west.link("failover dr")
+    west.write("orders", batch("drill"))
+    west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 8)))
+    matches("follow does not fetch from an empty log, where it would have to wait", "^0: ", west.link("follow dr --dry-run"))
+    return east, west
+
+
+@case
 def size_limit_after_abort():
     east, west = linked_pair("mark", east=Cluster("mark-east", settings=NO_RETENTION), west=Cluster("mark-west", settings=NO_RETENTION))
     east.create("full", "retention.bytes=1")
