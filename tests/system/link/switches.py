@@ -15,6 +15,7 @@ from pathlib import Path
 
 import wire_cases
 from clusters import TRANSACTIONAL, Cluster, Transaction, batch
+from features import why_lacking
 from rig import AUTHORIZER, TOOL, check, eventually, finish, matches, same, tool
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 from wire_peer import decode_request
@@ -212,6 +213,9 @@ def retention_in_drill():
 
 @case
 def purge_during_prompt():
+    if reason := why_lacking("pseudo-terminals"):
+        check(f"follow looks again after its prompt # SKIP {reason}", True)
+        return ()
     east, west = linked_pair("prompt")
     west.link("failover dr")
     person, terminal = pty.openpty()
