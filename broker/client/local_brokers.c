@@ -1,5 +1,6 @@
 #include "broker/client/local_brokers.h"
 
+#include "common/os/host_lookup.h"
 #include "common/os/os.h"
 
 #include <netdb.h>
@@ -51,7 +52,7 @@ bool local_brokers_is_here(const char *host)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found = NULL;
     bool is_here = false;
-    if (getaddrinfo(*host ? host : "localhost", NULL, &hints, &found) != 0) return false;
+    if (host_lookup(*host ? host : "localhost", NULL, &hints, &found) != 0) return false;
     for (const struct addrinfo *at = found; at && !is_here; at = at->ai_next) {
         int fd = os_socket(at->ai_family, SOCK_DGRAM, OS_BLOCKING);
         if (fd < 0) continue;

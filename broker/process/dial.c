@@ -1,5 +1,6 @@
 #include "broker/process/dial.h"
 
+#include "common/os/host_lookup.h"
 #include "common/os/os.h"
 
 #include <errno.h>
@@ -33,7 +34,7 @@ static int dial_any_address(const char *host, uint16_t port)
     char service[8];
     int fd = -EHOSTUNREACH;
     (void)snprintf(service, sizeof service, "%u", port);
-    if (getaddrinfo(host, service, &hints, &found) != 0) return fd;
+    if (host_lookup(host, service, &hints, &found) != 0) return fd;
     for (const struct addrinfo *at = found; at && fd < 0; at = at->ai_next) fd = dial_one_address(at);
     freeaddrinfo(found);
     return fd;

@@ -1,6 +1,7 @@
 #include "broker/process/own_address.h"
 
 #include "common/limits.h"
+#include "common/os/host_lookup.h"
 #include "common/os/os.h"
 
 #include <ifaddrs.h>
@@ -29,7 +30,7 @@ bool is_own_address(struct slice host)
     bool is_own = false;
     (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(host));
     if (host.n == 0) return true;
-    if (getaddrinfo(name, NULL, &hints, &found) != 0) return false;
+    if (host_lookup(name, NULL, &hints, &found) != 0) return false;
     for (const struct addrinfo *at = found; at && !is_own; at = at->ai_next) is_own = can_bind(at);
     freeaddrinfo(found);
     return is_own;
@@ -66,7 +67,7 @@ bool find_ip_of_host(const char *host, char ip[static HOST_MAX + 1])
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     char text[NI_MAXHOST] = "";
-    if (getaddrinfo(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, NULL, &hints, &found) != 0) return false;
+    if (host_lookup(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, NULL, &hints, &found) != 0) return false;
     for (const struct addrinfo *at = found; at; at = at->ai_next)
         if (!*text || (strchr(text, ':') && at->ai_family == AF_INET)) ip_as_text(at->ai_addr, text);
     freeaddrinfo(found);
@@ -83,8 +84,8 @@ bool leads_only_to_listener(struct slice host, const char *bound_host)
     bool is_listening = is_any_address(bound_host), is_only_here = true;
     (void)snprintf(name, sizeof name, "%.*s", SLICE_ARG(host));
     if (is_any_address(name)) return true;
-    if (getaddrinfo(name, NULL, &hints, &found) != 0) return false;
-    if (!is_listening && getaddrinfo(bound_host, NULL, &hints, &bound) != 0) bound = NULL;
+    if (host_lookup(name, NULL, &hints, &found) != 0) return false;
+    if (!is_listening && host_lookup(bound_host, NULL, &hints, &bound) != 0) bound = NULL;
     for (const struct addrinfo *at = found; at; at = at->ai_next) {
         ip_as_text(at->ai_addr, ip);
         is_only_here &= is_ip_of_interface(ip, at);

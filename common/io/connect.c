@@ -4,6 +4,7 @@
  * every address that was tried refused. */
 #include "common/io/io_internal.h"
 
+#include "common/os/host_lookup.h"
 #include "common/os/os.h"
 
 #include <arpa/inet.h>
@@ -111,8 +112,7 @@ static void run_resolve(struct lane_job *job)
     resolve->result = getaddrinfo(resolve->host, "0", &hints, &resolve->found);
     /* Not AI_ADDRCONFIG: on a machine that has only the loopback interface it would find no address. */
     hints.ai_flags = AI_NUMERICSERV;
-    if (resolve->result != 0) resolve->result = getaddrinfo(resolve->host, "0", &hints, &resolve->found);
-    if (resolve->result != 0 && io_is_localhost(resolve->host)) resolve->result = getaddrinfo(IO_LOOPBACK, "0", &hints, &resolve->found);
+    if (resolve->result != 0) resolve->result = host_lookup(resolve->host, "0", &hints, &resolve->found);
 }
 
 static void take_addresses(struct io_stream *stream, const struct addrinfo *found)

@@ -3,6 +3,7 @@
 #include "broker/client/admin.h"
 #include "common/array.h"
 #include "common/ip_text.h"
+#include "common/os/host_lookup.h"
 #include "common/str.h"
 #include "controller/metadata/config_resource.h"
 #include "gen/kmsg.h"
@@ -54,7 +55,7 @@ static bool resolves_to_loopback(const char *host)
 {
     struct addrinfo *found = NULL;
     char text[NI_MAXHOST] = "";
-    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0) return false;
+    if (host_lookup(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0) return false;
     (void)getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST);
     freeaddrinfo(found);
     return is_loopback_host(text);

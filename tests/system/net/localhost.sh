@@ -100,6 +100,12 @@ rm /etc/hosts
 start_node no-hosts-file "${with_http[@]}"
 serves_both no-hosts-file 9092 9644
 stop_node
+as_legacy=(--override zookeeper.connect=localhost:2181 --override broker.id=1)
+start_node legacy "${as_legacy[@]}"
+check "no-hosts-file: a new node finds that its id is taken" shows "the id 1 runs in this cluster already" \
+  refusal "${as_legacy[@]}" --override listeners=PLAINTEXT://127.0.0.1:9094
+stop_node
+rm -rf "$work/refused"
 
 set_hosts '::1 localhost'
 start_node only-ipv6-listed "${with_http[@]}"
