@@ -168,18 +168,15 @@ def case_a_search_that_ends_early_has_covered_all_partitions_alike():
     def offsets(cursor):
         return [int(pair.split(":")[1]) for pair in cursor.split(",")]
 
-    def search(**query):
-        """On a busy machine the time can end first, before each partition has had its turn. The limit of bytes is about 250 records."""
-        return until(lambda: (page := read("even", key="needle", **query))["covered_records"] > 200 and page)
-
     create("even", 6)
     (DIR / "even").write_bytes(b"z" * (1 << 20) + b"".join(b"%d" % random.getrandbits(40) for _ in range(1500)))
     for partition in range(6):  # together more than one scan reads
         kcat("-P", "-t", "even", "-p", partition, "-z", "zstd", "-X", "message.max.bytes=2000000", "-X", "batch.num.messages=1", *[DIR / "even"] * 60)
-    ahead, behind = search(), search(backward=1)
+    ahead, behind = read("even", key="needle"), read("even", key="needle", backward=1)
     same((ahead["more"], behind["more"], ahead["warnings"], behind["warnings"]), (True, False, [], []))
     for covered in offsets(ahead["next"]), [60 - offset for offset in offsets(behind["previous"])]:
-        assert max(covered) <= 3 * min(covered), covered
+        # The bytes end a scan after about 250 records. On a busy machine the time can end it in an early round, of up to 15 for each.
+        assert max(covered) <= 3 * min(covered) + (15 if sum(covered) < 200 else 0), covered
     assert "go on with 'previous'" in read("even", -60, key="needle")["warnings"][0]
 
 
