@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # request_percentage (KIP-124) on a node of Skiff and of Apache Kafka: the same program under the same limit. Requests cost either what they
-# cost; what the limit leaves of the pace at which the client is served without one is the same share.
+# cost; the limit leaves Skiff's client about the same share of its pace as Kafka's, or the one percent that it promises if that is more.
 # alone: a client that waits for a CPU asks too slowly to reach the limit
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
 . "$root/tests/system/net/crowd.sh"
@@ -29,8 +29,8 @@ measure() { # SYSTEM ADDRESS
   set_quota "$1" ""
   check "$1: then the debt is forgotten" await 10 is_free
   share=$((1000 * $(quickest_ms) / slow))
-  at_least "$1: more than a hundredth is left, for some of a request's time is the network's and the client's" 5 "$share" thousandths
-  at_most "$1: but not much more" 100 "$share" thousandths
+  echo "# $1: $share thousandths of the pace are left"
+  at_most "$1: not much more than a hundredth is left" 100 "$share" thousandths
 }
 
 # The averages of one second that Skiff has, too: else ten seconds' worth goes through at first.
@@ -39,5 +39,8 @@ start_cluster 1
 measure Kafka "$(kafka bootstrap)"
 kafka_share=$share
 measure Skiff "$bootstrap"
+at_least "Skiff leaves about a hundredth or more, for some of a request's time is the network's and the client's" 5 "$share" thousandths
 at_least "Skiff leaves as much as Kafka" $((kafka_share / 4)) "$share" thousandths
-at_most "and no more" $((kafka_share * 4)) "$share" thousandths
+# Kafka can charge a throttled request several times what a whole round trip takes without a limit, and then leaves far less than one
+# percent. Skiff need not follow it below that.
+at_most "and no more" $(((kafka_share > 10 ? kafka_share : 10) * 4)) "$share" thousandths
