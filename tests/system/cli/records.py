@@ -54,7 +54,7 @@ def test_terminal():
         return
     screen, terminal = pty.openpty()
     subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
-    same(name, b"\\x1B[2J\\n\\xFF\r\n", os.read(screen, 100))
+    same(name, b"\\x1B[2J\\n\\xFF\r\n", os.fdopen(screen, "rb").readline())
 
 
 def test_produce():

@@ -1,5 +1,6 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
+import contextlib
 import itertools
 import os
 import pty
@@ -227,9 +228,12 @@ def purge_during_prompt():
             shown += os.read(person, 4096)
         west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 2)))
         os.write(person, b"yes\n")
-        shown = f"{follow.wait()}: {os.read(person, 4096).decode()}"
+        with contextlib.suppress(OSError):  # A terminal passes its output on in pieces, and reports the end with an error.
+            while piece := os.read(person, 4096):
+                shown += piece
     os.close(person)
-    matches("follow looks again after its prompt", "^1: .*nothing was cut.*orders-0 may have lost", shown)
+    outcome = f"{follow.returncode}: {shown.partition(b'[y/N]')[2].decode()}"
+    matches("follow looks again after its prompt", "^1: .*nothing was cut.*orders-0 may have lost", outcome)
     west.link("follow dr")
     check("and the next run gets the records back", west.has_copy_of(east, "orders"))
     return east, west
