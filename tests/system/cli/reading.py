@@ -228,9 +228,11 @@ def test_other_registry():
         same("a proxy's 404 is an outage, so the search for the schema ends there", ["/proxy/schemas/ids/1"], asked_paths)
         send("many", *[framed(schema_id) for schema_id in range(1, 1021)] * 2)
         asked_paths.clear()
+        began = time.monotonic()
         same("a topic may have more schemas than are kept", "0 " + "3\n" * 2040, read("many", "--registry", url + "/many").said)
         check("most of them are fetched once", len(asked_paths) < 2 * 1020 + 400)
-        same("and so is the list of contexts", 1, asked_paths.count("/many/contexts"))
+        minutes = (time.monotonic() - began + 1) // 60  # The command's clock counts whole seconds.
+        check("the list of contexts is fetched once a minute", 1 <= asked_paths.count("/many/contexts") <= 1 + minutes)
         server.shutdown()
 
 

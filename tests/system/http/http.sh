@@ -98,7 +98,8 @@ check "all answer again" await 20 names ""
 if command -v kcat >/dev/null; then
   must "a topic" "$tools/admin" "$bootstrap" create lagging 1 3
   seq 1 100 | kcat -q -b "$bootstrap" -P -t lagging -p 0 -X acks=all
-  timeout 60 kcat -q -b "$bootstrap" -G counters -c 40 -X auto.offset.reset=earliest lagging >/dev/null
+  # kcat gives up if the group's coordinator moves, as it may after the restarts above.
+  must "a group reads it" await 120 timeout 60 kcat -q -b "$bootstrap" -G counters -c 40 -X auto.offset.reset=earliest lagging
   offset() { sum_of skiff_group_committed_offset'{group="counters",topic="lagging",partition="0"}' 0 1 2; }
   lag() { sum_of kafka_consumergroup_lag'{consumergroup="counters",topic="lagging",partition="0"}' 0 1 2; }
   adds_up() { local o; o=$(offset) && ((o > 0 && o + $(lag) == 100)); }
