@@ -168,11 +168,17 @@ def case_a_search_that_ends_early_has_covered_all_partitions_alike():
     def offsets(cursor):
         return [int(pair.split(":")[1]) for pair in cursor.split(",")]
 
+    def search(**query):
+        began = time.monotonic()
+        page = read("even", key="needle", **query)
+        assert page["covered_records"] >= 200 or time.monotonic() - began > 4.5, "the scan ended before its bytes or its five seconds"
+        return page
+
     create("even", 6)
     (DIR / "even").write_bytes(b"z" * (1 << 20) + b"".join(b"%d" % random.getrandbits(40) for _ in range(1500)))
     for partition in range(6):  # together more than one scan reads
         kcat("-P", "-t", "even", "-p", partition, "-z", "zstd", "-X", "message.max.bytes=2000000", "-X", "batch.num.messages=1", *[DIR / "even"] * 60)
-    ahead, behind = read("even", key="needle"), read("even", key="needle", backward=1)
+    ahead, behind = search(), search(backward=1)
     same((ahead["more"], behind["more"], ahead["warnings"], behind["warnings"]), (True, False, [], []))
     for covered in offsets(ahead["next"]), [60 - offset for offset in offsets(behind["previous"])]:
         # The bytes end a scan after about 250 records. On a busy machine the time can end it in an early round, of up to 15 for each.
