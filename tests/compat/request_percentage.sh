@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # request_percentage (KIP-124) on a node of Skiff and of Apache Kafka: the same program under the same limit. Requests cost either what they
-# cost; the limit leaves Skiff's client about the same share of its pace as Kafka's, or the one percent that it promises if that is more.
+# cost. The limit must leave Skiff's client the same share of its pace as Kafka's, or the one percent that it promises if that is more,
+# within a factor of four.
 # alone: a client that waits for a CPU asks too slowly to reach the limit
 . "$(dirname "${BASH_SOURCE[0]}")/beside_kafka.sh"
 . "$root/tests/system/net/crowd.sh"
