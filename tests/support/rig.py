@@ -18,7 +18,7 @@ failures = []
 
 
 def check(name, is_good, shown=""):
-    print(f"{'ok' if is_good else 'not ok'} - {TEST}: {name}", flush=True)
+    print(f"{'ok' if is_good else 'not ok'} - {TEST}: {name}\n", end="", flush=True)  # One write keeps the lines of threads apart.
     if not is_good:
         failures.append(name)
         print(shown, flush=True)
