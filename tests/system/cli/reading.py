@@ -3,7 +3,6 @@
 import http.server
 import json
 import os
-import pty
 import shutil
 import signal
 import socket
@@ -18,6 +17,7 @@ import uuid
 import wire_cases as w
 from features import why_lacking
 from rig import SERVER, Node, check, finish, matches, reserve_port, same, write
+from terminal_output import shown_by
 from wire_peer import Peer
 
 REGISTRY = f"127.0.0.1:{reserve_port()}"
@@ -180,10 +180,7 @@ def test_marks(paid, other):
     if reason := why_lacking("pseudo-terminals"):
         check(f"a terminal shows the mark in the line # SKIP {reason}", True)
         return
-    screen, terminal = pty.openpty()
-    subprocess.run(command("consume", "payments", "-n", 2), stdout=terminal, stderr=subprocess.DEVNULL, check=True)
-    lines = os.fdopen(screen, "rb")
-    shown = lines.readline() + lines.readline()
+    shown = shown_by(command("consume", "payments", "-n", 2))
     same("a terminal shows the mark in the line", b'{"cents":3}\r\n[cannot be decoded] {"cents":3}\r\n', shown)
 
 

@@ -2,7 +2,6 @@
 
 import json
 import os
-import pty
 import shutil
 import signal
 import subprocess
@@ -14,6 +13,7 @@ import wire_cases as w
 from features import why_lacking
 from rig import check, finish, matches, reserve_port, same, write
 from secured_node import User
+from terminal_output import shown_by
 from wire_peer import Peer
 
 node = secured_node.start()
@@ -52,9 +52,7 @@ def test_terminal():
     if reason := why_lacking("pseudo-terminals"):
         check(f"{name} # SKIP {reason}", True)
         return
-    screen, terminal = pty.openpty()
-    subprocess.run(admin.command("consume", "plain", "-e", "-p", 0), stdout=terminal, check=True)
-    same(name, b"\\x1B[2J\\n\\xFF\r\n", os.fdopen(screen, "rb").readline())
+    same(name, b"\\x1B[2J\\n\\xFF\r\n", shown_by(admin.command("consume", "plain", "-e", "-p", 0)))
 
 
 def test_produce():

@@ -1,6 +1,5 @@
 """See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
 
-import contextlib
 import itertools
 import os
 import pty
@@ -18,6 +17,7 @@ import wire_cases
 from clusters import TRANSACTIONAL, Cluster, Transaction, batch
 from features import why_lacking
 from rig import AUTHORIZER, TOOL, check, eventually, finish, matches, same, tool
+from terminal_output import read_to_end
 from wire_cases_share import ACCEPT, LIMITS, acks, starts
 from wire_peer import decode_request
 
@@ -228,9 +228,7 @@ def purge_during_prompt():
             shown += os.read(person, 4096)
         west.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 2)))
         os.write(person, b"yes\n")
-        with contextlib.suppress(OSError):  # A terminal passes its output on in pieces, and reports the end with an error.
-            while piece := os.read(person, 4096):
-                shown += piece
+        shown += read_to_end(person)
     os.close(person)
     outcome = f"{follow.returncode}: {shown.partition(b'[y/N]')[2].decode()}"
     matches("follow looks again after its prompt", "^1: .*nothing was cut.*orders-0 may have lost", outcome)
