@@ -9,7 +9,8 @@ programs=build/fuzz/tests/fuzz corpora=build/fuzz/corpus
 log=$corpora/$name.log
 mkdir -p "$corpora/$name"
 # With many small allocations, the default quarantine of freed memory alone passes the limit of the RSS.
-export ASAN_OPTIONS=quarantine_size_mb=64:${ASAN_OPTIONS:-}
+# Timers and operations often live on a stack, and a use after their function has returned is found only on request.
+export ASAN_OPTIONS=quarantine_size_mb=64:detect_stack_use_after_return=1:${ASAN_OPTIONS:-}
 
 if [[ $name == canary ]]; then
   rm -f "$corpora"/canary-crash-*

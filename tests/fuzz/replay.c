@@ -13,6 +13,10 @@
 #define VARIANTS   200
 #define INPUTS_MAX 4096
 
+/* ASan asks for these options. As in fuzz.sh, it must find a timer or an operation that has outlived its stack frame. */
+__attribute__((used, visibility("default"))) const char *__asan_default_options(void);
+const char *__asan_default_options(void) { return "detect_stack_use_after_return=1"; }
+
 static size_t read_input(const char *path, uint8_t *data)
 {
     FILE *file = fopen(path, "rb");
