@@ -171,7 +171,7 @@ def case_a_search_that_ends_early_has_covered_all_partitions_alike():
     def search(**query):
         began = time.monotonic()
         page = read("even", key="needle", **query)
-        assert page["covered_records"] >= 200 or time.monotonic() - began > 4.5, "the scan ended before its bytes or its five seconds"
+        assert page["covered_records"] >= 200 or time.monotonic() - began > 4.5, f"the scan ended before its bytes or its time: {page}"
         return page
 
     create("even", 6)

@@ -99,7 +99,16 @@ if command -v kcat >/dev/null; then
   must "a topic" "$tools/admin" "$bootstrap" create lagging 1 3
   seq 1 100 | kcat -q -b "$bootstrap" -P -t lagging -p 0 -X acks=all
   # kcat gives up if the group's coordinator moves, as it may after the restarts above.
-  must "a group reads it" await 120 timeout 60 kcat -q -b "$bootstrap" -G counters -c 40 -X auto.offset.reset=earliest lagging
+  read_as_group() {
+    local said
+    for _ in 1 2 3; do
+      said=$(timeout 60 kcat -q -b "$bootstrap" -G counters -c 40 -X auto.offset.reset=earliest lagging 2>&1 >/dev/null) && return
+      echo "kcat ended with status $?: $said"
+      [[ $said == *"Not coordinator"* ]] || break
+    done
+    return 1
+  }
+  must "a group reads it" read_as_group
   offset() { sum_of skiff_group_committed_offset'{group="counters",topic="lagging",partition="0"}' 0 1 2; }
   lag() { sum_of kafka_consumergroup_lag'{consumergroup="counters",topic="lagging",partition="0"}' 0 1 2; }
   adds_up() { local o; o=$(offset) && ((o > 0 && o + $(lag) == 100)); }
