@@ -235,6 +235,7 @@ static void on_forward_answer(struct channel_call *call, enum err err, struct bu
     arena_init(&arena, pb_unpack_budget(body.n));
     const Skiff__ForwardResponse *response = pb_unpack(&skiff__forward_response__descriptor, body, &arena);
     int32_t error = response && response->outcome ? response->outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
+    channel_note_error_code(forward->owner->forward_channel, error);
     if (error == KAFKA_NOT_CONTROLLER) {
         repeat_forward(forward, now_us);
     } else if (error != KAFKA_NONE) {

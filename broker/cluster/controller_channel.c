@@ -93,6 +93,7 @@ static void register_anew(struct controller_channel *cc, int64_t now_us)
 bool controller_handle_outcome(struct controller_channel *cc, struct controller_rpc *rpc, const Skiff__Outcome *outcome, int64_t now_us)
 {
     int32_t error = outcome ? outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
+    if (cc->channel) channel_note_error_code(cc->channel, error);
     if (error == KAFKA_NONE) {
         rpc->failures = 0;
         return false;

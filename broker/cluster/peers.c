@@ -108,7 +108,7 @@ static struct peer_link *choose_peer_link(struct peers *peers, int32_t broker_id
     LIST_FOR_EACH (&peers->usable, node) {
         struct peer_link *link = CONTAINER_OF(node, struct peer_link, node);
         if (link->broker_id != broker_id) continue;
-        if (link->broker_epoch != epoch) {
+        if (link->broker_epoch != epoch || channel_is_due_for_renewal(link->channel)) {
             retire_peer_link(link);
             continue;
         }

@@ -247,11 +247,15 @@ void source_client_forget_login(struct source_client *client)
 
 /* ---- the owner's side ---- */
 
+/* A fetcher reports its error codes. Other responses do not show that a stale name has led to the wrong broker, so their connections are
+ * renewed. */
 static struct source_connection *connection_to_source(struct source_client *client, struct slice host, uint16_t port, bool is_fetcher)
 {
     LIST_FOR_EACH (&client->connections, node) {
         struct source_connection *known = CONTAINER_OF(node, struct source_connection, node);
-        if (known->port == port && known->is_fetcher == is_fetcher && slice_equal_str(host, known->host)) return known;
+        if (known->port != port || known->is_fetcher != is_fetcher || !slice_equal_str(host, known->host)) continue;
+        if (is_fetcher || !known->channel || !list_is_empty(&known->calls) || !channel_is_due_for_renewal(known->channel)) return known;
+        close_source_connection(known);
     }
     struct source_connection *connection = mem_alloc(sizeof *connection);
     *connection =
@@ -290,6 +294,12 @@ void source_send_encoded(struct source_client *client, struct source_call *call,
     if (*client->config_path && !client->loading && (!client->login || env_now_us(client->env) >= client->reload_at_us))
         load_source_login(client, host);
     if (connection->channel || !client->loading) transmit_source_call(connection, call);
+}
+
+void source_note_error_code(const struct source_call *call, int16_t error_code)
+{
+    const struct source_connection *connection = call->raw.user;
+    channel_note_error_code(connection->channel, error_code);
 }
 
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request)

@@ -44,6 +44,8 @@ const char *source_client_config_path(const struct source_client *client);
 /* Takes over `body`. */
 void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body);
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request);
+/* Only inside a done() that has a response. See channel_note_error_code(). */
+void source_note_error_code(const struct source_call *call, int16_t error_code);
 /* Does nothing if the call is not under way. */
 void source_cancel(struct source_call *call);
 static inline bool source_call_is_pending(const struct source_call *call) { return list_is_linked(&call->node); }

@@ -140,7 +140,11 @@ static void on_ping_answer(struct typed_call *call, enum err err, const void *me
     struct ping_link *link = CONTAINER_OF(call, struct ping_link, call);
     const Skiff__PingResponse *response = message;
     if (err == ERR_TIMEOUT) close_ping_link(link);
-    if (!response || response->broker_id != link->neighbour->id) return;
+    if (!response) return;
+    if (response->broker_id != link->neighbour->id) {
+        channel_doubt_peer(link->channel);
+        return;
+    }
     neighbour_on_answer(link->neighbour, demotion_timeout_us(&link->check->first->image, response->timeout_ms), now_us);
     link->check->newest_index = max_i64(link->check->newest_index, response->index);
 }

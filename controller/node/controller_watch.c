@@ -286,6 +286,7 @@ static void on_watch_answer(struct channel_call *call, enum err err, struct buf 
     arena_init(&arena, pb_unpack_budget(body.n));
     const Skiff__WatchResponse *response = pb_unpack(&skiff__watch_response__descriptor, body, &arena);
     bool is_good = response && response->outcome && response->outcome->error_code == KAFKA_NONE;
+    if (response && response->outcome) channel_note_error_code(watch->channel, response->outcome->error_code);
     watch->heard_us = watch->answered_us = now_us;
     watch->patience_us = REACH_SILENCE_US;
     watch->refusals = 0;

@@ -222,6 +222,15 @@ void raft_addresses_hear(struct raft_addresses *addresses, const struct raft_mes
     if (!card->address.port) raft_addresses_move(addresses, message->from, seed, now_us); /* its version sends no card */
 }
 
+bool raft_addresses_is_repeated_seed(const struct raft_addresses *addresses, int32_t id)
+{
+    const struct raft_node_voter *seed = address_among(addresses->seeds, addresses->seed_count, id);
+    int32_t node_id = seed ? addresses->empty_seeds[seed - addresses->seeds] : RAFT_NOBODY;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < addresses->seed_count; i++) count += addresses->empty_seeds[i] == node_id;
+    return node_id != RAFT_NOBODY && count > 1;
+}
+
 bool raft_addresses_of_empty_seeds(const struct raft_addresses *addresses, struct raft_voters *ids)
 {
     ids->count = 0;

@@ -47,6 +47,8 @@ void raft_addresses_hear(struct raft_addresses *addresses, const struct raft_mes
                          int32_t asked_id, int64_t now_us);
 /* Counts like a card of that member, until it sends one. */
 void raft_addresses_move(struct raft_addresses *addresses, struct raft_member member, const struct raft_node_voter *to, int64_t now_us);
+/* Whether `id` is a seed at which an empty node answers that also answers at another seed. One of the two names may be stale. */
+bool raft_addresses_is_repeated_seed(const struct raft_addresses *addresses, int32_t id);
 /* The node ids behind the seeds. False until each has answered that it is in no cluster. */
 bool raft_addresses_of_empty_seeds(const struct raft_addresses *addresses, struct raft_voters *ids);
 

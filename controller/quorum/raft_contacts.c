@@ -104,7 +104,7 @@ static const char *describe_failure(const struct contact *contact, enum err err)
 void raft_contacts_failed(struct raft_contacts *contacts, int32_t node_id, enum err err)
 {
     struct contact *contact = find_contact(contacts, node_id);
-    if (!contact) return;
+    if (!contact || err == ERR_WRONG_PEER) return; /* the text about the peer's last answer says more */
     contact->is_closing = err == ERR_RESET;
     if (!contact->is_closing) contact->takes_clients = false;
     note_contact_answer(contact, RAFT_CONTROLLER_FAILS);

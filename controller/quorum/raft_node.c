@@ -358,6 +358,9 @@ static void note_peer_answer(struct raft_node *node, int32_t peer_id, const stru
     bool is_unborn = uuid_is_zero(own);
     if (is_unborn) own = node->config.expected_cluster_id;
     bool is_stranger = raft_contacts_answered(node->contacts, peer_id, answer, own, is_unborn);
+    bool is_other_node = answer && !raft_is_seed_id(peer_id) && answer->from.id != peer_id;
+    bool is_repeated = is_unborn && !node->config.meeting && raft_addresses_is_repeated_seed(node->addresses, peer_id);
+    if (is_stranger || is_other_node || is_repeated) raft_peers_doubt(node->peers, peer_id);
     bool is_strict =
         node->config.meeting ? raft_is_seed_id(peer_id) && !node->config.meeting->tolerates_strangers : !has_controller_listener(node);
     if (is_stranger && is_strict && !node->has_found_leader)

@@ -205,6 +205,15 @@ void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane l
     channel_send(lane->channel, &call->call, pieces, count, timeout_us);
 }
 
+void raft_peers_doubt(struct raft_peers *peers, int32_t node_id)
+{
+    LIST_FOR_EACH (&peers->list, node) {
+        const struct peer *peer = CONTAINER_OF(node, struct peer, node);
+        for (int lane = 0; peer->address.id == node_id && lane < RAFT_LANES; lane++)
+            if (peer->lanes[lane].channel) channel_doubt_peer(peer->lanes[lane].channel);
+    }
+}
+
 void raft_peers_watch(struct raft_peers *peers, int32_t node_id)
 {
     if (peers->watched == node_id) return;

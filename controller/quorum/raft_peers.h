@@ -30,6 +30,8 @@ void raft_peers_destroy(struct raft_peers *peers);
 /* Takes over the pieces. A request to a node whose address is not known fails. */
 void raft_peers_send(struct raft_peers *peers, int32_t node_id, enum raft_lane lane, int16_t api_key, struct env_piece *pieces,
                      size_t count, int64_t timeout_us);
+/* Another node seems to answer at that peer's address. See channel_doubt_peer(). */
+void raft_peers_doubt(struct raft_peers *peers, int32_t node_id);
 /* The peer to watch; RAFT_NOBODY: none. */
 void raft_peers_watch(struct raft_peers *peers, int32_t node_id);
 

@@ -7,6 +7,7 @@
 #include "common/writer.h"
 #include "proto/api.h"
 #include "proto/codec.h"
+#include "proto/errors.h"
 #include "proto/net/assembler.h"
 #include "proto/net/login_internal.h"
 #include "proto/pb.h"
@@ -14,11 +15,15 @@
 #include <stdio.h>
 
 #define LOGIN_US          20000000
+#define DOUBT_US          3000000
+#define RENEWAL_US        60000000
 #define CORRELATION_BYTES 4
 #define API_VERSIONS_KEY  18 /* the header of its answer never has tagged fields (KIP-511) */
 /* This node chose the peer, so it trusts the announced length of answers up to this size: they get their whole buffer at once, and are read
  * into it without a copy. */
 #define WHOLE_BYTES_MAX (16 << 20)
+
+enum peer_identity { PEER_ASSUMED, PEER_DOUBTED, PEER_CONFIRMED };
 
 struct channel {
     struct env *env;
@@ -31,13 +36,15 @@ struct channel {
     struct env_timer login_timer; /* the deadline of the login, or the time for the next one */
     char *peer;                   /* "HOST:PORT", only with a dialer */
     uint16_t port;
-    int64_t connect_timeout_us;
+    int64_t created_us, connect_timeout_us;
     char *client_id;
     struct assembler assembler;
     struct list calls;       /* unanswered, oldest first */
     struct env_piece *early; /* sent before the connection was established, or during a login */
     size_t early_count;
     int32_t next_correlation_id;
+    enum peer_identity identity;
+    struct env_timer doubt_timer; /* runs while the identity is PEER_DOUBTED */
     bool is_connected;
     bool is_closed; /* by the owner: no more callbacks */
     bool is_busy;   /* a callback runs: the channel may be freed only afterwards */
@@ -52,6 +59,7 @@ static void channel_free(struct channel *channel)
     }
     mem_free(channel->early);
     env_timer_clear(channel->env, &channel->login_timer);
+    env_timer_clear(channel->env, &channel->doubt_timer);
     login_destroy(channel->login);
     if (channel->failed_dialer) channel->failed_dialer->fallen_back_count--;
     mem_free(channel->peer);
@@ -127,6 +135,42 @@ static void break_off(struct channel *channel, enum err err, int64_t now_us)
     if (!channel->is_closed) channel->handler.on_closed(channel->handler.user, channel, err, now_us);
     channel_free(channel);
 }
+
+/* ---- the peer's identity ------------------------------------------------------------------------------------------- */
+
+static void on_doubt_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct channel *channel = CONTAINER_OF(timer, struct channel, doubt_timer);
+    env_mark(channel->env, "a connection to a doubtful peer was closed");
+    env_stream_close(channel->env, channel->stream);
+    break_off(channel, ERR_WRONG_PEER, now_us);
+}
+
+void channel_doubt_peer(struct channel *channel)
+{
+    if (channel->identity == PEER_DOUBTED) return;
+    channel->identity = PEER_DOUBTED;
+    env_timer_set(channel->env, &channel->doubt_timer, env_now_us(channel->env) + DOUBT_US);
+}
+
+static void end_doubt(struct channel *channel, enum peer_identity identity)
+{
+    channel->identity = identity;
+    env_timer_clear(channel->env, &channel->doubt_timer);
+}
+
+void channel_note_error_code(struct channel *channel, int32_t error_code)
+{
+    bool is_denial = error_code == KAFKA_NOT_CONTROLLER || error_code == KAFKA_NOT_LEADER_OR_FOLLOWER ||
+                     error_code == KAFKA_UNKNOWN_TOPIC_ID || error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (channel->identity == PEER_CONFIRMED) return;
+    if (is_denial) channel_doubt_peer(channel);
+    if (error_code == KAFKA_NONE) end_doubt(channel, PEER_ASSUMED);
+}
+
+void channel_confirm_peer(struct channel *channel) { end_doubt(channel, PEER_CONFIRMED); }
+
+bool channel_is_due_for_renewal(const struct channel *channel) { return env_now_us(channel->env) - channel->created_us > RENEWAL_US; }
 
 /* ---- becoming ready ------------------------------------------------------------------------------------------------ */
 
@@ -309,7 +353,9 @@ static struct channel *create_channel(struct env *env, const char *client_id, in
     list_init(&channel->calls);
     assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
     channel->assembler.whole_max = WHOLE_BYTES_MAX;
+    channel->created_us = env_now_us(env);
     env_timer_init(&channel->login_timer, on_login_timer);
+    env_timer_init(&channel->doubt_timer, on_doubt_timer);
     return channel;
 }
 

@@ -190,6 +190,7 @@ static void on_change_produced(struct schemas_topic *topic, const void *message)
     if (response && response->responses_count == 1 && response->responses->partition_responses_count == 1) {
         const struct produce_response_partition_responses *answer = response->responses->partition_responses;
         int16_t error = answer->error_code;
+        channel_note_error_code(topic->writer.channel, error);
         if (error) note_broker_error(topic, error, answer->error_message);
         topic->is_batch_stored |= !error;
         if (error && error != KAFKA_OFFSET_OUT_OF_RANGE && !kafka_error_is_retriable(error) && !topic->is_batch_stored) {
@@ -295,6 +296,7 @@ static void on_schemas_offset(struct schemas_topic *topic, const void *message)
     const struct list_offsets_response_partitions *answer =
         response && response->topics_count == 1 && response->topics->partitions_count == 1 ? response->topics->partitions : NULL;
     bool is_good = answer && !answer->error_code && answer->offset >= 0;
+    if (answer) channel_note_error_code(topic->reader.channel, answer->error_code);
     if (answer && answer->error_code) note_broker_error(topic, answer->error_code, SLICE_NULL);
     if (!is_good) count_failed_lookup(topic, answer && answer->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER);
     if (is_good) count_good_lookup(topic);
@@ -363,6 +365,7 @@ static void on_schemas_fetched(struct schemas_topic *topic, const void *message)
     const struct fetch_response_partitions *answer =
         response && response->responses_count == 1 && response->responses->partitions_count == 1 ? response->responses->partitions : NULL;
     int64_t before = topic->catalog.next_offset;
+    if (answer) channel_note_error_code(topic->reader.channel, answer->error_code);
     if (answer && (answer->error_code == KAFKA_OFFSET_OUT_OF_RANGE || answer->diverging_epoch.end_offset >= 0))
         forget_catalog(topic, "the topic has lost records");
     else if (answer && answer->error_code)

@@ -33,7 +33,7 @@ enum fault {
     FAULT_PAUSE,     /* SIGSTOP for a while, also for longer than a session */
     FAULT_ISOLATE,   /* one node from all others, in both directions or one */
     FAULT_SPLIT,     /* nodes and clients in two random halves */
-    FAULT_CUT,       /* the connections of a node are reset */
+    FAULT_CUT,       /* the connections of a node are reset, and sometimes its name leads to another node for a while */
     FAULT_SLOW,      /* the network is slow */
     FAULT_STALL,     /* a disk takes long to commit */
     FAULT_EIO,       /* a commit fails; its pages are lost, and the page cache still shows them to the next process */

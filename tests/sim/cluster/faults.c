@@ -223,6 +223,18 @@ static void split(struct cluster *cluster)
     cluster->undo_network_at = faults_later(cluster, 50, 2 * cluster->session_timeout_ms);
 }
 
+/* A node that has moved loses its connections. For a while, some DNS caches may still give its old address, where another node is now. */
+static void cut_connections(const struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    sim_net_cut(cluster->sim, node->node, NULL);
+    if (!prng_chance(&cluster->faults, 1, 4)) return;
+    struct sim_node *reached = cluster->nodes[prng_below(&cluster->faults, cluster->node_count)].node;
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        if (prng_chance(&cluster->faults, 1, 2)) sim_net_misdirect(cluster->nodes[i].node, node->node, reached);
+    cluster->undo_network_at = faults_later(cluster, 50, 2 * cluster->session_timeout_ms);
+}
+
 static void slow_down(struct cluster *cluster)
 {
     sim_net_set_delay(cluster->sim, prng_range(&cluster->faults, 0, 20) * SIM_MS, prng_range(&cluster->faults, 1, 20) * SIM_MS);
@@ -328,7 +340,7 @@ static bool inject(struct cluster_node *node, enum fault fault)
         return true;
     case FAULT_ISOLATE: isolate(node); return true;
     case FAULT_SPLIT: split(cluster); return true;
-    case FAULT_CUT: sim_net_cut(cluster->sim, node->node, NULL); return is_running;
+    case FAULT_CUT: cut_connections(node); return is_running;
     case FAULT_SLOW: slow_down(cluster); return true;
     case FAULT_STALL: stall_disks(node); return is_running;
     case FAULT_EIO:

@@ -306,8 +306,14 @@ void sim_net_hold(struct sim *sim, uint64_t clients, uint64_t servers)
         if (clients >> i & 1) sim->held[i] |= servers & ~(UINT64_C(1) << i);
 }
 
+void sim_net_misdirect(struct sim_node *client, const struct sim_node *named, struct sim_node *reached)
+{
+    client->reached[named->index] = reached;
+}
+
 void sim_net_heal(struct sim *sim)
 {
+    for (uint32_t i = 0; i < sim->node_count; i++) memset(sim->nodes[i]->reached, 0, sizeof sim->nodes[i]->reached);
     memset(sim->blocked, 0, sizeof sim->blocked);
     memset(sim->held, 0, sizeof sim->held);
     sim_net_retry_stalled(sim);

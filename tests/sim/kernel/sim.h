@@ -119,6 +119,8 @@ void sim_net_unblock(struct sim *sim, const struct sim_node *from, const struct 
 void sim_net_partition(struct sim *sim, uint64_t side_a, uint64_t side_b);
 /* A proxy that hangs: connections from these clients to these servers are accepted, but carry nothing until sim_net_heal(). */
 void sim_net_hold(struct sim *sim, uint64_t clients, uint64_t servers);
+/* A stale DNS answer: new connections of `client` to the name of `named` reach `reached`. NULL ends that, and so does sim_net_heal(). */
+void sim_net_misdirect(struct sim_node *client, const struct sim_node *named, struct sim_node *reached);
 /* Whether a connection to the node is being opened. What its sender has queued is older than the node's next start. */
 bool sim_net_is_dialed(const struct sim_node *node);
 void sim_net_heal(struct sim *sim);

@@ -87,6 +87,7 @@ struct sim_node {
     size_t memory_bytes;
     struct prng random, timing;
     struct disk disk;
+    struct sim_node *reached[SIM_NODES_MAX]; /* [named]: where this node gets to under that name; NULL: to the right node */
 };
 
 /* Waits in an env's inbox for its next turn. */

@@ -307,7 +307,7 @@ static struct sim_node *resolve(struct sim_node *from, const char *host)
 {
     if (!*host || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0) return from;
     for (uint32_t i = 0; i < from->sim->node_count; i++) {
-        if (strcmp(from->sim->nodes[i]->host, host) == 0) return from->sim->nodes[i];
+        if (strcmp(from->sim->nodes[i]->host, host) == 0) return from->reached[i] ? from->reached[i] : from->sim->nodes[i];
     }
     return NULL;
 }

@@ -92,6 +92,34 @@ START_TEST(seeds_found_one_cluster_when_all_of_them_answer)
 }
 END_TEST
 
+/* Kubernetes can give the address of a deleted service to a new one, while DNS caches still have the old answer. */
+START_TEST(seeds_found_a_cluster_when_a_stale_name_has_expired)
+{
+    configure(_i, THREE);
+    for (int i = 0; i <= _i; i++) sim_net_misdirect(rig->nodes[i].host, rig->nodes[0].host, rig->nodes[2].host);
+    start("012");
+    ck_assert_int_eq(raft_rig_leader(rig), -1);
+    ck_assert_int_gt(raft_rig_lines(rig, 0, "bootstrap server node0:9093: node 2, which is in no cluster yet"), 0);
+    sim_net_heal(rig->sim);
+    ck_assert_str_eq(voters(), "012");
+    expect_all_to_follow();
+}
+END_TEST
+
+START_TEST(voters_elect_a_leader_when_their_stale_names_have_expired)
+{
+    configure(0, THREE);
+    start("012");
+    expect_all_to_follow();
+    for (int i = 0; i < 3; i++) cut_power(i);
+    for (int i = 0; i < 9; i++) sim_net_misdirect(rig->nodes[i / 3].host, rig->nodes[i % 3].host, rig->nodes[(i + 1) % 3].host);
+    start("012");
+    ck_assert_int_eq(raft_rig_leader(rig), -1);
+    sim_net_heal(rig->sim);
+    expect_all_to_follow();
+}
+END_TEST
+
 START_TEST(two_seeds_with_one_node_id_found_nothing)
 {
     configure(0, "node0:9093,node1:9093");
@@ -323,6 +351,8 @@ int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(seeds_found_one_cluster_when_all_of_them_answer, 0, 3),
+        TEST_LOOP(seeds_found_a_cluster_when_a_stale_name_has_expired, 0, 3),
+        TEST(voters_elect_a_leader_when_their_stale_names_have_expired),
         TEST(two_seeds_with_one_node_id_found_nothing),
         TEST_LOOP(voters_find_each_other_when_their_seed_is_gone, 0, 2),
         TEST_LOOP(a_replaced_voter_may_have_another_address, 0, 3),

@@ -95,6 +95,12 @@ static void connect_with(struct sites *s, const struct sim_node *node, const str
 
 void sites_separate(struct sites *s) { SITE_EACH(node, s->standby) connect_with(s, node->host.node, s->active, sim_net_block); }
 
+/* The nodes of the other site get a stale DNS answer for this node. `reached` NULL ends that. */
+static void misdirect_other_site(const struct sites *s, const struct site *site, const struct sim_node *named, struct sim_node *reached)
+{
+    SITE_EACH(other, site == s->active ? s->standby : s->active) sim_net_misdirect(other->host.node, named, reached);
+}
+
 static void heal_site(struct sites *s, const struct site *site)
 {
     if (!site->fixture) return;
@@ -103,6 +109,7 @@ static void heal_site(struct sites *s, const struct site *site)
         struct sim_node *node = each->host.node;
         connect_with(s, node, s->active, sim_net_unblock);
         connect_with(s, node, s->standby, sim_net_unblock);
+        misdirect_other_site(s, site, node, NULL);
         sim_disk_set_capacity(node, INT64_C(1) << 40);
         if (sim_node_is_running(node))
             sim_node_resume(node);
@@ -141,7 +148,10 @@ static void inject_site_fault(struct sites *s, struct prng *prng)
     case 3: connect_with(s, node, site, sim_net_block); break;
     case 4: connect_with(s, node, is_active ? s->standby : s->active, sim_net_block); break;
     case 5: sites_separate(s); break;
-    case 6: sim_net_cut(s->sim, node, NULL); break;
+    case 6:
+        sim_net_cut(s->sim, node, NULL);
+        misdirect_other_site(s, site, node, site->nodes[prng_below(prng, (uint64_t)site->count)].host.node);
+        break;
     case 7: sim_disk_stall_commits(node, s->heal_at_us); break;
     case 8: sim_disk_set_capacity(node, sim_disk_used(node)); break;
     default: sim_node_crash(node, SIM_CRASH_PROCESS);
