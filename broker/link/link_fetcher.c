@@ -55,9 +55,8 @@ static void verify_again(struct link_partition *part)
     if (copy_is_halted(&part->copy)) links_tick_by(link->links, link_now_us(link));
 }
 
-static void on_member_error(struct link_partition *part, const struct source_call *call, int16_t error)
+static void on_member_error(struct link_partition *part, int16_t error)
 {
-    source_note_error_code(call, error);
     part->problem = kafka_error_name(error);
     verify_again(part);
     (void)source_metadata_is_since(&part->topic->link->source, link_now_us(part->topic->link));
@@ -89,7 +88,7 @@ static void take_listed_range(const struct link_fetcher *f, const struct list_of
             struct link_partition *part = find_link_member(f, topic->name, listed->partition_index, FETCH_RANGING);
             if (!part) continue;
             *(is_start ? &part->range.start : &part->range.log_end) = listed->offset;
-            if (listed->error_code) on_member_error(part, &f->calls[is_start ? CALL_START : CALL_LOG_END], listed->error_code);
+            if (listed->error_code) on_member_error(part, listed->error_code);
         }
 }
 
@@ -120,7 +119,7 @@ static void take_epoch_ends(const struct link_fetcher *f, const struct offset_fo
             struct link_partition *part = find_link_member(f, topic->topic, found->partition, FETCH_RANGING);
             if (part && !found->error_code) part->range.epoch_end = found->end_offset;
             if (part && found->error_code && found->error_code != KAFKA_CLUSTER_AUTHORIZATION_FAILED)
-                on_member_error(part, &f->calls[CALL_EPOCH_END], found->error_code);
+                on_member_error(part, found->error_code);
         }
     LIST_FOR_EACH (&f->members, node)
         if (MEMBER(node)->phase == FETCH_RANGING) enter_session(MEMBER(node));
@@ -131,7 +130,7 @@ static void take_fetched_partition(struct link_fetcher *f, struct slice topic, c
     struct link_partition *part = find_link_member(f, topic, fetched->partition_index, FETCH_RUNNING);
     if (!part) return;
     if (fetched->error_code) {
-        on_member_error(part, &f->calls[CALL_FETCH], fetched->error_code);
+        on_member_error(part, fetched->error_code);
         return;
     }
     part->copy.source_end = fetched->high_watermark;
@@ -148,7 +147,6 @@ static void take_link_fetch(struct link_fetcher *f, struct buf *frame, const str
         fail_link_fetcher(f, kafka_error_name(response->error_code));
         return;
     }
-    source_note_error_code(&f->calls[CALL_FETCH], KAFKA_NONE);
     f->received_us = link_now_us(f->link);
     rate_limit_passed(&f->link->throttle, (int64_t)frame->size, f->received_us);
     /* A throttled Kafka answers without partitions, which says nothing about them. */

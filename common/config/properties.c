@@ -5,7 +5,7 @@
 
 void properties_begin(struct properties *properties, struct slice text)
 {
-    static const char bom[3] = "\xef\xbb\xbf";
+    static const uint8_t bom[] = {0xef, 0xbb, 0xbf};
     if (text.n >= sizeof bom && memcmp(text.p, bom, sizeof bom) == 0) text = slice_make(text.p + sizeof bom, text.n - sizeof bom);
     *properties = (struct properties){.rest = text, .next_line = 1};
 }
