@@ -5,6 +5,8 @@
 #include "common/assert.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "proto/errors.h"
+#include "proto/refusal.h"
 
 #include <stdio.h>
 
@@ -83,6 +85,9 @@ static void leave_peer_link(struct peer_call *call, bool is_link_usable)
 static void on_peer_link_response(struct typed_call *typed, enum err err, const void *response, int64_t now_us)
 {
     struct peer_call *call = CONTAINER_OF(typed, struct peer_call, typed);
+    /* A success does not end the doubt, because any broker can serve some of these requests. */
+    if (!err && !call->protobuf && kafka_error_denies_role(response_first_error(call->api_key, call->api_version, response)))
+        channel_doubt_peer(call->link->channel);
     leave_peer_link(call, !err);
     call->done(call, response, now_us);
 }
@@ -108,7 +113,7 @@ static struct peer_link *choose_peer_link(struct peers *peers, int32_t broker_id
     LIST_FOR_EACH (&peers->usable, node) {
         struct peer_link *link = CONTAINER_OF(node, struct peer_link, node);
         if (link->broker_id != broker_id) continue;
-        if (link->broker_epoch != epoch || channel_is_due_for_renewal(link->channel)) {
+        if (link->broker_epoch != epoch) {
             retire_peer_link(link);
             continue;
         }

@@ -2,7 +2,7 @@
  *
  * A connection answers in the order of its requests, so a slow request holds up those behind it. Therefore a call gets a connection of its
  * own, up to a limit. Users that must not wait for each other have a pool each. Calls to this broker itself need no connection
- * (local_calls.h). The pool cannot tell from the responses whether a stale name has led to the wrong broker, so it renews old connections.
+ * (local_calls.h).
  *
  * One owner thread: the broker's. */
 #ifndef SKIFF_BROKER_CLUSTER_PEERS_H

@@ -87,6 +87,8 @@ static void take_listed_range(const struct link_fetcher *f, const struct list_of
         CODEC_EACH (listed, topic, partitions) {
             struct link_partition *part = find_link_member(f, topic->name, listed->partition_index, FETCH_RANGING);
             if (!part) continue;
+            /* Followers answer the question for the log end, too. */
+            if (is_start) channel_note_leaders_answer(source_channel_of(&f->calls[CALL_START]), listed->error_code);
             *(is_start ? &part->range.start : &part->range.log_end) = listed->offset;
             if (listed->error_code) on_member_error(part, listed->error_code);
         }

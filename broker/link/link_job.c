@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "proto/codec_build.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #define REST_US_MAX         30000000
 #define HURRY_US            1000000
 #define METADATA_WAIT_US    3000000
+#define PROOF_TOPICS_MAX    16 /* several, so that one offline or deleted partition does not hold up a round */
 #define SURE_LEADER_VERSION 10 /* of ListOffsets */
 
 struct link_job_call {
@@ -22,6 +24,11 @@ struct link_job_call {
     int32_t broker_id;
     struct source_call source;
     struct peer_call own;
+};
+
+struct checked_broker {
+    int32_t id;
+    struct checked_broker *next;
 };
 
 static void wake_link_job(struct link_job *job, int64_t after_us)
@@ -121,6 +128,59 @@ static struct link_job_call *begin_job_call(struct link_job *job, int32_t broker
     return call;
 }
 
+static void send_job_call(struct link_job_call *call, const struct metadata_response_brokers *broker, int16_t api_key, int16_t version_max,
+                          const void *request)
+{
+    const struct link_job *job = call->job;
+    call->source =
+        (struct source_call){api_key, source_version(link_job_view(job)->versions, api_key, version_max), .done = on_job_source_response};
+    source_send(job->link->source.client, &call->source, broker->host, broker->port, request);
+}
+
+static void on_broker_proof(struct link_job *job, void *context, const void *message)
+{
+    const struct list_offsets_response *response = message;
+    const struct link_job_call *call = context;
+    struct channel *channel = source_channel_of(&call->source);
+    CODEC_EACH (topic, response, topics)
+        CODEC_EACH (partition, topic, partitions) channel_note_leaders_answer(channel, partition->error_code);
+    if (channel_is_peer_confirmed(channel)) return;
+    link_job_fail(job, "broker %d of the source does not serve its partitions: if this lasts, check its advertised address and DNS",
+                  call->broker_id);
+    (void)source_metadata_is_since(&job->link->source, link_now_us(job->link));
+}
+
+/* Returns false if that broker is on the list already. The list begins anew whenever no call is under way. */
+static bool add_checked_broker(struct link_job *job, int32_t broker_id)
+{
+    if (list_is_empty(&job->calls)) job->checked = NULL;
+    for (const struct checked_broker *known = job->checked; known; known = known->next)
+        if (known->id == broker_id) return false;
+    struct checked_broker *added = arena_alloc(&job->arena, sizeof *added);
+    *added = (struct checked_broker){.id = broker_id, .next = job->checked};
+    job->checked = added;
+    return true;
+}
+
+/* A list of groups or transactions does not say whose it is, and the wrong broker's would let a promotion leave groups behind. So a new
+ * connection first gets a question that only the wanted broker can answer. If that fails, the round ends before it reads other answers. */
+static void ask_for_broker_proof(struct link_job *job, const struct metadata_response_brokers *broker)
+{
+    struct list_offsets_request request = {.replica_id = -1};
+    if (source_is_confirmed(job->link->source.client, broker->host, broker->port) || !add_checked_broker(job, broker->node_id)) return;
+    CODEC_EACH (topic, link_job_view(job)->metadata, topics)
+        CODEC_EACH (partition, topic, partitions) {
+            if (partition->leader_id != broker->node_id || request.topics_count == PROOF_TOPICS_MAX) continue;
+            list_offsets_add(&job->arena, &request, topic->name, partition->partition_index, partition->leader_epoch,
+                             LIST_OFFSETS_EARLIEST);
+            break;
+        }
+    if (request.topics_count == 0) return;
+    struct link_job_call *call = begin_job_call(job, broker->node_id, on_broker_proof, NULL);
+    call->context = call;
+    send_job_call(call, broker, API_LIST_OFFSETS, LINK_LIST_OFFSETS_VERSION, &request);
+}
+
 void link_job_call_source(struct link_job *job, int32_t broker_id, int16_t api_key, int16_t version_max, const void *request,
                           link_response_fn *handle, void *context)
 {
@@ -129,10 +189,8 @@ void link_job_call_source(struct link_job *job, int32_t broker_id, int16_t api_k
         link_job_fail(job, "broker %d of the source is down", broker_id);
         return;
     }
-    struct link_job_call *call = begin_job_call(job, broker_id, handle, context);
-    call->source =
-        (struct source_call){api_key, source_version(link_job_view(job)->versions, api_key, version_max), .done = on_job_source_response};
-    source_send(job->link->source.client, &call->source, broker->host, broker->port, request);
+    ask_for_broker_proof(job, broker);
+    send_job_call(begin_job_call(job, broker_id, handle, context), broker, api_key, version_max, request);
 }
 
 void link_job_call_own(struct link_job *job, int32_t broker_id, int16_t api_key, int16_t version, const void *request,
@@ -199,6 +257,7 @@ static void clear_job_round(struct link_job *job)
         peer_cancel(&call->own);
         mem_free(call);
     }
+    job->checked = NULL;
     arena_deinit(&job->arena);
     arena_init(&job->arena, SIZE_MAX);
     skiff__link_sync_status__init(&job->findings);

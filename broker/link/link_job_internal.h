@@ -26,6 +26,7 @@ struct link_job {
 
     size_t step;
     struct list calls;
+    struct checked_broker *checked; /* of the source: those whose identity the calls under way have asked for */
     struct env_timer timer;
     int64_t repeat_us, waited_us;
     bool is_resting, has_failed;

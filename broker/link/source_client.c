@@ -113,6 +113,9 @@ static void on_source_closed(void *user, struct channel *channel, enum err err, 
     (void)channel;
     if (err == ERR_TLS || err == ERR_LOGIN)
         (void)snprintf(client->problem, sizeof client->problem, "%.500s", client->dialer.failure);
+    else if (err == ERR_WRONG_PEER)
+        (void)snprintf(client->problem, sizeof client->problem, "%s:%u seems to lead to another broker", connection->host,
+                       connection->port);
     else
         (void)snprintf(client->problem, sizeof client->problem, "%s:%u does not answer: %s%s", connection->host, connection->port,
                        err_text(err), may_need_login ? "; without --source-config the link uses no TLS and no login" : "");
@@ -247,16 +250,19 @@ void source_client_forget_login(struct source_client *client)
 
 /* ---- the owner's side ---- */
 
-/* A fetcher reports its error codes. Other responses do not show that a stale name has led to the wrong broker, so their connections are
- * renewed. */
-static struct source_connection *connection_to_source(struct source_client *client, struct slice host, uint16_t port, bool is_fetcher)
+static struct source_connection *find_connection(const struct source_client *client, struct slice host, uint16_t port, bool is_fetcher)
 {
     LIST_FOR_EACH (&client->connections, node) {
         struct source_connection *known = CONTAINER_OF(node, struct source_connection, node);
-        if (known->port != port || known->is_fetcher != is_fetcher || !slice_equal_str(host, known->host)) continue;
-        if (is_fetcher || !known->channel || !list_is_empty(&known->calls) || !channel_is_due_for_renewal(known->channel)) return known;
-        close_source_connection(known);
+        if (known->port == port && known->is_fetcher == is_fetcher && slice_equal_str(host, known->host)) return known;
     }
+    return NULL;
+}
+
+static struct source_connection *connection_to_source(struct source_client *client, struct slice host, uint16_t port, bool is_fetcher)
+{
+    struct source_connection *known = find_connection(client, host, port, is_fetcher);
+    if (known) return known;
     struct source_connection *connection = mem_alloc(sizeof *connection);
     *connection =
         (struct source_connection){.client = client, .port = port, .is_fetcher = is_fetcher, .serial = ++client->connection_count};
@@ -296,10 +302,12 @@ void source_send_encoded(struct source_client *client, struct source_call *call,
     if (connection->channel || !client->loading) transmit_source_call(connection, call);
 }
 
-void source_note_error_code(const struct source_call *call, int16_t error_code)
+struct channel *source_channel_of(const struct source_call *call) { return ((const struct source_connection *)call->raw.user)->channel; }
+
+bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port)
 {
-    const struct source_connection *connection = call->raw.user;
-    channel_note_error_code(connection->channel, error_code);
+    const struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
+    return connection && connection->channel && channel_is_peer_confirmed(connection->channel);
 }
 
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request)

@@ -44,8 +44,10 @@ const char *source_client_config_path(const struct source_client *client);
 /* Takes over `body`. */
 void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body);
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request);
-/* Only inside a done() that has a response. See channel_note_error_code(). */
-void source_note_error_code(const struct source_call *call, int16_t error_code);
+/* The connection of a response, for what it says about the peer (channel_doubt_peer()). Only inside a done() that has a response. */
+struct channel *source_channel_of(const struct source_call *call);
+/* Whether the connection to that address, which is not a fetcher's, is known to lead to the right broker. */
+bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port);
 /* Does nothing if the call is not under way. */
 void source_cancel(struct source_call *call);
 static inline bool source_call_is_pending(const struct source_call *call) { return list_is_linked(&call->node); }

@@ -81,7 +81,9 @@ static void on_refresh_response(struct source_call *call, struct buf *frame, str
         source->next_missing = response;
         ask_for_topics(source, false);
     } else {
-        end_source_refresh(source, take_source_metadata(source, response));
+        const char *problem = take_source_metadata(source, response);
+        if (source->is_other_cluster) channel_doubt_peer(source_channel_of(call));
+        end_source_refresh(source, problem);
     }
 }
 

@@ -645,22 +645,13 @@ static void replace_old_copy(const struct replica *replica, const struct fetch_r
     replica_recreate(replica, is_redundant ? (struct removal_cause){.reason = REMOVE_OLD_COPY} : replica_take_drop_cause(replica));
 }
 
-/* A fetch names the leader epoch, so only the wanted broker can serve it. */
-static void note_leaders_identity(const struct replica_fetcher *f, int16_t error_code)
-{
-    if (error_code == KAFKA_NONE)
-        channel_confirm_peer(f->channel);
-    else
-        channel_note_error_code(f->channel, error_code);
-}
-
 static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, struct uuid topic_id,
                                     const struct fetch_response_partitions *part, int64_t now_us)
 {
     const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    note_leaders_identity(call->fetcher, part->error_code);
+    channel_note_leaders_answer(call->fetcher->channel, part->error_code);
     if (part->log_start_offset >= 0) replica_missing_on_answer(replica, part->skiff_missing_from, part->log_start_offset);
     if (plog_is_frozen(replica->log) || replica_is_refusing(replica))
         delay(replica);

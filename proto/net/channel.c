@@ -16,7 +16,6 @@
 
 #define LOGIN_US          20000000
 #define DOUBT_US          3000000
-#define RENEWAL_US        60000000
 #define CORRELATION_BYTES 4
 #define API_VERSIONS_KEY  18 /* the header of its answer never has tagged fields (KIP-511) */
 /* This node chose the peer, so it trusts the announced length of answers up to this size: they get their whole buffer at once, and are read
@@ -36,7 +35,7 @@ struct channel {
     struct env_timer login_timer; /* the deadline of the login, or the time for the next one */
     char *peer;                   /* "HOST:PORT", only with a dialer */
     uint16_t port;
-    int64_t created_us, connect_timeout_us;
+    int64_t connect_timeout_us;
     char *client_id;
     struct assembler assembler;
     struct list calls;       /* unanswered, oldest first */
@@ -44,7 +43,8 @@ struct channel {
     size_t early_count;
     int32_t next_correlation_id;
     enum peer_identity identity;
-    struct env_timer doubt_timer; /* runs while the identity is PEER_DOUBTED */
+    int64_t doubted_us;           /* since when the identity is PEER_DOUBTED */
+    struct env_timer doubt_timer; /* breaks the channel outside its owner's calls */
     bool is_connected;
     bool is_closed; /* by the owner: no more callbacks */
     bool is_busy;   /* a callback runs: the channel may be freed only afterwards */
@@ -148,9 +148,10 @@ static void on_doubt_timer(struct env_timer *timer, int64_t now_us)
 
 void channel_doubt_peer(struct channel *channel)
 {
-    if (channel->identity == PEER_DOUBTED) return;
+    int64_t now_us = env_now_us(channel->env);
+    if (channel->identity != PEER_DOUBTED) channel->doubted_us = now_us;
     channel->identity = PEER_DOUBTED;
-    env_timer_set(channel->env, &channel->doubt_timer, env_now_us(channel->env) + DOUBT_US);
+    if (now_us - channel->doubted_us >= DOUBT_US) env_timer_set(channel->env, &channel->doubt_timer, now_us);
 }
 
 static void end_doubt(struct channel *channel, enum peer_identity identity)
@@ -161,16 +162,20 @@ static void end_doubt(struct channel *channel, enum peer_identity identity)
 
 void channel_note_error_code(struct channel *channel, int32_t error_code)
 {
-    bool is_denial = error_code == KAFKA_NOT_CONTROLLER || error_code == KAFKA_NOT_LEADER_OR_FOLLOWER ||
-                     error_code == KAFKA_UNKNOWN_TOPIC_ID || error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (channel->identity == PEER_CONFIRMED) return;
-    if (is_denial) channel_doubt_peer(channel);
+    if (kafka_error_denies_role(error_code)) channel_doubt_peer(channel);
     if (error_code == KAFKA_NONE) end_doubt(channel, PEER_ASSUMED);
 }
 
-void channel_confirm_peer(struct channel *channel) { end_doubt(channel, PEER_CONFIRMED); }
+void channel_note_leaders_answer(struct channel *channel, int32_t error_code)
+{
+    if (error_code == KAFKA_NONE)
+        end_doubt(channel, PEER_CONFIRMED);
+    else
+        channel_note_error_code(channel, error_code);
+}
 
-bool channel_is_due_for_renewal(const struct channel *channel) { return env_now_us(channel->env) - channel->created_us > RENEWAL_US; }
+bool channel_is_peer_confirmed(const struct channel *channel) { return channel->identity == PEER_CONFIRMED; }
 
 /* ---- becoming ready ------------------------------------------------------------------------------------------------ */
 
@@ -353,7 +358,6 @@ static struct channel *create_channel(struct env *env, const char *client_id, in
     list_init(&channel->calls);
     assembler_init(&channel->assembler, CORRELATION_BYTES, frame_bytes_max);
     channel->assembler.whole_max = WHOLE_BYTES_MAX;
-    channel->created_us = env_now_us(env);
     env_timer_init(&channel->login_timer, on_login_timer);
     env_timer_init(&channel->doubt_timer, on_doubt_timer);
     return channel;

@@ -58,17 +58,16 @@ struct env_stream *channel_release(struct channel *channel);
 /* Closes without any callback: neither on_closed() nor done() of its calls, which may be sent again elsewhere. */
 void channel_close(struct channel *channel);
 
-/* A stale DNS answer can lead to another node, and only a new connection looks the name up again. So the owner tells the channel what it
- * learns about the peer. A channel that is in doubt for three seconds breaks with ERR_WRONG_PEER; the pause keeps a wrong address in a
- * config from causing a flood of connections. */
+/* A stale DNS answer can lead to another node, and only a new connection looks the name up again. So the owner tells the channel what the
+ * answers say about the peer. A doubt that is repeated three seconds later breaks the channel with ERR_WRONG_PEER. Nothing else does,
+ * because a connection that works may be irreplaceable while DNS is down. */
 void channel_doubt_peer(struct channel *channel);
-/* Takes the error code of a request to a leader or to the controller. A code that denies this role starts the doubt, and a success ends it.
- * A success proves nothing for later, because the wrong node may have held the role just then. */
+/* Takes the error code of a request to a leader or to the controller. A code that denies this role is a doubt, and a success ends the
+ * doubt. A success proves nothing for later, because the wrong node may have held the role just then. */
 void channel_note_error_code(struct channel *channel, int32_t error_code);
-/* The peer has proved who it is, so error codes no longer start a doubt. */
-void channel_confirm_peer(struct channel *channel);
-/* For an owner that passes responses on unread: the channel is more than a minute old, so the next call should get a new one. */
-bool channel_is_due_for_renewal(const struct channel *channel);
+/* The same for a request that names a leader epoch. Only one broker leads in an epoch, so a success confirms the peer for good. */
+void channel_note_leaders_answer(struct channel *channel, int32_t error_code);
+bool channel_is_peer_confirmed(const struct channel *channel);
 
 /* Sends a request whose body is `pieces`, and takes over their references. Requests leave in the order of the calls. A late answer to a
  * call that timed out is dropped. */

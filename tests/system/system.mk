@@ -22,7 +22,8 @@ DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
-CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps link/logins link/selection link/advice link/msk)
+CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps link/logins link/selection link/advice link/msk \
+                    link/wrong_broker)
 CHECK_RUN_ASAN += $(call system,tables/life tables/failover)
 DEPLOY_RUN += $(call system,link/verified link/tiered tables/unclean)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
@@ -77,7 +78,7 @@ DEPLOY_NEEDS += $(STORE_PROGRAMS)
 CHECK_NEEDS += $(B)/disk-fault.so
 $(B)/disk-fault.so: tests/system/disks/disk_fault.c
 	$(BEGIN_CC)
-	$(Q)$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
+	$(Q)$(CC) -std=c2x -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
 released-build:
 	@tests/system/released/build.sh
 

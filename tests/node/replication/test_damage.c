@@ -273,6 +273,36 @@ START_TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leader
 }
 END_TEST
 
+struct flapping_name {
+    struct fixture *f;
+    struct prng prng;
+};
+
+static void flap_name(void *context)
+{
+    struct flapping_name *name = context;
+    struct fixture_node *nodes = name->f->nodes;
+    sim_net_misdirect(nodes[0].host.node, nodes[1].host.node, prng_chance(&name->prng, 1, 2) ? nodes[2].host.node : NULL);
+    sim_at(name->f->sim, sim_now_us(name->f->sim) + 200, flap_name, name);
+}
+
+/* Node 1 passes the check, but has no good copy. Node 2 has one, and may have deleted keys. Half of the lookups of node 1 lead to it. */
+START_TEST(a_stale_name_gets_no_copy_from_a_replica_that_was_not_checked)
+{
+    const char *marks = "/data/events-0/compacted-20-0-20-20-0";
+    struct fixture *f = start_with_segments(SCRUBBED, 3, 3);
+    struct flapping_name name = {f, sim_prng(f->sim, "name")};
+    for (int32_t i = 0; i < 2; i++) sim_disk_write(f->nodes[i].host.node, marks, "", 0);
+    restart_rotten_node(f, 1);
+    lead_after_restart(f);
+    for (int32_t i = 0; i < 2; i++) rot_batch(f, i, 3, IN_RECORD);
+    flap_name(&name);
+    sim_run_for(f->sim, 120 * SIM_SECOND);
+    ck_assert_int_eq(damage_metric(f, 0, "damaged_replicas"), 1);
+    fixture_end(f);
+}
+END_TEST
+
 /* Node 1 has removed tombstones. Only with `_i` has node 0 applied them, as it would unless its disk is an old copy. */
 START_TEST(a_repair_warns_if_the_copy_lacks_tombstones_that_were_not_applied_here)
 {
@@ -390,6 +420,7 @@ int main(void)
         TEST(the_scrubber_rests_for_its_interval_which_restarts_do_not_prolong),
         TEST(a_batch_without_records_is_repaired_too),
         TEST(a_replica_that_may_have_deleted_keys_gives_no_copy_and_gets_no_leadership),
+        TEST(a_stale_name_gets_no_copy_from_a_replica_that_was_not_checked),
         TEST_LOOP(a_repair_warns_if_the_copy_lacks_tombstones_that_were_not_applied_here, 0, 2),
         TEST_LOOP(i_dup_a_retry_waits_for_the_repair_of_its_batch_while_that_can_succeed, 0, REPAIR_CASES),
         TEST_LOOP(a_batch_is_served_when_only_the_list_of_epochs_contradicts_it, 0, 2),

@@ -2,6 +2,7 @@
 #include "tests/node/fixture/nodes.h"
 
 #include "broker/replication/replica_peers_internal.h"
+#include "common/mem.h"
 #include "proto/errors.h"
 #include "tests/support/suite.h"
 
@@ -22,23 +23,61 @@ static void misdirect(int32_t client, int32_t named, int32_t reached)
     sim_net_misdirect(f->nodes[client].host.node, f->nodes[named].host.node, f->nodes[reached].host.node);
 }
 
-static bool is_whole(void *context)
+static const struct image_partition *newest_partition(void)
 {
-    return fixture_is_active(context) && fixture_topic(context, 2, "t")->partitions[0].isr_count == 3;
+    for (int32_t i = 0; i < 3; i++)
+        if (controller_node_is_leader(f->nodes[i].controller)) return &fixture_topic(f, i, "t")->partitions[0];
+    return &fixture_topic(f, 0, "t")->partitions[0];
 }
 
-static bool has_lost_a_replica(void *context) { return fixture_topic(context, 2, "t")->partitions[0].isr_count < 3; }
+static bool is_whole(void *context) { return fixture_is_active(context) && newest_partition()->isr_count == 3; }
 
-/* In one of the two cases the follower reaches itself. */
-START_TEST(all_replicas_are_back_in_sync_when_a_stale_name_has_expired)
+static int32_t controller_id(void)
 {
-    begin();
-    misdirect(1, 0, _i);
-    sim_net_cut(f->sim, f->nodes[0].host.node, f->nodes[1].host.node);
+    int32_t id = 0;
+    while (!controller_node_is_leader(f->nodes[id].controller)) ck_assert_int_lt(++id, 3);
+    return id;
+}
+
+/* Neither of the two is the controller, so only the fetcher is misled. In one case it reaches its own broker. */
+START_TEST(a_follower_is_back_in_sync_when_a_stale_name_has_expired)
+{
+    f = fixture_create_nodes("replica.lag.time.max.ms=5000\nbroker.demotion.enable=false\n", 3);
+    int32_t controller = controller_id(), leader = (controller + 1) % 3, follower = (controller + 2) % 3;
+    fixture_create_topic_on(f, "t", (int32_t[]){leader, follower, controller}, 3);
+    misdirect(follower, leader, _i ? follower : controller);
+    sim_net_cut(f->sim, f->nodes[leader].host.node, f->nodes[follower].host.node);
     fixture_send_record(&f->caller, "t", 0);
-    ck_assert(sim_wait(f->sim, has_lost_a_replica, f, 60 * SIM_SECOND));
+    sim_run_for(f->sim, 15 * SIM_SECOND);
+    ck_assert(newest_partition()->leader == leader && !node_ids_contain(image_isr(newest_partition()), follower));
     sim_net_heal(f->sim);
     ck_assert(sim_wait(f->sim, is_whole, f, 10 * SIM_SECOND));
+}
+END_TEST
+
+static bool has_two_in_sync(void *context)
+{
+    (void)context;
+    return newest_partition()->isr_count == 2;
+}
+
+/* 0: the name leads to a node of the same cluster; 1: to the controller of another cluster. */
+START_TEST(a_broker_is_active_again_when_its_controllers_name_is_right)
+{
+    begin();
+    struct fixture *other = fixture_add_nodes(f->sim, "other", "", 1);
+    sim_node_start(other->nodes[0].host.node);
+    ck_assert(sim_wait(f->sim, fixture_is_active, other, 10 * SIM_SECOND));
+    int32_t controller = controller_id(), misled = (controller + 1) % 3;
+    const struct fixture_node *reached = _i ? &other->nodes[0] : &f->nodes[(controller + 2) % 3];
+    sim_net_misdirect(f->nodes[misled].host.node, f->nodes[controller].host.node, reached->host.node);
+    sim_net_cut(f->sim, f->nodes[misled].host.node, f->nodes[controller].host.node);
+    ck_assert(sim_wait(f->sim, has_two_in_sync, NULL, 30 * SIM_SECOND));
+    sim_net_heal(f->sim);
+    ck_assert(sim_wait(f->sim, is_whole, f, 30 * SIM_SECOND));
+    sim_node_crash(other->nodes[0].host.node, SIM_CRASH_PROCESS);
+    sim_node_crash(other->client.node, SIM_CRASH_PROCESS);
+    mem_free(other);
 }
 END_TEST
 
@@ -97,16 +136,32 @@ static int16_t list_offsets_at_leader(struct peers *pool)
     return listed_error;
 }
 
-START_TEST(a_pool_renews_a_connection_to_the_wrong_broker)
+static struct peers *create_pool(void)
+{
+    return peers_create(replica_manager_network(first_replicas(f->nodes[1].broker)), (struct peer_options){.purpose = "test"});
+}
+
+START_TEST(a_pool_leaves_a_broker_that_keeps_denying_its_role)
 {
     begin();
-    struct peers *pool =
-        peers_create(replica_manager_network(first_replicas(f->nodes[1].broker)), (struct peer_options){.purpose = "test"});
+    struct peers *pool = create_pool();
     misdirect(1, 0, 2);
     ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NOT_LEADER_OR_FOLLOWER);
     sim_net_heal(f->sim);
-    sim_run_for(f->sim, 60 * SIM_SECOND);
+    for (int i = 0; i < 4; i++) (void)list_offsets_at_leader(pool);
     ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NONE);
+    peers_destroy(pool);
+}
+END_TEST
+
+/* The name now leads to a host where no broker listens, so a new connection would fail as it does without DNS. */
+START_TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless)
+{
+    begin();
+    struct peers *pool = create_pool();
+    ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NONE);
+    sim_net_misdirect(f->nodes[1].host.node, f->nodes[0].host.node, f->client.node);
+    for (int i = 0; i < 300; i++) ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NONE);
     peers_destroy(pool);
 }
 END_TEST
@@ -116,11 +171,14 @@ START_TEST(a_refusal_by_the_right_broker_closes_no_connection)
 {
     begin();
     fixture_create_topic_on(f, "idle", (int32_t[]){0, 1, 2}, 3);
-    sim_run_for(f->sim, 2 * SIM_SECOND);
-    sim_env_hold_up(f->nodes[_i].controller_loop, 200 * SIM_MS);
-    ck_assert_int_eq(fixture_reassign(f, "t", (int32_t[]){1, 2}, 2), KAFKA_NONE);
-    sim_run_for(f->sim, 10 * SIM_SECOND);
-    ck_assert_int_eq(fixture_topic(f, 0, "t")->partitions[0].leader, 1);
+    fixture_create_topic_on(f, "u", (int32_t[]){0, 1, 2}, 3);
+    for (int i = 0; i < 2; i++) {
+        sim_run_for(f->sim, 5 * SIM_SECOND);
+        sim_env_hold_up(f->nodes[_i].controller_loop, 200 * SIM_MS);
+        ck_assert_int_eq(fixture_reassign(f, i ? "u" : "t", (int32_t[]){1, 2}, 2), KAFKA_NONE);
+    }
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    ck_assert_int_eq(fixture_topic(f, 0, "u")->partitions[0].leader, 1);
     ck_assert_uint_eq(sim_mark_count(f->sim, "a connection to a doubtful peer was closed"), 0);
 }
 END_TEST
@@ -128,9 +186,11 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
-        TEST_LOOP(all_replicas_are_back_in_sync_when_a_stale_name_has_expired, 1, 3),
+        TEST_LOOP(a_follower_is_back_in_sync_when_a_stale_name_has_expired, 0, 2),
+        TEST_LOOP(a_broker_is_active_again_when_its_controllers_name_is_right, 0, 2),
         TEST(c_agree_no_replica_answers_for_another),
-        TEST(a_pool_renews_a_connection_to_the_wrong_broker),
+        TEST(a_pool_leaves_a_broker_that_keeps_denying_its_role),
+        TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless),
         TEST_LOOP(a_refusal_by_the_right_broker_closes_no_connection, 1, 3),
     };
     return check_main("stale names", tests, COUNT_OF(tests), NULL, teardown);
