@@ -15,7 +15,7 @@ static void begin(void)
 {
     f = fixture_create_nodes("", 3);
     fixture_create_topic_on(f, "t", (int32_t[]){0, 1, 2}, 3);
-    sim_run_for(f->sim, 2 * SIM_SECOND);
+    sim_run_for(f->sim, 2L * SIM_SECOND);
 }
 
 static void misdirect(int32_t client, int32_t named, int32_t reached)
@@ -48,10 +48,10 @@ START_TEST(a_follower_is_back_in_sync_when_a_stale_name_has_expired)
     misdirect(follower, leader, _i ? follower : controller);
     sim_net_cut(f->sim, f->nodes[leader].host.node, f->nodes[follower].host.node);
     fixture_send_record(&f->caller, "t", 0);
-    sim_run_for(f->sim, 15 * SIM_SECOND);
+    sim_run_for(f->sim, 15L * SIM_SECOND);
     ck_assert(newest_partition()->leader == leader && !node_ids_contain(image_isr(newest_partition()), follower));
     sim_net_heal(f->sim);
-    ck_assert(sim_wait(f->sim, is_whole, f, 10 * SIM_SECOND));
+    ck_assert(sim_wait(f->sim, is_whole, f, 10L * SIM_SECOND));
 }
 END_TEST
 
@@ -67,14 +67,14 @@ START_TEST(a_broker_is_active_again_when_its_controllers_name_is_right)
     begin();
     struct fixture *other = fixture_add_nodes(f->sim, "other", "", 1);
     sim_node_start(other->nodes[0].host.node);
-    ck_assert(sim_wait(f->sim, fixture_is_active, other, 10 * SIM_SECOND));
+    ck_assert(sim_wait(f->sim, fixture_is_active, other, 10L * SIM_SECOND));
     int32_t controller = controller_id(), misled = (controller + 1) % 3;
     const struct fixture_node *reached = _i ? &other->nodes[0] : &f->nodes[(controller + 2) % 3];
     sim_net_misdirect(f->nodes[misled].host.node, f->nodes[controller].host.node, reached->host.node);
     sim_net_cut(f->sim, f->nodes[misled].host.node, f->nodes[controller].host.node);
-    ck_assert(sim_wait(f->sim, has_two_in_sync, NULL, 30 * SIM_SECOND));
+    ck_assert(sim_wait(f->sim, has_two_in_sync, NULL, 30L * SIM_SECOND));
     sim_net_heal(f->sim);
-    ck_assert(sim_wait(f->sim, is_whole, f, 30 * SIM_SECOND));
+    ck_assert(sim_wait(f->sim, is_whole, f, 30L * SIM_SECOND));
     sim_node_crash(other->nodes[0].host.node, SIM_CRASH_PROCESS);
     sim_node_crash(other->client.node, SIM_CRASH_PROCESS);
     mem_free(other);
@@ -173,11 +173,11 @@ START_TEST(a_refusal_by_the_right_broker_closes_no_connection)
     fixture_create_topic_on(f, "idle", (int32_t[]){0, 1, 2}, 3);
     fixture_create_topic_on(f, "u", (int32_t[]){0, 1, 2}, 3);
     for (int i = 0; i < 2; i++) {
-        sim_run_for(f->sim, 5 * SIM_SECOND);
-        sim_env_hold_up(f->nodes[_i].controller_loop, 200 * SIM_MS);
+        sim_run_for(f->sim, 5L * SIM_SECOND);
+        sim_env_hold_up(f->nodes[_i].controller_loop, 200L * SIM_MS);
         ck_assert_int_eq(fixture_reassign(f, i ? "u" : "t", (int32_t[]){1, 2}, 2), KAFKA_NONE);
     }
-    sim_run_for(f->sim, 5 * SIM_SECOND);
+    sim_run_for(f->sim, 5L * SIM_SECOND);
     ck_assert_int_eq(fixture_topic(f, 0, "u")->partitions[0].leader, 1);
     ck_assert_uint_eq(sim_mark_count(f->sim, "a connection to a doubtful peer was closed"), 0);
 }
