@@ -18,12 +18,6 @@ const char *kafka_error_name(int16_t code);
 const char *kafka_error_message(int16_t code);
 /* Whether the same request may succeed later, perhaps on another broker. */
 bool kafka_error_is_retriable(int16_t code);
-/* Whether the code says that the node is not the leader, coordinator or controller that the request was meant for. */
-static inline bool kafka_error_denies_role(int32_t code)
-{
-    return code == KAFKA_NOT_LEADER_OR_FOLLOWER || code == KAFKA_NOT_COORDINATOR || code == KAFKA_NOT_CONTROLLER ||
-           code == KAFKA_UNKNOWN_TOPIC_ID || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || code == KAFKA_INCONSISTENT_CLUSTER_ID;
-}
 /* The code to send to a client that uses this version of the API: the same one, or an older one if the version does not know it
  * (error_versions.def). codec_encode_answer() does this for every error in an answer. */
 int16_t kafka_error_for(int16_t api_key, int16_t api_version, int16_t code);

@@ -272,21 +272,3 @@ bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int
     if (api_key == API_ALTER_PARTITION_REASSIGNMENTS) list_reassignments(&refusal, request, response);
     return !refusal.is_too_much;
 }
-
-static int16_t struct_first_error(uint16_t layout_index, const uint8_t *base)
-{
-    const struct schema_layout *layout = &schema_layouts[layout_index];
-    int16_t error = 0;
-    for (const struct schema_op *op = &schema_ops[layout->op_first], *end = op + layout->present; op < end && !error; op++) {
-        const void *at = base + op->offset;
-        if (op->flags & SCHEMA_ERROR) error = *(const int16_t *)at;
-        bool has_entry = (op->flags & SCHEMA_ARRAY) && op->type == SCHEMA_STRUCT && *array_count_const(at) > 0;
-        if (has_entry) error = struct_first_error(op->layout, *(const uint8_t *const *)at);
-    }
-    return error;
-}
-
-int16_t response_first_error(int16_t api_key, int16_t api_version, const void *response)
-{
-    return struct_first_error(message_layout(api_response(api_key), api_version), response);
-}

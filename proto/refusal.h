@@ -16,7 +16,5 @@ bool refusal_is_possible(int16_t api_key, int16_t api_version);
  * limit. */
 NODISCARD bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int16_t error, struct slice message,
                             struct arena *arena, void *response);
-/* The first error code of a response struct that is not KAFKA_NONE, if there is one. Of each list it reads only the first entry. */
-int16_t response_first_error(int16_t api_key, int16_t api_version, const void *response);
 
 #endif

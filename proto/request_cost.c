@@ -167,6 +167,19 @@ static struct slice explain_cost(const struct request_cost *cost, struct arena *
     return arena_printf(arena, "The response to this %s takes more than %zu bytes: ask for less at a time.", api, cost->size);
 }
 
+/* A refusal whose lists are empty would look like a success. */
+static bool struct_has_error(uint16_t layout_index, const uint8_t *base)
+{
+    const struct schema_layout *layout = &schema_layouts[layout_index];
+    for (const struct schema_op *op = &schema_ops[layout->op_first], *end = op + layout->present; op < end; op++) {
+        const void *at = base + op->offset;
+        if ((op->flags & SCHEMA_ERROR) && *(const int16_t *)at != KAFKA_NONE) return true;
+        bool has_entry = (op->flags & SCHEMA_ARRAY) && op->type == SCHEMA_STRUCT && *array_count_const(at) > 0;
+        if (has_entry && struct_has_error(op->layout, *(const uint8_t *const *)at)) return true;
+    }
+    return false;
+}
+
 static bool write_cost_refusal(const struct request_cost *cost, struct slice body, struct slice text, struct arena *arena,
                                struct writer *out)
 {
@@ -176,9 +189,9 @@ static bool write_cost_refusal(const struct request_cost *cost, struct slice bod
     void *response = arena_alloc(arena, codec_struct_size(api_response(key)));
     if (codec_decode_limited(api_request(key), version, body, &limits, arena, message) == ERR_CORRUPT) return false;
     if (key == API_PRODUCE && ((const struct produce_request *)message)->acks == 0) return false;
-    /* A refusal whose lists are empty would look like a success. */
     return refusal_is_possible(key, version) && refusal_fill(key, version, message, KAFKA_INVALID_REQUEST, text, arena, response) &&
-           response_first_error(key, version, response) != KAFKA_NONE && codec_encode_answer(key, version, response, out) == ERR_OK;
+           struct_has_error(message_layout(api_response(key), version), response) &&
+           codec_encode_answer(key, version, response, out) == ERR_OK;
 }
 
 bool request_refuse_cost(const struct request_cost *cost, struct slice body, struct budget_watch *watch, const char *principal,

@@ -5,8 +5,6 @@
 #include "common/assert.h"
 #include "common/limits.h"
 #include "common/mem.h"
-#include "proto/errors.h"
-#include "proto/refusal.h"
 
 #include <stdio.h>
 
@@ -46,14 +44,20 @@ static void format_peer_client_id(const struct peer_network *network, const stru
     (void)snprintf(out, CLIENT_ID_BYTES, "broker-%d-%s", network->node_id, options->purpose);
 }
 
-struct channel *peer_connect(const struct peer_network *network, const struct image_listener *endpoint, const struct peer_options *options,
+struct channel *peer_connect(const struct peer_network *network, int32_t broker_id, const struct peer_options *options,
                              const struct channel_handler *handler)
 {
+    int64_t epoch = -1;
+    const struct image_listener *endpoint = peer_endpoint(network, broker_id, &epoch);
+    ASSERT(endpoint != NULL);
     char client_id[CLIENT_ID_BYTES];
     format_peer_client_id(network, options, client_id);
     int64_t timeout_us = options->connect_timeout_us ? options->connect_timeout_us : LINK_CONNECT_US;
     int32_t bytes_max = options->response_bytes_max ? options->response_bytes_max : (int32_t)ANSWER_BYTES_MAX;
-    return channel_open(network->env, network->dialer, endpoint->host, endpoint->port, client_id, timeout_us, bytes_max, handler);
+    struct channel *channel =
+        channel_open(network->env, network->dialer, endpoint->host, endpoint->port, client_id, timeout_us, bytes_max, handler);
+    channel_expect_broker(channel, network->image->cluster_id, broker_id);
+    return channel;
 }
 
 static void retire_peer_link(struct peer_link *link)
@@ -85,19 +89,16 @@ static void leave_peer_link(struct peer_call *call, bool is_link_usable)
 static void on_peer_link_response(struct typed_call *typed, enum err err, const void *response, int64_t now_us)
 {
     struct peer_call *call = CONTAINER_OF(typed, struct peer_call, typed);
-    /* A success does not end the doubt, because any broker can serve some of these requests. */
-    if (!err && !call->protobuf && kafka_error_denies_role(response_first_error(call->api_key, call->api_version, response)))
-        channel_doubt_peer(call->link->channel);
     leave_peer_link(call, !err);
     call->done(call, response, now_us);
 }
 
-static struct peer_link *open_peer_link(struct peers *peers, int32_t broker_id, int64_t epoch, const struct image_listener *listener)
+static struct peer_link *open_peer_link(struct peers *peers, int32_t broker_id, int64_t epoch)
 {
     struct peer_link *link = mem_alloc(sizeof *link);
     const struct channel_handler handler = {.on_closed = on_peer_link_closed, .user = link};
     *link = (struct peer_link){.peers = peers, .broker_id = broker_id, .broker_epoch = epoch};
-    link->channel = peer_connect(&peers->network, listener, &peers->options, &handler);
+    link->channel = peer_connect(&peers->network, broker_id, &peers->options, &handler);
     list_push_back(&peers->usable, &link->node);
     return link;
 }
@@ -121,7 +122,7 @@ static struct peer_link *choose_peer_link(struct peers *peers, int32_t broker_id
         if (!best || link->moved_us > best->moved_us) best = link;
         count++;
     }
-    return count < LINKS_PER_BROKER ? open_peer_link(peers, broker_id, epoch, listener) : best;
+    return count < LINKS_PER_BROKER ? open_peer_link(peers, broker_id, epoch) : best;
 }
 
 bool peer_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const void *request)

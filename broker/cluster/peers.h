@@ -31,8 +31,8 @@ struct peer_options {
     bool is_transient;          /* for a pool of rare calls: they share one connection to a broker, which closes after the last of them */
 };
 
-/* Opens a connection outside any pool, for a user that must see it break. */
-struct channel *peer_connect(const struct peer_network *network, const struct image_listener *endpoint, const struct peer_options *options,
+/* Opens a connection outside any pool, for a user that must see it break. The broker must be registered. */
+struct channel *peer_connect(const struct peer_network *network, int32_t broker_id, const struct peer_options *options,
                              const struct channel_handler *handler);
 
 struct peers;

@@ -107,6 +107,13 @@ static void hide_topic_ids(struct connection *connection, struct api_versions_re
         if (api->api_key == API_FETCH) api->max_version = LAST_FETCH_WITHOUT_TOPIC_IDS;
 }
 
+static bool is_for_another_broker(const struct call *call, const struct api_versions_request *request)
+{
+    if (request->skiff_cluster_id.n == 0) return false;
+    return request->skiff_node_id != config_node_id(call->dispatch->config) ||
+           !slice_equal_str(request->skiff_cluster_id, call_image(call)->cluster_id);
+}
+
 enum request_progress handle_api_versions(struct call *call, const void *message)
 {
     const struct api_versions_request *request = message;
@@ -116,6 +123,10 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     }
     if (call->api_version >= 3 && (!is_word(request->client_software_name) || !is_word(request->client_software_version))) {
         answer_error(call, KAFKA_INVALID_REQUEST);
+        return REQUEST_DONE;
+    }
+    if (is_for_another_broker(call, request)) {
+        answer_error(call, KAFKA_REBOOTSTRAP_REQUIRED);
         return REQUEST_DONE;
     }
     struct connection *connection = call->request->connection;

@@ -261,13 +261,6 @@ static enum kafka_error check_fetch_topic(const struct fetch_call *f, const stru
     return known ? call_injected_error(call, slice_make(known->name, known->name_size)) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-static bool is_for_another_broker(const struct call *call, const struct fetch_request *request)
-{
-    if (request->skiff_receiver_epoch == 0) return false;
-    const struct image_broker *self = image_broker_get(call_image(call), config_node_id(call->dispatch->config));
-    return !self || self->epoch != request->skiff_receiver_epoch;
-}
-
 static uint64_t fetch_session_owner(const struct access *access)
 {
     if (access_is_unlimited(access)) return 0;
@@ -291,7 +284,7 @@ static void take_fetch_positions(struct fetch_call *f, const struct fetch_reques
         struct uuid id = topic->topic_id;
         const struct image_topic *known =
             has_ids ? image_topic_by_id(call_image(call), id) : image_topic_by_name(call_image(call), topic->topic);
-        enum kafka_error error = is_for_another_broker(call, request) ? KAFKA_REPLICA_NOT_AVAILABLE : check_fetch_topic(f, topic, known);
+        enum kafka_error error = check_fetch_topic(f, topic, known);
         if (error) {
             refuse_fetch_topic(f, topic, error);
             continue;

@@ -89,7 +89,7 @@ static bool open_channel(struct peer *peer)
     peer->broker_epoch = epoch;
     const struct peer_options options = {
         .purpose = "probe", .connect_timeout_us = PEER_PATIENCE_US, .response_bytes_max = ANSWER_FRAME_BYTES_MAX};
-    peer->channel = peer_connect(probes->network, endpoint, &options, &handler);
+    peer->channel = peer_connect(probes->network, peer->broker_id, &options, &handler);
     return true;
 }
 

@@ -141,10 +141,14 @@ static void on_broker_proof(struct link_job *job, void *context, const void *mes
 {
     const struct list_offsets_response *response = message;
     const struct link_job_call *call = context;
-    struct channel *channel = source_channel_of(&call->source);
+    bool is_proved = false;
     CODEC_EACH (topic, response, topics)
-        CODEC_EACH (partition, topic, partitions) channel_note_leaders_answer(channel, partition->error_code);
-    if (channel_is_peer_confirmed(channel)) return;
+        CODEC_EACH (partition, topic, partitions) is_proved |= partition->error_code == KAFKA_NONE;
+    if (is_proved) {
+        source_confirm(&call->source, call->broker_id);
+        return;
+    }
+    channel_doubt_peer(source_channel_of(&call->source));
     link_job_fail(job, "broker %d of the source does not serve its partitions: if this lasts, check its advertised address and DNS",
                   call->broker_id);
     (void)source_metadata_is_since(&job->link->source, link_now_us(job->link));
@@ -163,11 +167,13 @@ static bool add_checked_broker(struct link_job *job, int32_t broker_id)
 }
 
 /* A list of groups or transactions does not say whose it is, and the wrong broker's would let a promotion leave groups behind. So a new
- * connection first gets a question that only the wanted broker can answer. If that fails, the round ends before it reads other answers. */
+ * connection first gets a question that only the wanted broker of the source can answer. If that fails, the round ends before it reads
+ * other answers. There is no such question for a broker that leads no partition which the link's login may see. */
 static void ask_for_broker_proof(struct link_job *job, const struct metadata_response_brokers *broker)
 {
     struct list_offsets_request request = {.replica_id = -1};
-    if (source_is_confirmed(job->link->source.client, broker->host, broker->port) || !add_checked_broker(job, broker->node_id)) return;
+    if (source_is_confirmed(job->link->source.client, broker->host, broker->port, broker->node_id)) return;
+    if (!add_checked_broker(job, broker->node_id)) return;
     CODEC_EACH (topic, link_job_view(job)->metadata, topics)
         CODEC_EACH (partition, topic, partitions) {
             if (partition->leader_id != broker->node_id || request.topics_count == PROOF_TOPICS_MAX) continue;

@@ -121,6 +121,13 @@ static void on_source_groups(struct link_job *job, void *broker_id, const void *
     CODEC_EACH (listed, response, groups) {
         if (!is_copied_group(job, listed->group_id)) continue;
         struct link_group *group = map_get(groups, listed->group_id);
+        if (group && group->source_coordinator >= 0 && group->source_coordinator != *(const int32_t *)broker_id) {
+            /* The group is moving just now, or both addresses lead to one broker, and the other's groups are missing. */
+            link_job_fail(job,
+                          "brokers %d and %d of the source list the same group: if this lasts, check their advertised addresses and DNS",
+                          group->source_coordinator, *(const int32_t *)broker_id);
+            source_doubt_unconfirmed(job->link->source.client);
+        }
         if (!group) {
             group = mem_alloc(sizeof *group);
             group->name = mem_strndup((const char *)listed->group_id.p, listed->group_id.n);
@@ -399,11 +406,27 @@ static void add_moment_group(struct link_job *job, const struct link_group *grou
         if (i == 0 || read[i]->topic != read[i - 1]->topic) note_active_group(job, group, slice_str(moment->topics[read[i]->topic]->name));
 }
 
+/* With that right the link sees a partition of each coordinator, by which it can check the broker's address. */
+static void note_unchecked_broker(struct link_job *job)
+{
+    const struct source_view *view = link_job_view(job);
+    if (view->metadata->brokers_count == 1 || source_topic(view, SLICE_LITERAL("__consumer_offsets"))) return;
+    CODEC_EACH (broker, view->metadata, brokers) {
+        if (source_is_confirmed(job->link->source.client, broker->host, broker->port, broker->node_id)) continue;
+        link_job_note(job, arena_explain(&job->arena,
+                                         "if the address of broker %d leads to another broker, its groups are not copied: to have that "
+                                         "checked, give the link Describe on the topic __consumer_offsets",
+                                         broker->node_id));
+        return;
+    }
+}
+
 void offsets_end_snapshot(struct link_job *job)
 {
     struct offsets_job *offsets = offsets_of(job);
     struct snapshot *snapshot = offsets->taken;
     add_lacking_topics(job);
+    note_unchecked_broker(job);
     MAP_FOR_EACH (&offsets->groups, struct link_group, group) {
         offsets_add_assigned_topics(job, group);
         if (group->read->n_offsets > 0)

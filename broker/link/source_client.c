@@ -13,6 +13,7 @@
 #define SOURCE_CONNECT_US      5000000
 #define SOURCE_CALL_US         15000000
 #define SOURCE_FRAME_BYTES_MAX (256 << 20)
+#define HELLO_VERSION          7       /* of Metadata, which Kafka 2.1 and 4 both have */
 #define RELOAD_US              1000000 /* at least, between two readings of the file */
 #define AUDITED_MAX            256     /* uses that a client remembers, so that its retries do not fill the audit log */
 
@@ -22,6 +23,9 @@ struct source_connection {
     char host[HOST_MAX + 1];
     uint16_t port;
     bool is_fetcher, is_admitted;
+    struct typed_call hello; /* asks for the cluster's id, ahead of all calls */
+    bool is_other_cluster;
+    int32_t broker_id; /* the broker that has proved to be there; -1: none has */
     uint64_t serial;
     struct channel *channel; /* NULL: its calls wait for the login's settings */
     struct list calls;
@@ -42,6 +46,7 @@ struct source_client {
     struct env *env;
     const struct source_rules *rules;
     char *link, *config_path;
+    const char *cluster_id;        /* NULL: any */
     uint64_t audited[AUDITED_MAX]; /* hashes; the oldest is overwritten */
     size_t audited_count;
     struct source_login *login, *loading;
@@ -132,10 +137,25 @@ static void on_source_response(struct channel_call *raw, enum err err, struct bu
     struct source_call *call = CONTAINER_OF(raw, struct source_call, raw);
     struct source_connection *connection = raw->user;
     if (err == ERR_TIMEOUT) on_source_closed(connection, NULL, err, now_us);
-    if (err) return;                                              /* after any other error the channel calls on_source_closed() */
+    if (err) return; /* after any other error the channel calls on_source_closed() */
+    /* The refresh of the metadata goes on, because it tells the operator which cluster is there. */
+    if (connection->is_other_cluster && call->api_key != API_API_VERSIONS && call->api_key != API_METADATA) {
+        on_source_closed(connection, NULL, ERR_WRONG_PEER, now_us);
+        return;
+    }
     connection->is_admitted |= call->api_key != API_API_VERSIONS; /* which a broker serves before the login */
     list_remove(&call->node);
     call->done(call, frame, body);
+}
+
+void source_client_expect_cluster(struct source_client *client, const char *cluster_id) { client->cluster_id = cluster_id; }
+
+static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us)
+{
+    struct source_connection *connection = CONTAINER_OF(call, struct source_connection, hello);
+    const struct metadata_response *response = message;
+    (void)now_us;
+    connection->is_other_cluster = err || !slice_equal_str(response->cluster_id, connection->client->cluster_id);
 }
 
 static void transmit_source_call(struct source_connection *connection, struct source_call *call)
@@ -143,9 +163,15 @@ static void transmit_source_call(struct source_connection *connection, struct so
     struct source_client *client = connection->client;
     struct channel_handler handler = {.on_closed = on_source_closed, .user = connection};
     struct env_piece piece = env_piece_buf(call->unsent);
-    if (!connection->channel)
+    bool is_new = !connection->channel;
+    if (is_new)
         connection->channel = channel_open(client->env, &client->dialer, connection->host, connection->port, "skiff-link",
                                            SOURCE_CONNECT_US, SOURCE_FRAME_BYTES_MAX, &handler);
+    if (is_new && client->cluster_id) {
+        connection->hello = (struct typed_call){.api_key = API_METADATA, .api_version = HELLO_VERSION, .done = on_source_hello};
+        enum err err = channel_request(connection->channel, &connection->hello, &(struct metadata_request){0}, SOURCE_CALL_US);
+        ASSERT(err == ERR_OK);
+    }
     call->unsent = NULL;
     call->connection_serial = connection->serial;
     call->raw = (struct channel_call){.api_key = call->api_key,
@@ -245,7 +271,7 @@ void source_client_forget_login(struct source_client *client)
     client->audited_count = 0;
     LIST_FOR_EACH (&client->connections, node)
         if (!list_is_empty(&CONTAINER_OF(node, struct source_connection, node)->calls)) return;
-    if (client->login) drop_source_login(client);
+    drop_source_login(client);
 }
 
 /* ---- the owner's side ---- */
@@ -264,8 +290,8 @@ static struct source_connection *connection_to_source(struct source_client *clie
     struct source_connection *known = find_connection(client, host, port, is_fetcher);
     if (known) return known;
     struct source_connection *connection = mem_alloc(sizeof *connection);
-    *connection =
-        (struct source_connection){.client = client, .port = port, .is_fetcher = is_fetcher, .serial = ++client->connection_count};
+    *connection = (struct source_connection){
+        .client = client, .port = port, .is_fetcher = is_fetcher, .broker_id = -1, .serial = ++client->connection_count};
     (void)snprintf(connection->host, sizeof connection->host, "%.*s", SLICE_ARG(host));
     list_init(&connection->calls);
     list_push_back(&client->connections, &connection->node);
@@ -304,10 +330,23 @@ void source_send_encoded(struct source_client *client, struct source_call *call,
 
 struct channel *source_channel_of(const struct source_call *call) { return ((const struct source_connection *)call->raw.user)->channel; }
 
-bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port)
+void source_confirm(const struct source_call *call, int32_t broker_id)
+{
+    ((struct source_connection *)call->raw.user)->broker_id = broker_id;
+}
+
+bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port, int32_t broker_id)
 {
     const struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
-    return connection && connection->channel && channel_is_peer_confirmed(connection->channel);
+    return connection && connection->broker_id == broker_id;
+}
+
+void source_doubt_unconfirmed(struct source_client *client)
+{
+    LIST_FOR_EACH (&client->connections, node) {
+        const struct source_connection *connection = CONTAINER_OF(node, struct source_connection, node);
+        if (connection->channel && !connection->is_fetcher && connection->broker_id < 0) channel_doubt_peer(connection->channel);
+    }
 }
 
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request)

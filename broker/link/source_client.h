@@ -41,17 +41,22 @@ void source_client_destroy(struct source_client *client);
 const char *source_client_problem(const struct source_client *client);
 const char *source_client_config_path(const struct source_client *client);
 
+/* From now on, a connection to another cluster fails all calls but ApiVersions and Metadata. `cluster_id` must outlive the client. */
+void source_client_expect_cluster(struct source_client *client, const char *cluster_id);
 /* Takes over `body`. */
 void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body);
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request);
 /* The connection of a response, for what it says about the peer (channel_doubt_peer()). Only inside a done() that has a response. */
 struct channel *source_channel_of(const struct source_call *call);
-/* Whether the connection to that address, which is not a fetcher's, is known to lead to the right broker. */
-bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port);
+/* Likewise inside a done(): the response proves that its connection leads to this broker. */
+void source_confirm(const struct source_call *call, int32_t broker_id);
+/* These two are about the connections that are not a fetcher's. */
+bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port, int32_t broker_id);
+void source_doubt_unconfirmed(struct source_client *client);
 /* Does nothing if the call is not under way. */
 void source_cancel(struct source_call *call);
 static inline bool source_call_is_pending(const struct source_call *call) { return list_is_linked(&call->node); }
-/* The next call reads the file again, unless one is pending now. */
+/* The next call reads the file again and gets a new connection, unless one is pending now. */
 void source_client_forget_login(struct source_client *client);
 
 #endif

@@ -651,7 +651,6 @@ static void apply_fetcher_partition(struct fetch_call *call, struct buf *frame, 
     const struct replica *replica = replica_find(call->fetcher->manager, topic_id, part->partition_index);
     if (!is_fetcher_wanted(call, replica)) return;
     ASSERT(replica->partition.role == PARTITION_FOLLOWER);
-    channel_note_leaders_answer(call->fetcher->channel, part->error_code);
     if (part->log_start_offset >= 0) replica_missing_on_answer(replica, part->skiff_missing_from, part->log_start_offset);
     if (plog_is_frozen(replica->log) || replica_is_refusing(replica))
         delay(replica);
@@ -749,7 +748,7 @@ static void connect_to_leader(struct replica_fetcher *f)
     f->port = listener->port;
     const struct peer_options options = {.purpose = "fetcher", .response_bytes_max = FETCH_FRAME_BYTES_MAX};
     struct channel_handler handler = {.on_connected = on_fetcher_connected, .on_closed = on_fetcher_closed, .user = f};
-    f->channel = peer_connect(&f->manager->network, listener, &options, &handler);
+    f->channel = peer_connect(&f->manager->network, f->leader_id, &options, &handler);
 }
 
 /* ---- what to do next ---- */

@@ -30,8 +30,6 @@ bool replica_send_peer_request(struct peer_call *call, const struct replica *rep
     Skiff__ReplicaRequest request = *body;
     request.topic_id = pb_uuid_data(&topic_id);
     request.partition = replica->target.partition;
-    request.receiver_case = SKIFF__REPLICA_REQUEST__RECEIVER_RECEIVER_ID;
-    request.receiver_id = broker_id;
     call->api_key = PRIVATE_API_REPLICA;
     call->api_version = PRIVATE_API_VERSION;
     call->protobuf = &skiff__replica_response__descriptor;
@@ -74,8 +72,6 @@ static bool route_peer_question(struct replica_manager *m, struct request *reque
 {
     struct uuid topic_id;
     if (!question || !pb_uuid(question->topic_id, &topic_id)) return refuse_peer(request, KAFKA_INVALID_REQUEST);
-    if (question->receiver_case == SKIFF__REPLICA_REQUEST__RECEIVER_RECEIVER_ID && question->receiver_id != m->network.node_id)
-        return refuse_peer(request, KAFKA_REPLICA_NOT_AVAILABLE);
     const struct replica *replica = replica_find(m, topic_id, question->partition);
     if (!replica || m->is_closing || replica->partition.role == PARTITION_OFFLINE) return refuse_peer(request, KAFKA_REPLICA_NOT_AVAILABLE);
     if (question->body_case == SKIFF__REPLICA_REQUEST__BODY_CLEANER) {

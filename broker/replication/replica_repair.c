@@ -271,8 +271,6 @@ static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replic
     codec_set_defaults(KMSG_FETCH_REQUEST, &request);
     request.replica_state = (struct fetch_request_replica_state){.replica_id = DEBUGGING_CONSUMER, .replica_epoch = -1};
     request.session_epoch = FETCH_EPOCH_FINAL;
-    /* A stale name could lead to another replica, which was not asked whether it still has deleted keys. */
-    if (!peer_endpoint(&r->manager->network, r->peer_id, &request.skiff_receiver_epoch)) return false;
     request.max_bytes = REPAIR_FETCH_BYTES;
     request.topics = &topic;
     request.topics_count = 1;

@@ -76,7 +76,7 @@ static void on_fence_check_timer(struct env_timer *timer, int64_t now_us)
     const struct peer_options options = {
         .purpose = "fence-check", .connect_timeout_us = check->interval_us, .response_bytes_max = FENCE_ANSWER_BYTES_MAX};
     const struct channel_handler handler = {.on_closed = channel_clear_pointer, .user = &check->channel};
-    check->channel = peer_connect(check->network, peer, &options, &handler);
+    check->channel = peer_connect(check->network, check->peer_id, &options, &handler);
     check->call = (struct typed_call){.api_key = API_API_VERSIONS, .api_version = VERSIONS_VERSION, .done = on_peer_index};
     const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
                                                  .client_software_version = SLICE_LITERAL("1")};

@@ -140,11 +140,7 @@ static void on_ping_answer(struct typed_call *call, enum err err, const void *me
     struct ping_link *link = CONTAINER_OF(call, struct ping_link, call);
     const Skiff__PingResponse *response = message;
     if (err == ERR_TIMEOUT) close_ping_link(link);
-    if (!response) return;
-    if (response->broker_id != link->neighbour->id) {
-        channel_doubt_peer(link->channel);
-        return;
-    }
+    if (!response || response->broker_id != link->neighbour->id) return;
     neighbour_on_answer(link->neighbour, demotion_timeout_us(&link->check->first->image, response->timeout_ms), now_us);
     link->check->newest_index = max_i64(link->check->newest_index, response->index);
 }
@@ -157,8 +153,8 @@ static void send_ping(const struct health_check *check, struct ping_link *link, 
     if (!endpoint || channel_call_is_pending(&link->call.call) || now_us < link->retry_us) return;
     if (!link->channel) {
         const struct peer_options options = {.purpose = "ping", .connect_timeout_us = timeout_us, .response_bytes_max = PING_BYTES_MAX};
-        link->channel =
-            peer_connect(network, endpoint, &options, &(struct channel_handler){.on_closed = on_ping_link_closed, .user = link});
+        const struct channel_handler handler = {.on_closed = on_ping_link_closed, .user = link};
+        link->channel = peer_connect(network, link->neighbour->id, &options, &handler);
     }
     Skiff__PingRequest request = SKIFF__PING_REQUEST__INIT;
     request.broker_id = network->node_id;

@@ -351,8 +351,8 @@ static bool has_controller_listener(const struct raft_node *node) { return raft_
 
 /* Keeps the answer for log lines and /ready. Raft itself ignores answers from other clusters. A voter that gets one goes on, because the
  * other controllers may be in the right cluster. A node that is only a broker, and has not found its own cluster, would wait for ever. So
- * would one whose zookeeper.connect has another cluster. */
-static void note_peer_answer(struct raft_node *node, int32_t peer_id, const struct raft_message *answer)
+ * would one whose zookeeper.connect has another cluster. Returns false if the answer is not from the controller that was asked. */
+static bool note_peer_answer(struct raft_node *node, int32_t peer_id, const struct raft_message *answer)
 {
     struct uuid own = raft_cluster_id(node->raft);
     bool is_unborn = uuid_is_zero(own);
@@ -365,6 +365,7 @@ static void note_peer_answer(struct raft_node *node, int32_t peer_id, const stru
         node->config.meeting ? raft_is_seed_id(peer_id) && !node->config.meeting->tolerates_strangers : !has_controller_listener(node);
     if (is_stranger && is_strict && !node->has_found_leader)
         fail_raft(node, ERR_INVALID, "the controllers that its config names belong to another cluster");
+    return raft_is_seed_id(peer_id) || !(is_stranger || is_other_node);
 }
 
 /* As for another cluster, only a broker that has not found its own ends. */
@@ -417,6 +418,13 @@ static void take_raft_message(struct raft_node *node, const struct raft_message 
     raft_node_process(node, &event);
 }
 
+static void tell_send_failed(struct raft_node *node, int32_t node_id)
+{
+    struct raft_event event = raft_node_event(node, RAFT_SEND_FAILED);
+    event.node_id = node_id;
+    raft_node_process(node, &event);
+}
+
 /* False: this node does not understand the message. `peer_id`: the controller that was asked, for an answer (token 0). */
 static bool receive_message(struct raft_node *node, struct slice body, uint64_t token, int16_t api_key, int32_t peer_id)
 {
@@ -429,11 +437,12 @@ static bool receive_message(struct raft_node *node, struct slice body, uint64_t 
     if (is_sound && token) is_sound = is_request && raft_wire_key(message.type) == api_key;
     /* FOLLOW is answered with APPEND or SNAPSHOT. No other request may come as an answer. */
     if (is_sound && !token && is_request) is_sound = message.type == RAFT_APPEND || message.type == RAFT_SNAPSHOT;
-    if (!token) note_peer_answer(node, peer_id, is_sound ? &message : NULL);
+    bool is_misdirected = !token && !note_peer_answer(node, peer_id, is_sound ? &message : NULL);
     if (is_sound) {
         message.request = token;
         take_raft_message(node, &message, &parts.card, peer_id);
     }
+    if (is_misdirected) tell_send_failed(node, peer_id); /* or Raft would wait for that peer's answer for ever */
     raft_wire_release(&parts);
     arena_deinit(&arena);
     return is_sound;
@@ -453,9 +462,7 @@ static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t no
     (void)now_us;
     raft_contacts_failed(node->contacts, node_id, err);
     if (node->config.meeting) raft_meeting_on_failure(node, node_id, err);
-    struct raft_event event = raft_node_event(node, RAFT_SEND_FAILED);
-    event.node_id = node_id;
-    raft_node_process(node, &event);
+    tell_send_failed(node, node_id);
 }
 
 static void on_broken(void *user, int32_t node_id, int64_t now_us)

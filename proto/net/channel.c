@@ -16,13 +16,15 @@
 
 #define LOGIN_US          20000000
 #define DOUBT_US          3000000
+#define HELLO_US          INT64_C(86400000000) /* longer than any call behind it waits */
+#define HELLO_VERSION     3
 #define CORRELATION_BYTES 4
 #define API_VERSIONS_KEY  18 /* the header of its answer never has tagged fields (KIP-511) */
 /* This node chose the peer, so it trusts the announced length of answers up to this size: they get their whole buffer at once, and are read
  * into it without a copy. */
 #define WHOLE_BYTES_MAX (16 << 20)
 
-enum peer_identity { PEER_ASSUMED, PEER_DOUBTED, PEER_CONFIRMED };
+enum peer_identity { PEER_ASSUMED, PEER_DOUBTED, PEER_CONFIRMED, PEER_WRONG };
 
 struct channel {
     struct env *env;
@@ -42,6 +44,7 @@ struct channel {
     struct env_piece *early; /* sent before the connection was established, or during a login */
     size_t early_count;
     int32_t next_correlation_id;
+    struct typed_call hello; /* of channel_expect_broker() */
     enum peer_identity identity;
     int64_t doubted_us;           /* since when the identity is PEER_DOUBTED */
     struct env_timer doubt_timer; /* breaks the channel outside its owner's calls */
@@ -160,10 +163,16 @@ static void end_doubt(struct channel *channel, enum peer_identity identity)
     env_timer_clear(channel->env, &channel->doubt_timer);
 }
 
+static bool denies_role(int32_t code)
+{
+    return code == KAFKA_NOT_CONTROLLER || code == KAFKA_INCONSISTENT_CLUSTER_ID || code == KAFKA_NOT_LEADER_OR_FOLLOWER ||
+           code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 void channel_note_error_code(struct channel *channel, int32_t error_code)
 {
     if (channel->identity == PEER_CONFIRMED) return;
-    if (kafka_error_denies_role(error_code)) channel_doubt_peer(channel);
+    if (denies_role(error_code)) channel_doubt_peer(channel);
     if (error_code == KAFKA_NONE) end_doubt(channel, PEER_ASSUMED);
 }
 
@@ -175,7 +184,25 @@ void channel_note_leaders_answer(struct channel *channel, int32_t error_code)
         channel_note_error_code(channel, error_code);
 }
 
-bool channel_is_peer_confirmed(const struct channel *channel) { return channel->identity == PEER_CONFIRMED; }
+static void on_hello_answer(struct typed_call *call, enum err err, const void *message, int64_t now_us)
+{
+    struct channel *channel = CONTAINER_OF(call, struct channel, hello);
+    const struct api_versions_response *response = message;
+    (void)now_us;
+    if (!err && response->error_code == KAFKA_REBOOTSTRAP_REQUIRED) channel->identity = PEER_WRONG;
+}
+
+void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id)
+{
+    const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
+                                                 .client_software_version = SLICE_LITERAL("1"),
+                                                 .skiff_cluster_id = slice_str(cluster_id),
+                                                 .skiff_node_id = node_id};
+    ASSERT(list_is_empty(&channel->calls));
+    channel->hello = (struct typed_call){.api_key = API_VERSIONS_KEY, .api_version = HELLO_VERSION, .done = on_hello_answer};
+    enum err err = channel_request(channel, &channel->hello, &request, HELLO_US);
+    ASSERT(err == ERR_OK);
+}
 
 /* ---- becoming ready ------------------------------------------------------------------------------------------------ */
 
@@ -302,7 +329,7 @@ static enum err on_frame(struct channel *channel, struct buf *frame, int64_t now
     if (!reader_ok(&r)) return ERR_CORRUPT;
     forget_channel(call);
     call->done(call, ERR_OK, frame, slice_make(r.p, r.left), now_us);
-    return ERR_OK;
+    return channel->identity == PEER_WRONG ? ERR_WRONG_PEER : ERR_OK;
 }
 
 static void on_channel_bytes(struct channel *channel, struct slice input, int64_t now_us)

@@ -58,16 +58,20 @@ struct env_stream *channel_release(struct channel *channel);
 /* Closes without any callback: neither on_closed() nor done() of its calls, which may be sent again elsewhere. */
 void channel_close(struct channel *channel);
 
-/* A stale DNS answer can lead to another node, and only a new connection looks the name up again. So the owner tells the channel what the
- * answers say about the peer. A doubt that is repeated three seconds later breaks the channel with ERR_WRONG_PEER. Nothing else does,
- * because a connection that works may be irreplaceable while DNS is down. */
+/* A stale DNS answer can lead to another node, and only a new connection looks the name up again. So a channel to the wrong node must
+ * break, with ERR_WRONG_PEER. No other channel may, because a connection that works is irreplaceable while DNS is down.
+ *
+ * For a broker of this cluster, call this right after channel_open(). Its question leaves ahead of all calls, so none of them gets an
+ * answer from another broker. A broker of a release before 0.3.0 does not understand the question, and passes. */
+void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id);
+/* Other peers are judged by their answers. The channel breaks if the doubt is repeated three seconds later, so the owner must retry. */
 void channel_doubt_peer(struct channel *channel);
 /* Takes the error code of a request to a leader or to the controller. A code that denies this role is a doubt, and a success ends the
  * doubt. A success proves nothing for later, because the wrong node may have held the role just then. */
 void channel_note_error_code(struct channel *channel, int32_t error_code);
-/* The same for a request that names a leader epoch. Only one broker leads in an epoch, so a success confirms the peer for good. */
+/* The same for a request that names a leader epoch. Only one broker of a cluster leads in an epoch, so after a success no error code counts
+ * as a doubt any more. */
 void channel_note_leaders_answer(struct channel *channel, int32_t error_code);
-bool channel_is_peer_confirmed(const struct channel *channel);
 
 /* Sends a request whose body is `pieces`, and takes over their references. Requests leave in the order of the calls. A late answer to a
  * call that timed out is dropped. */

@@ -117,6 +117,7 @@ static bool open_topic_link(struct topic_link *link, int32_t broker_id)
         channel_open(topic->env, topic->dialer, is_direct ? topic->own_host : broker->listeners[0].host,
                      is_direct ? topic->own_port : broker->listeners[0].port, "schema-registry", CALL_US, FRAME_BYTES_MAX, &handler);
     if (topic->dialer) topic->dialer->tls_name = NULL;
+    if (!is_direct) channel_expect_broker(link->channel, topic->image->cluster_id, broker_id);
     return true;
 }
 
@@ -190,7 +191,6 @@ static void on_change_produced(struct schemas_topic *topic, const void *message)
     if (response && response->responses_count == 1 && response->responses->partition_responses_count == 1) {
         const struct produce_response_partition_responses *answer = response->responses->partition_responses;
         int16_t error = answer->error_code;
-        channel_note_error_code(topic->writer.channel, error);
         if (error) note_broker_error(topic, error, answer->error_message);
         topic->is_batch_stored |= !error;
         if (error && error != KAFKA_OFFSET_OUT_OF_RANGE && !kafka_error_is_retriable(error) && !topic->is_batch_stored) {
@@ -296,7 +296,6 @@ static void on_schemas_offset(struct schemas_topic *topic, const void *message)
     const struct list_offsets_response_partitions *answer =
         response && response->topics_count == 1 && response->topics->partitions_count == 1 ? response->topics->partitions : NULL;
     bool is_good = answer && !answer->error_code && answer->offset >= 0;
-    if (answer) channel_note_error_code(topic->reader.channel, answer->error_code);
     if (answer && answer->error_code) note_broker_error(topic, answer->error_code, SLICE_NULL);
     if (!is_good) count_failed_lookup(topic, answer && answer->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER);
     if (is_good) count_good_lookup(topic);
@@ -365,7 +364,6 @@ static void on_schemas_fetched(struct schemas_topic *topic, const void *message)
     const struct fetch_response_partitions *answer =
         response && response->responses_count == 1 && response->responses->partitions_count == 1 ? response->responses->partitions : NULL;
     int64_t before = topic->catalog.next_offset;
-    if (answer) channel_note_error_code(topic->reader.channel, answer->error_code);
     if (answer && (answer->error_code == KAFKA_OFFSET_OUT_OF_RANGE || answer->diverging_epoch.end_offset >= 0))
         forget_catalog(topic, "the topic has lost records");
     else if (answer && answer->error_code)

@@ -117,16 +117,16 @@ START_TEST(c_agree_no_replica_answers_for_another)
 }
 END_TEST
 
-static int16_t listed_error;
+enum { NO_RESPONSE = -100 };
+static int listed_error;
 
 static void on_offsets_listed(struct peer_call *call, const void *response, int64_t now_us)
 {
     (void)call, (void)now_us;
-    ck_assert_ptr_nonnull(response);
-    listed_error = ((const struct list_offsets_response *)response)->topics->partitions->error_code;
+    listed_error = response ? ((const struct list_offsets_response *)response)->topics->partitions->error_code : NO_RESPONSE;
 }
 
-static int16_t list_offsets_at_leader(struct peers *pool)
+static int list_offsets_at_leader(struct peers *pool)
 {
     struct list_offsets_request_partitions partition = {.current_leader_epoch = -1, .timestamp = -1};
     struct list_offsets_request_topics topic = {.name = SLICE_LITERAL("t"), .partitions = &partition, .partitions_count = 1};
@@ -141,14 +141,13 @@ static struct peers *create_pool(void)
     return peers_create(replica_manager_network(first_replicas(f->nodes[1].broker)), (struct peer_options){.purpose = "test"});
 }
 
-START_TEST(a_pool_leaves_a_broker_that_keeps_denying_its_role)
+START_TEST(a_pool_passes_on_no_response_of_the_wrong_broker)
 {
     begin();
     struct peers *pool = create_pool();
     misdirect(1, 0, 2);
-    ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(list_offsets_at_leader(pool), NO_RESPONSE);
     sim_net_heal(f->sim);
-    for (int i = 0; i < 4; i++) (void)list_offsets_at_leader(pool);
     ck_assert_int_eq(list_offsets_at_leader(pool), KAFKA_NONE);
     peers_destroy(pool);
 }
@@ -166,32 +165,14 @@ START_TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless)
 }
 END_TEST
 
-/* A follower that learns late of a move is refused by the old leader. Its idle partitions there must keep their fetch session. */
-START_TEST(a_refusal_by_the_right_broker_closes_no_connection)
-{
-    begin();
-    fixture_create_topic_on(f, "idle", (int32_t[]){0, 1, 2}, 3);
-    fixture_create_topic_on(f, "u", (int32_t[]){0, 1, 2}, 3);
-    for (int i = 0; i < 2; i++) {
-        sim_run_for(f->sim, 5L * SIM_SECOND);
-        sim_env_hold_up(f->nodes[_i].controller_loop, 200L * SIM_MS);
-        ck_assert_int_eq(fixture_reassign(f, i ? "u" : "t", (int32_t[]){1, 2}, 2), KAFKA_NONE);
-    }
-    sim_run_for(f->sim, 5L * SIM_SECOND);
-    ck_assert_int_eq(fixture_topic(f, 0, "u")->partitions[0].leader, 1);
-    ck_assert_uint_eq(sim_mark_count(f->sim, "a connection to a doubtful peer was closed"), 0);
-}
-END_TEST
-
 int main(void)
 {
     const struct test tests[] = {
         TEST_LOOP(a_follower_is_back_in_sync_when_a_stale_name_has_expired, 0, 2),
         TEST_LOOP(a_broker_is_active_again_when_its_controllers_name_is_right, 0, 2),
         TEST(c_agree_no_replica_answers_for_another),
-        TEST(a_pool_leaves_a_broker_that_keeps_denying_its_role),
+        TEST(a_pool_passes_on_no_response_of_the_wrong_broker),
         TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless),
-        TEST_LOOP(a_refusal_by_the_right_broker_closes_no_connection, 1, 3),
     };
     return check_main("stale names", tests, COUNT_OF(tests), NULL, teardown);
 }

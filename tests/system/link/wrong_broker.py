@@ -2,30 +2,68 @@
 
 import wire_cases
 from clusters import Cluster, batch
-from rig import finish, matches, same
+from rig import AUTHORIZER, finish, jaas, matches, properties, same
 
 GROUPS = [f"group-{i}" for i in range(6)]
+SETTINGS = {"offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 1, "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+LOGIN = properties(
+    "login",
+    {
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "sasl.jaas.config": jaas("Scram", username="link", password="secret"),
+    },
+)
 
-settings = {"offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 1}
-east, west = Cluster("east", 2, settings, protocols={"OUTSIDE": "PLAINTEXT"}), Cluster("west").start()
-first, second = east.nodes
-second.settings["advertised.listeners"] = f"PLAINTEXT://{second.address('PLAINTEXT')},OUTSIDE://localhost:{first.ports['OUTSIDE']}"
-east.start()
 
-# Broker 1 leads no partition that is copied, so only its groups are at stake.
-east.ask("CreateTopics", 3, wire_cases.create(east.peers[0], "=orders", partitions=-1, replicas=-1, assignments=[(0, [0])]))
-east.write("orders", batch("a", "b", "c"))
-for group in GROUPS:
-    east.commit(group, "orders", 2)
-same("each broker coordinates groups", [3, 3], [len(peer.must("ListGroups", 2, {})["Groups"]) for peer in east.peers])
+def create_source(name):
+    return Cluster(name, 2, {**SETTINGS, **AUTHORIZER, "super.users": "User:ANONYMOUS"}, protocols={"OUTSIDE": "SASL_PLAINTEXT"})
 
-matches("the link is created", "^0: ", west.link(f"create dr --source {first.address('OUTSIDE')} --topic orders"))
-west.reaches("the status names the broker", "dr", "broker 1 of the source does not serve its partitions")
-matches("promote refuses", "^1: ", west.link("promote dr --timeout 5"))
 
-second.stop()
-del second.settings["advertised.listeners"]
-second.launch()
-west.promote("dr")
-same("all groups have their offsets", [2] * len(GROUPS), [west.committed(group, "orders")[0] for group in GROUPS])
+def fill(source, offset, sees_coordinators):
+    """Broker 1 leads no partition that is copied, so only its groups are at stake."""
+    for topic, leaders in ("orders", [0]), ("__consumer_offsets", [0, 1]):
+        assignments = [(leader, [leader]) for leader in leaders]
+        request = wire_cases.create(source.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=assignments)
+        source.ask("CreateTopics", 3, request)
+    source.write("orders", batch("a", "b", "c"))
+    for group in GROUPS:
+        source.commit(group, "orders", offset)
+    source.run("configs", "--alter", "--user", "link", "--add-config", "SCRAM-SHA-512=[password=secret]")
+    rights = ["Read --topic orders", "DescribeConfigs --topic orders", "Describe --group *", "Alter --cluster"]
+    for right in rights + ["Describe --topic __consumer_offsets"] * sees_coordinators:
+        source.run("acls", "--add", "--allow-principal", "User:link", "--operation", *right.split())
+    return source
+
+
+def check_case(name, wrong_address, problem, sees_coordinators=True):
+    east, west = create_source(name + "-east"), Cluster(name + "-west").start()
+    first, second = east.nodes
+    second.settings["advertised.listeners"] = f"PLAINTEXT://{second.address('PLAINTEXT')},OUTSIDE://{wrong_address(first)}"
+    fill(east.start(), 2, sees_coordinators)
+    created = west.link(f"create dr --source {first.address('OUTSIDE')} --topic orders --source-config {LOGIN}")
+    matches(f"{name}: the link is created", "^0: ", created)
+    west.reaches(f"{name}: the status has the cause", "dr", problem)
+    matches(f"{name}: promote refuses", "^1: ", west.link("promote dr --timeout 3"))
+
+    second.stop()
+    del second.settings["advertised.listeners"]
+    second.launch()
+    if not sees_coordinators:
+        west.reaches(f"{name}: the status says what cannot be checked", "dr", "give the link Describe on the topic __consumer_offsets")
+    west.promote("dr")
+    same(f"{name}: all groups have their offsets", [2] * len(GROUPS), [west.committed(group, "orders")[0] for group in GROUPS])
+    east.kill()
+    west.kill()
+
+
+def alias_of(node):
+    return f"localhost:{node.ports['OUTSIDE']}"
+
+
+check_case("alias", alias_of, "broker 1 of the source does not serve its partitions")
+check_case("shared", lambda first: first.address("OUTSIDE"), "broker 1 of the source does not serve its partitions")
+check_case("few-rights", alias_of, "of the source list the same group", sees_coordinators=False)
+twin = fill(create_source("twin").start(), 1, True)
+check_case("other-cluster", lambda _: twin.nodes[1].address("OUTSIDE"), "seems to lead to another broker")
 finish()
