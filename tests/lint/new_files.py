@@ -163,10 +163,21 @@ def run_actionlint(tool: str, files: list[str]) -> str:
     return findings_of(tool, "-no-color", "-oneline", *files)
 
 
-def report(tool: str | Path, run: Callable[[str, list[str]], str], files: list[str]) -> bool:
+def reason_to_skip(tool: str | Path) -> str | None:
     name = Path(tool).name
     if not shutil.which(tool):
-        print(f"ok - {name} # SKIP {name} is not installed (deploy/deps.sh tests)")
+        return f"{name} is not installed (deploy/deps.sh tests)"
+    if name == "eslint":  # Debian 12 has Node 18
+        version = subprocess.check_output(["node", "--version"], text=True).strip()
+        if [int(number) for number in re.findall(r"\d+", version)] < [20, 19]:
+            return f"eslint needs Node 20.19 or later, and this is {version}"
+    return None
+
+
+def report(tool: str | Path, run: Callable[[str, list[str]], str], files: list[str]) -> bool:
+    name = Path(tool).name
+    if reason := reason_to_skip(tool):
+        print(f"ok - {name} # SKIP {reason}")
         return True
     findings = run(str(tool), files) if files else ""
     print(f"{'not ok' if findings else 'ok'} - {name}: {len(files)} new files", flush=True)

@@ -131,7 +131,7 @@ def test_linters():
     for tool, path, _, finding in FAULTS:
         name, result = f"{tool} finds {finding} in {path}", results[tool]
         if "# SKIP" in result:
-            print(f"ok - {name} # SKIP {tool} is not installed")
+            print(f"ok - {name} # SKIP {result.partition('# SKIP ')[2].strip()}")
         else:
             found = re.search(rf"{re.escape(path)}\s*.*{finding}", result)
             check(name, status == 1 and result.startswith("not ok") and found, result)

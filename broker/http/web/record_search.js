@@ -85,7 +85,7 @@ function panelButton(title, panel) {
     panel.hidden = !isOpen;
     return set(opener, { ariaExpanded: String(isOpen) });
   }
-  const opener = button(title, () => show(panel.hidden), 'text.link');
+  const opener = button(title, () => show(Boolean(panel.hidden)), 'text.link');
   panel.addEventListener('invalid', () => show(true), { capture: true });
   return show(!panel.hidden);
 }
