@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/packages/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need node npm
-fetch npm install --prefix "$bare" --ignore-scripts --no-audit --no-fund kafkajs@2.2.4 jest@29.7.0 typescript@5.9.3 @types/node@18.19.130
+fetch npm install --prefix "$bare" --ignore-scripts --no-audit --no-fund kafkajs@2.2.4 jest@30.5.2 typescript@7.1.2 @types/node@26.6.13
 
 node=$(node -p process.execPath)
 npm=$(realpath "$(command -v npm)")

@@ -3,9 +3,9 @@
 # shellcheck source=tests/system/packages/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need python3 openssl
-libraries=(pytest==8.3.5 pytest-xdist==3.6.1 confluent-kafka==2.16.1 freezegun==1.5.5)
+libraries=(pytest==9.2.0 pytest-xdist==3.9.0 confluent-kafka==2.16.2 freezegun==1.5.5)
 fetch python3 -m venv "$work/venv"
-fetch "$work/venv/bin/pip" download --dest "$bare/wheels" pip==24.3.1 "${libraries[@]}"
+fetch "$work/venv/bin/pip" download --dest "$bare/wheels" pip==26.3.1 "${libraries[@]}"
 
 python=$(realpath "$work/venv/bin/python")
 stdlib=$("$python" -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')
@@ -13,7 +13,7 @@ mounts+=("$python" "$stdlib")
 add_libraries "$python" "$stdlib"/lib-dynload/{_ssl,_ctypes,[b-z]}*.so
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=broker -addext subjectAltName=IP:127.0.0.1 -keyout - >"$bare/app/broker.pem" 2>/dev/null
 
-pip() { in_root /venv/bin/python /wheels/pip-24.3.1-py3-none-any.whl/pip "$@"; }
+pip() { in_root /venv/bin/python /wheels/pip-26.3.1-py3-none-any.whl/pip "$@"; }
 pytest() { in_root /venv/bin/pytest "$@"; }
 run_tests() { if [[ $1 == passing ]]; then pytest -n 4; else pytest misbehaving.py -k "$1"; fi; }
 
