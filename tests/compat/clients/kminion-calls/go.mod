@@ -1,6 +1,6 @@
 module skiff.test/kminion-calls
 
-go 1.26.0
+go 1.27.0
 
 require github.com/twmb/franz-go v1.20.6
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::{BorrowedMessage, Header, Headers, Message, OwnedHeaders};
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// The arguments of all calls. Each call has a few of them.
 #[derive(Default, Deserialize)]
