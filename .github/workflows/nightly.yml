@@ -16,7 +16,7 @@ jobs:
     outputs:
       targets: ${{ steps.list.outputs.targets }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -32,26 +32,25 @@ jobs:
       matrix:
         target: ${{ fromJSON(needs.list.outputs.targets) }}
     runs-on: ubuntu-24.04
-    # This is Debian 12, for whose gcc the counts of instructions are made, with git and a Rust that builds the clients.
-    # check.yml explains the rights and the cgroup.
+    # This is Debian 12, for whose gcc the counts of instructions are made. check.yml explains the rights and the cgroup.
     container:
-      image: rust:1.95-bookworm
+      image: python:3.15-bookworm
       options: --privileged --init --cgroupns=host --shm-size=2g
     timeout-minutes: 360
     env:
       TARGET: ${{ matrix.target }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: ./.github/actions/toolchains
         with:
-          go-version-file: tests/system/security/kerberos-go/go.mod
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
+          gcc: ${{ matrix.target != 'long-analysis' && '16' || '' }}
+      - name: Install Rust
+        run: |
+          curl -fsS https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.100
+          echo ~/.cargo/bin >>"$GITHUB_PATH"
       # A skipped test makes its target red. Every job gets all tools, so that no second list says which target needs which.
       - name: Install the tools
         run: |
@@ -68,7 +67,7 @@ jobs:
         run: |
           echo $$ >/sys/fs/cgroup/cgroup.procs
           make nightly TARGETS="$TARGET"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: ${{ matrix.target }}
@@ -82,18 +81,18 @@ jobs:
 
   sim-search:
     runs-on: ubuntu-24.04
-    container: debian:13
+    container: python:3.15-trixie
     timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make python3
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: ./.github/actions/toolchains
       - run: git config --global --add safe.directory "$PWD" && deploy/deps.sh build && mkdir -p build
       - run: make sim-search MINUTES=60 2>&1 | tee build/sim-search.log
       - if: always()
         run: git diff >build/sim-search.patch
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: sim-search

@@ -9,22 +9,24 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    container: debian:12
+    container: python:3.15-bookworm
     timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make default-jdk-headless maven
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # .ci/release looks for the commits of tests/long.txt
           persist-credentials: false
+      - uses: ./.github/actions/toolchains
+        with:
+          gcc: ''  # the deb must run with Debian 12's libraries, so Debian's compiler builds it
       - run: git config --global --add safe.directory "$PWD"
-      - run: deploy/deps.sh tests && deploy/deps.sh static
+      - run: apt-get update && deploy/deps.sh tests && deploy/deps.sh static
       - name: Use the Helm that deploy/deps.sh has installed
         run: echo ~/.cache/skiff/linters/conda/bin >>"$GITHUB_PATH"
       - run: .ci/release
         env:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: skiff
           path: build/dist
