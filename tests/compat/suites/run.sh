@@ -18,24 +18,24 @@ go_source() { # MODULE@VERSION [FOLDER]
   [[ -d $dir ]] && cp -rT --no-preserve=mode "$dir" "${2:-.}"
 }
 git_source() { git init -q && git fetch -q --depth 1 "https://github.com/$1" "$2" && git checkout -q FETCH_HEAD; } # REPOSITORY COMMIT
-python_packages() { python3 -m venv venv && venv/bin/pip install -q --no-compile pytest==9.0.2 pytest-{mock==3.15.1,timeout==2.4.0} "$@"; }
+python_packages() { python3 -m venv venv && venv/bin/pip install -q --no-compile pytest==9.2.0 pytest-{mock==3.17.0,timeout==2.4.0} "$@"; }
 
 set_up() {
   case $suite in
-  franz-go) go_source github.com/twmb/franz-go@v1.22.4 && go test -vet=off -c -o suite.test ./pkg/kgo ;;
+  franz-go) go_source github.com/twmb/franz-go@v1.22.6 && go test -vet=off -c -o suite.test ./pkg/kgo ;;
   kafka-go) go_source github.com/segmentio/kafka-go@v0.4.51 && go test -mod=mod -vet=off -c -o . . ./sasl ;;
   sarama)
-    go_source github.com/Shopify/toxiproxy/v2@v2.11.0 proxy && go -C proxy build -o ../toxiproxy ./cmd/server &&
-      go_source github.com/IBM/sarama@v1.62.0 && go test -vet=off -c -tags functional -o suite.test
+    go_source github.com/Shopify/toxiproxy/v2@v2.13.0 proxy && go -C proxy build -o ../toxiproxy ./cmd/server &&
+      go_source github.com/IBM/sarama@v1.63.0 && go test -vet=off -c -tags functional -o suite.test
     ;;
   aiokafka)
-    git_source aio-libs/aiokafka 672947afe85c91b7d953f0259e69837a711d3246 &&
-      python_packages pytest-asyncio==1.3.0 async-timeout==5.0.1 cramjam==2.11.0 typing_extensions==4.15.0 &&
+    git_source aio-libs/aiokafka d73efc8957e2179c0c6983873253ead85ca940c1 &&
+      python_packages pytest-asyncio==1.5.0 cramjam==2.16.0 &&
       mkdir tests/ssl_cert && cd tests/ssl_cert && bash ../../gen-ssl-certs.sh
     ;;
   kafka-python)
-    git_source dpkp/kafka-python a3b3836ff3a4b34ebaa42fd93500bfcb16c1e9b7 &&
-      python_packages py==1.11.0 lz4==4.4.4 xxhash==3.5.0 python-snappy==0.7.3 zstandard==0.23.0
+    git_source dpkp/kafka-python c1fcf73aa2f4b0b7d6426b648f6c8a96ae32d2d2 &&
+      python_packages py==1.11.0 lz4==4.4.5 xxhash==4.1.0 python-snappy==0.7.3 zstandard==0.26.0
     ;;
   kafkajs) # Only what the tests need, without the linters.
     git_source tulios/kafkajs 55b0b416308b9e597a5a6b97b0a6fd6b846255dc && rm yarn.lock && npm pkg delete devDependencies &&

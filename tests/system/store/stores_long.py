@@ -12,7 +12,7 @@ sys.dont_write_bytecode = True
 from store_kit import ROOT, Skip, run_tests, wait_until
 
 MOTO = os.environ.get("MOTO_VENV", f"{ROOT}/build/moto")
-MOTO_PACKAGES = ("moto[s3]==5.2.5", "flask", "flask-cors")
+MOTO_PACKAGES = ("moto[s3]==5.2.7", "flask", "flask-cors")
 ALLOW_ALL = '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}'
 
 
