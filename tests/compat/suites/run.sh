@@ -37,7 +37,7 @@ set_up() {
     git_source dpkp/kafka-python c1fcf73aa2f4b0b7d6426b648f6c8a96ae32d2d2 &&
       python_packages py==1.11.0 lz4==4.4.5 xxhash==4.1.0 python-snappy==0.7.3 zstandard==0.26.0
     ;;
-  kafkajs) # Only what the tests need, without the linters.
+  kafkajs) # Only what the tests need, without the linters, and in the old versions for which they were written.
     git_source tulios/kafkajs 55b0b416308b9e597a5a6b97b0a6fd6b846255dc && rm yarn.lock && npm pkg delete devDependencies &&
       npm install --ignore-scripts --no-audit --no-fund jest{,-circus}@25.1.0 jest-extended@0.11.5 execa@2.1.0 glob@7.1.6 ip@1.1.5 \
         jsonwebtoken@9.0.0 mockdate@2.0.5 semver@6.3.0 uuid@3.4.0
