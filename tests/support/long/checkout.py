@@ -10,7 +10,7 @@ EMBEDDED_PAGE = "docs/operate/runbook.md"  # the program contains it
 # A run gets only the variables that find tools and package registries. Others, such as SEQUENCES or CK_RUN_CASE, could make it test less.
 KEPT_VARIABLES = re.compile(
     r"PATH|HOME|USER|LOGNAME|LANG|TMPDIR|PYTHONDONTWRITEBYTECODE|GO[A-Z]+|(?i:\w+_proxy|npm_config_\w+)"
-    r"|JAVA_HOME|CHROMIUM|PARTS|SCHEMA_REGISTRY|APICURIO_KAFKASQL|DEBIAN_MIRRORS"
+    r"|JAVA_HOME|CHROMIUM|PARTS|SCHEMA_REGISTRY|DEBIAN_MIRRORS"
     r"|(LC|XDG|PIP|PYENV|CARGO|RUSTUP|MAVEN|CONDA|MAMBA|CCACHE)_\w+|\w*(_CERT_|_CA_|_CAINFO)\w*"
 )
 

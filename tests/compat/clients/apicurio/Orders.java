@@ -1,6 +1,6 @@
-import io.apicurio.registry.serde.SerdeConfig;
 import io.apicurio.registry.serde.avro.AvroKafkaDeserializer;
 import io.apicurio.registry.serde.avro.AvroKafkaSerializer;
+import io.apicurio.registry.serde.config.SerdeConfig;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,8 +19,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Writes an Avro record for each number on stdin, or prints the records of partition 0 as JSON. A record carries only the id of its schema,
- * in a header. The writer registers the schema, and the reader looks it up.
+ * Writes an Avro record for each number on stdin, or prints the records of partition 0 as JSON. A record carries only the id of its schema.
+ * The writer registers the schema, and the reader looks it up.
  *
  *   java Orders BOOTSTRAP REGISTRY TOPIC write-old|write-new|read
  */
