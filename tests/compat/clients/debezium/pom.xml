@@ -8,7 +8,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-mariadb</artifactId>
-      <version>3.4.0.Final</version>
+      <version>3.5.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>com.fasterxml.jackson.core</groupId>
@@ -19,7 +19,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-jdbc</artifactId>
-      <version>3.4.0.Final</version>
+      <version>3.5.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>io.strimzi</groupId>

@@ -8,17 +8,17 @@
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-kafka-client</artifactId>
-      <version>2.8.2</version>
+      <version>2.8.3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-server</artifactId>
-      <version>2.8.2</version>
+      <version>2.8.3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>3.9.0</version>
+      <version>4.4.0</version>
     </dependency>
   </dependencies>
 </project>
