@@ -62,5 +62,6 @@ tar -C "$clients" -c . | host 'tar -x --one-top-level=clients'
 variables='DOCKER_HOST=unix:///run/podman/podman.sock TESTCONTAINERS_HOST_OVERRIDE=localhost TESTCONTAINERS_CONNECTION_MODE=docker_host'
 variables+=' TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CHECKS_DISABLE=true'
 host "$variables PYTHONPATH=clients/python python3 clients/round_trip.py" || not_ok "Python ends well"
+variables+=" PATH=$(dirname "$(realpath "$(command -v java)")"):\$PATH" # the host's default may be an older Java
 host "$variables java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp 'clients/libs/*' clients/RoundTrip.java" ||
   not_ok "Java ends well"
