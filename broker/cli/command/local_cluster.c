@@ -56,9 +56,11 @@ static const char *make_cluster_directory(struct local_cluster *cluster)
     if (strpbrk(parent, ",\\\n")) return "TMPDIR has a comma, a backslash or a line end, which log.dirs cannot hold: choose another";
     char *directory = arena_text(&cluster->arena, arena_printf(&cluster->arena, "%s/skiff-cluster-XXXXXX", parent));
     if (!mkdtemp(directory)) return explain_errno(cluster, ARENA_TEXT(&cluster->arena, "create a directory in %s (TMPDIR)", parent));
-    cluster->cleanup_pid = pipe(ends) == 0 ? fork() : -1;
+    bool has_pipe = pipe(ends) == 0;
+    cluster->cleanup_pid = has_pipe ? fork() : -1;
     if (cluster->cleanup_pid < 0) {
         const char *failure = explain_errno(cluster, "start a process");
+        if (has_pipe) (void)close(ends[0]), (void)close(ends[1]);
         (void)rmdir(directory);
         return failure;
     }
