@@ -453,7 +453,7 @@ static enum err check_link_lists(struct config *config)
         if (!str_begins_with(str_trim(entry), "/"))
             return fail_config(config, "link.allowed.paths: '%.*s' is not an absolute path", SLICE_ARG(entry));
     for (struct slice rest = config->values[CONFIG_LINK_ALLOWED_ADDRESSES].text; rest.n > 0 && str_split(&rest, ',', &entry);)
-        if (!memchr(entry.p, ':', entry.n))
+        if (entry.n == 0 || !memchr(entry.p, ':', entry.n))
             return fail_config(config, "link.allowed.addresses: '%.*s' has no port: write HOST:PORT, or HOST:* for any", SLICE_ARG(entry));
     return ERR_OK;
 }

@@ -53,9 +53,9 @@ static bool lists_name(struct slice list, struct slice name)
 
 static bool is_harmless(const struct unobeyed_setting *rule, struct slice values)
 {
+    struct slice defaults = slice_str(config_table[rule->key].default_text);
     for (struct slice value; values.n > 0 && str_split(&values, ',', &value);)
-        if (!lists_name(slice_str(config_table[rule->key].default_text), value) && !lists_name(slice_str(rule->harmless), value))
-            return false;
+        if (!lists_name(defaults, value) && !lists_name(slice_str(rule->harmless), value)) return false;
     return true;
 }
 

@@ -123,6 +123,7 @@ static void finish_commit(struct lane_job *job, bool tells)
 {
     struct commit_job *part = CONTAINER_OF(job, struct commit_job, job);
     struct commit *commit = part->commit;
+    ASSERT(commit);
     if (part->err != ERR_OK) commit->err = part->err;
     if (part->write) direct_write_destroy(part->write);
     env_file_unref(part->file);

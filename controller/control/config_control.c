@@ -287,6 +287,7 @@ static bool adds_unchecked_cordon(const struct config_edit *edit, const struct s
 static struct refusal check_unknown_of_broker(const struct config_edit *edit, struct slice name)
 {
     struct control *control = edit->control;
+    ASSERT(edit->now);
     if (name.n == 0 || name.n > CONFIGURED_NAME_MAX)
         return REFUSE(control, INVALID_CONFIG, "The name of a setting has 1 to %d bytes, not %zu.", CONFIGURED_NAME_MAX, name.n);
     if (edit->now->count >= BROKER_CONFIGS_MANY && !image_configs_get(edit->now, arena_text(control->arena, name)))

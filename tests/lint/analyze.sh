@@ -18,7 +18,12 @@ before=$(checksum) || exit 1
 clean=$cache/${before%% *}
 [[ ! -e $clean ]] || exit 0
 
-gcc "${flags[@]}" -O1 -fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value -Werror -c -o /dev/null "$file" || bad=1
+analyzer=(-fanalyzer -Wno-analyzer-malloc-leak -Wno-analyzer-use-of-uninitialized-value)
+# This checker takes the head of an empty list on the stack for an item, and then reports what is read through CONTAINER_OF.
+analyzer+=(-Wno-analyzer-out-of-bounds)
+# This one reports each dup2() onto stdin, stdout or stderr, although those descriptors are meant to stay open.
+analyzer+=(-Wno-analyzer-fd-leak)
+gcc "${flags[@]}" -O1 "${analyzer[@]}" -Werror -c -o /dev/null "$file" || bad=1
 for tool in "${tools[@]}"; do
   case $tool in
     clang-tidy) clang-tidy --quiet "$file" -- "${flags[@]}" 2>/dev/null ;;

@@ -36,6 +36,7 @@ static bool has_dead_letter_topics(const struct image *image)
 /* Kafka 4.3 does not start with share.version 2, which brings only dead-letter topics. */
 static void export_feature(const struct exporting *out, const char *name)
 {
+    ASSERT(name);
     struct feature_level_record record = {slice_str(name), (int16_t)image_feature_level(out->image, name)};
     if (strcmp(name, FEATURE_SHARE) == 0 && !has_dead_letter_topics(out->image)) record.feature_level = 1;
     kraft_snapshot_add(out->snapshot, KMSG_FEATURE_LEVEL_RECORD, 0, &record);
@@ -94,6 +95,7 @@ static void export_configs(const struct exporting *out, enum config_resource typ
 {
     for (uint32_t i = 0; i < configs->count; i++) {
         const struct image_config *config = &configs->items[i];
+        ASSERT(config->name);
         struct config_record record = {(int8_t)type, slice_str(owner), slice_str(config->name), slice_str(config->value)};
         if (strncmp(config->name, NOTE_OFFLINE, strlen(NOTE_OFFLINE)) == 0)
             findings_refuse(out->findings, "a replica of %s is in a log directory that is offline: repair or remove that directory first",

@@ -112,6 +112,7 @@ int audit_read(struct arena *arena, const char *path, struct slice *bytes)
     *bytes = SLICE_LITERAL("");
     int error = audit_open(path, &fd, &size);
     if (error) return error;
+    ASSERT(fd >= 0);
     error = EFBIG;
     if (size <= WHOLE_FILE_MAX) {
         uint8_t *into = arena_alloc(arena, (size_t)size + 1);

@@ -368,7 +368,7 @@ static const struct subject_version *choose_use_of_id(struct rest_call *call, co
 {
     const char *given = rest_parameter(call, "subject"), *name = subject_without_context(rest_resolve_subject(call, given ? given : ""));
     const struct subject_version *best = link->version;
-    for (; link; link = version_link_next(link))
+    while ((link = version_link_next(link)) != NULL)
         if (rank_use_of_id(link->version, name) > rank_use_of_id(best, name) && rest_may_see(call, link->version->subject))
             best = link->version;
     return best;
