@@ -52,9 +52,8 @@ REPEATING = """
 `make compat-all` runs all clients and writes this page. To test one client, run
 `tests/compat/clients/matrix.sh --only CLIENT`, and then `tests/compat/clients/report.py`.
 
-Two clients are built from source. For `registry-java`, set `SCHEMA_REGISTRY` to a checkout of
-Confluent's registry. For `apicurio-kafkasql`, build the release's tag, and set `APICURIO_KAFKASQL`
-to the resulting archive.
+The client `registry-java` is built from source. For it, set `SCHEMA_REGISTRY` to a checkout of
+Confluent's registry.
 """
 
 
