@@ -134,6 +134,8 @@ enum request_progress handle_api_versions(struct call *call, const void *message
     if (connection && call->api_version >= 3)
         connection_set_software(connection, request->client_software_name, request->client_software_version);
     bool is_known = request_origin(call->request).proof != PROOF_PENDING;
+    /* A quota would hold up the calls that follow this check on a broker's connection. */
+    if (is_known && request->skiff_cluster_id.n > 0 && access_allows_cluster(&call->access, ACL_CLUSTER_ACTION)) call_is_of_broker(call);
     struct api_versions_response response =
         api_versions_describe(call, is_known && slice_equal_str(request->client_software_name, PRIVATE_SOFTWARE_NAME));
     if (connection && slice_equal_str(request->client_software_name, SOFTWARE_WITHOUT_TOPIC_IDS)) hide_topic_ids(connection, &response);
