@@ -128,6 +128,7 @@ START_TEST(no_reader_waits_for_a_high_watermark_that_waits_for_followers)
     sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
     AWAIT(replica_on(0).isr_count == 1);
     fixture_fill(f, TOPIC, 1, 1, fixture_batch("alone"));
+    AWAIT(fixture_topic(f, 0, TOPIC)->partitions[0].leader_acks == LEADER_ACKS_ON);
     stall_end_us = sim_now_us(f->sim) + STALL_US;
     sim_env_stall_commits(f->nodes[0].host.env, stall_end_us);
     fixture_fill(f, TOPIC, 1, 1, fixture_batch("unflushed"));

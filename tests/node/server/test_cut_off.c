@@ -111,8 +111,10 @@ static bool has_acl(const struct fixture *f, int32_t node)
 /* In the image of the replaced controller there is no ACL to delete. */
 START_TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_takes_for_needless)
 {
-    struct fixture *f = fixture_create_nodes(
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS", 3);
+    /* A broker that fears a demotion closes the connection on which the answer is awaited. */
+    struct fixture *f = fixture_create_nodes("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+                                             "super.users=User:ANONYMOUS\nbroker.demotion.enable=false",
+                                             3);
     const struct slice name = SLICE_LITERAL("idle"), user = SLICE_LITERAL("User:former"), host = SLICE_LITERAL("*");
     struct create_acls_request_creations acl = {ACL_TOPIC, name, ACL_LITERAL, user, host, ACL_READ, ACL_ALLOW};
     struct delete_acls_request_filters filter = {ACL_TOPIC, name, ACL_LITERAL, user, host, ACL_READ, ACL_ALLOW};
