@@ -21,6 +21,8 @@ assignments() { grep -hc 'assigned: ' "$work/$group.$1.said"; }
 handled() { cat "$work/$group".[0-9] | awk '{ print $3 }' | sort -nu | wc -l; }
 has_handled() { (($(handled) >= $1)); }
 is_sharing() { [[ $(cat "$work/$group".[0-9] | wc -l) -gt 0 && -s $work/$group.0 && -s $work/$group.1 && -s $work/$group.2 ]]; }
+# A member that joins long before the others would read everything alone.
+is_formed() { (($(groups_tool --describe --group "$group" --verbose | grep -cE " +rdkafka +2 +- +$topic:[0-5],[0-5] ") == 3)); }
 is_committed() { (($(watch offsets "$group" | awk '{ n += $3 } END { print n + 0 }') == $1)); }
 end_members() {
   local member
@@ -43,6 +45,7 @@ begin() { # NAME [settings]: a topic and a group of three
 # The coordinator dies in mid-consumption; the node comes back.
 survive() { # NAME [settings]
   begin "$@"
+  must "$group: each member has two partitions" await 30 is_formed
   produce 1 $((records / 2))
   must "$group: all three get records" await 30 is_sharing
   local coordinator
@@ -82,6 +85,7 @@ restart_static() {
   pids=()
   "$tools/admin" "$bootstrap" create "$topic" 6 3 || not_ok "create $topic"
   for member in 0 1 2; do consume "$member" -X group.instance.id="instance-$member"; done
+  must "static: each member has two partitions" await 30 is_formed
   produce 1 $((records / 2))
   must "static: all three get records" await 30 is_sharing
   must "static: every record is handled" await 30 has_handled $((records / 2))
