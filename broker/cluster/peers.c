@@ -56,7 +56,7 @@ struct channel *peer_connect(const struct peer_network *network, int32_t broker_
     int32_t bytes_max = options->response_bytes_max ? options->response_bytes_max : (int32_t)ANSWER_BYTES_MAX;
     struct channel *channel =
         channel_open(network->env, network->dialer, endpoint->host, endpoint->port, client_id, timeout_us, bytes_max, handler);
-    channel_expect_broker(channel, network->image->cluster_id, broker_id);
+    channel_expect_broker(channel, network->image->cluster_id, broker_id, network->wrong_broker_lines);
     return channel;
 }
 

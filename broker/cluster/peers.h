@@ -19,6 +19,7 @@ struct peer_network {
     const char *listener_name; /* inter.broker.listener.name; NULL: a broker's first listener */
     int32_t node_id;
     struct local_calls *local; /* NULL: there are no handlers to call */
+    struct log_limit *wrong_broker_lines;
 };
 
 /* The address at which this node reaches another broker, and the epoch of that broker's registration. NULL: it is not registered. */

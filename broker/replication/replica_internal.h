@@ -34,6 +34,7 @@
 #include "broker/replication/replica_parts_internal.h"
 #include "broker/replication/replica_producers_internal.h"
 #include "broker/storage/disks/disks.h"
+#include "common/log_limit.h"
 
 struct replica_fetchers;
 struct replica_set;
@@ -76,6 +77,7 @@ struct replica_manager {
     struct controller_channel *channel;
     struct handover schemas_handover;
     struct peer_network network;
+    struct log_limit wrong_broker_lines;
     int64_t broker_epoch;
     bool is_closing;
     enum leader_acks_rule acks_rule; /* replica_metadata.c */

@@ -2,6 +2,7 @@
 
 #include "common/assert.h"
 #include "common/limits.h"
+#include "common/log_limit.h"
 #include "common/mem.h"
 #include "common/reader.h"
 #include "common/writer.h"
@@ -44,7 +45,9 @@ struct channel {
     struct env_piece *early; /* sent before the connection was established, or during a login */
     size_t early_count;
     int32_t next_correlation_id;
-    struct typed_call hello; /* of channel_expect_broker() */
+    struct typed_call hello; /* of channel_expect_broker(), like the next two */
+    int32_t expected_broker_id;
+    struct log_limit *wrong_broker_lines;
     enum peer_identity identity;
     int64_t doubted_us;           /* since when the identity is PEER_DOUBTED */
     struct env_timer doubt_timer; /* breaks the channel outside its owner's calls */
@@ -188,17 +191,23 @@ static void on_hello_answer(struct typed_call *call, enum err err, const void *m
 {
     struct channel *channel = CONTAINER_OF(call, struct channel, hello);
     const struct api_versions_response *response = message;
-    (void)now_us;
-    if (!err && response->error_code == KAFKA_REBOOTSTRAP_REQUIRED) channel->identity = PEER_WRONG;
+    if (err || response->error_code != KAFKA_REBOOTSTRAP_REQUIRED) return;
+    channel->identity = PEER_WRONG;
+    log_line_limited(env_logger(channel->env), channel->wrong_broker_lines, now_us, "connections that reached the wrong broker", "channel",
+                     "closed the connection to %s, because the node there is not broker %d of this cluster; if this goes on, check that "
+                     "broker's advertised.listeners and the DNS record of its name",
+                     env_stream_peer(channel->stream), channel->expected_broker_id);
 }
 
-void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id)
+void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id, struct log_limit *lines)
 {
     const struct api_versions_request request = {.client_software_name = SLICE_LITERAL("skiff-broker"),
                                                  .client_software_version = SLICE_LITERAL("1"),
                                                  .skiff_cluster_id = slice_str(cluster_id),
                                                  .skiff_node_id = node_id};
     ASSERT(list_is_empty(&channel->calls));
+    channel->expected_broker_id = node_id;
+    channel->wrong_broker_lines = lines;
     channel->hello = (struct typed_call){.api_key = API_VERSIONS_KEY, .api_version = HELLO_VERSION, .done = on_hello_answer};
     enum err err = channel_request(channel, &channel->hello, &request, HELLO_US);
     ASSERT(err == ERR_OK);

@@ -12,6 +12,7 @@ struct ProtobufCMessageDescriptor;
 struct arena;
 struct channel;
 struct dialer;
+struct log_limit;
 
 /* One request. It is a part of the caller's own state, which must live until done(). */
 struct channel_call {
@@ -62,8 +63,9 @@ void channel_close(struct channel *channel);
  * break, with ERR_WRONG_PEER. No other channel may, because a connection that works is irreplaceable while DNS is down.
  *
  * For a broker of this cluster, call this right after channel_open(). Its question leaves ahead of all calls, so none of them gets an
- * answer from another broker. A broker of a release before 0.3.0 does not understand the question, and passes. */
-void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id);
+ * answer from another broker. A broker of a release before 0.3.0 does not understand the question, and passes. `lines` limits the
+ * warnings about wrong brokers, and must outlive the channel. */
+void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id, struct log_limit *lines);
 /* Other peers are judged by their answers. The channel breaks if the doubt is repeated three seconds later, so the owner must retry. */
 void channel_doubt_peer(struct channel *channel);
 /* Takes the error code of a request to a leader or to the controller. A code that denies this role is a doubt, and a success ends the

@@ -117,7 +117,7 @@ static bool open_topic_link(struct topic_link *link, int32_t broker_id)
         channel_open(topic->env, topic->dialer, is_direct ? topic->own_host : broker->listeners[0].host,
                      is_direct ? topic->own_port : broker->listeners[0].port, "schema-registry", CALL_US, FRAME_BYTES_MAX, &handler);
     if (topic->dialer) topic->dialer->tls_name = NULL;
-    if (!is_direct) channel_expect_broker(link->channel, topic->image->cluster_id, broker_id);
+    if (!is_direct) channel_expect_broker(link->channel, topic->image->cluster_id, broker_id, &topic->wrong_broker_lines);
     return true;
 }
 

@@ -20,6 +20,7 @@
 #include "broker/registry/core/catalog.h"
 #include "common/config/config.h"
 #include "common/limits.h"
+#include "common/log_limit.h"
 #include "controller/metadata/image.h"
 #include "proto/errors.h"
 #include "proto/net/channel.h"
@@ -64,6 +65,7 @@ struct schemas_topic {
     /* The rest is its own. */
     struct uuid id;
     struct topic_link reader, writer; /* apart, so that reads do not wait for a flush */
+    struct log_limit wrong_broker_lines;
     struct env_timer timer;
     bool wants_round, knows_start, has_waited;
     int64_t end; /* of this round; -1: not known yet */

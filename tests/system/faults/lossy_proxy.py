@@ -1,9 +1,10 @@
-"""A TCP proxy that breaks a connection at the next request of one API, as a network would."""
+"""A TCP proxy that breaks a connection at the next request of one API, as a network would, or leads to another port, as a DNS name can."""
 
 import contextlib
 import socket
 import struct
 import threading
+import weakref
 
 PRODUCE = b"\0\0"
 
@@ -20,13 +21,21 @@ class LossyProxy:
         self.bootstrap = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.api_key = PRODUCE
         self.next_loss = None  # "close" or "lose_answer"
-        threading.Thread(target=self.accept, args=(target_port,), daemon=True).start()
+        self.target_port = target_port  # for new connections
+        self.clients = []
+        threading.Thread(target=self.accept, daemon=True).start()
 
-    def accept(self, target_port):
+    def accept(self):
         while True:
             client, _ = self.listener.accept()
+            self.clients.append(weakref.ref(client))
             with contextlib.suppress(ConnectionRefusedError):
-                self.connect(client, socket.create_connection(("127.0.0.1", target_port)))
+                self.connect(client, socket.create_connection(("127.0.0.1", self.target_port)))
+
+    def close_connections(self):
+        for client in filter(None, [reference() for reference in self.clients]):
+            with contextlib.suppress(OSError):
+                client.shutdown(socket.SHUT_RDWR)
 
     def connect(self, client, broker):
         lost_ids = set()

@@ -1,0 +1,82 @@
+"""See stale_names.sh. A proxy stands for the name, so that only new connections notice a change."""
+
+import sys
+from pathlib import Path
+
+import wire_cases
+from clusters import Cluster, batch
+from rig import check, eventually, finish, matches, same
+
+sys.path.append(str(Path(__file__).parents[1] / "faults"))
+from lossy_proxy import LossyProxy
+
+SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1, "broker.demotion.enable": "false"}
+
+
+class NamedCluster(Cluster):
+    """Two brokers. The listener NAMED of broker 1 is advertised through the proxy."""
+
+    def __init__(self, name, settings=()):
+        super().__init__(name, 2, {**SETTINGS, **dict(settings)}, protocols={"NAMED": "PLAINTEXT"})
+        named = self.nodes[1]
+        self.proxy = LossyProxy(named.ports["NAMED"])
+        named.settings["advertised.listeners"] = f"PLAINTEXT://{named.address('PLAINTEXT')},NAMED://{self.proxy.bootstrap}"
+
+    def misdirect(self):
+        self.proxy.target_port = self.nodes[0].ports["NAMED"]
+        self.proxy.close_connections()
+
+    def correct(self):
+        self.proxy.target_port = self.nodes[1].ports["NAMED"]
+
+    def create_on(self, topic, replicas):
+        request = wire_cases.create(self.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=[(0, replicas)])
+        self.ask("CreateTopics", 3, request)
+
+
+def check_source():
+    """Broker 1 has the partition and the group, so the fetcher, the jobs and the relayed requests of a command all need it."""
+    east, west = NamedCluster("east").start(), Cluster("west").start()
+    for topic in "orders", "__consumer_offsets":
+        east.create_on(topic, [1])
+    east.write("orders", batch("a", "b", "c"))
+    east.commit("billing", "orders", 1)
+    matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
+    west.await_copy("dr", east, "orders")
+
+    east.misdirect()
+    west.reaches("the status has the cause", "dr", "broker 1 of the source does not serve its partitions")
+    matches("verify does not call the copy equal", "^1: ", west.link("verify dr"))
+    east.write("orders", batch("d"))
+    east.commit("billing", "orders", 4)
+
+    east.correct()
+    check("the records are copied again", west.has_copy_of(east, "orders"))
+    check("verify reaches the right broker again", eventually(lambda: west.link("verify dr").startswith("0: ")))
+    west.promote("dr")
+    same("the group has its newest offset", 4, west.committed("billing", "orders")[0])
+    east.kill()
+    west.kill()
+
+
+def check_follower():
+    settings = {"inter.broker.listener.name": "NAMED", "replica.lag.time.max.ms": 2000, "min.insync.replicas": 1}
+    cluster = NamedCluster("own", settings).start()
+    cluster.create_on("orders", [1, 0])
+    cluster.write("orders", batch("a"))
+
+    def in_sync():
+        return sorted(cluster.partitions("orders")[0]["IsrNodes"])
+
+    cluster.misdirect()
+    cluster.write("orders", batch("b"))
+    check("the follower leaves the ISR", eventually(lambda: in_sync() == [1]))
+    check("its log has the cause", eventually(lambda: "the node there is not broker 1 of this cluster" in cluster.nodes[0].log()))
+    cluster.correct()
+    check("the follower returns to the ISR", eventually(lambda: in_sync() == [0, 1]))
+    cluster.kill()
+
+
+check_source()
+check_follower()
+finish()
