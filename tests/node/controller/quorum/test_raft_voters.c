@@ -120,6 +120,26 @@ START_TEST(voters_elect_a_leader_when_their_stale_names_have_expired)
 }
 END_TEST
 
+/* The connection for heartbeats is opened before the name goes wrong, and the one for entries after that. So no election helps. */
+START_TEST(a_leader_repeats_an_append_that_another_node_has_answered)
+{
+    configure(_i, THREE);
+    start("012");
+    int first = leader();
+    struct sim_node *sender = rig->nodes[first].host, *follower = rig->nodes[(first + 1) % 3].host;
+    sim_net_cut(rig->sim, sender, follower);
+    run_seconds(2);
+    ck_assert_int_eq(leader(), first);
+    sim_net_misdirect(sender, follower, rig->nodes[(first + 2) % 3].host);
+    ck_assert_int_eq(raft_rig_write(rig, 1, 100), 1);
+    sim_run_for(rig->sim, 300 * SIM_MS);
+    sim_net_heal(rig->sim);
+    run_seconds(10);
+    ck_assert_int_eq(leader(), first);
+    ck_assert_int_eq(rig->nodes[(first + 1) % 3].applied_index, rig->nodes[first].applied_index);
+}
+END_TEST
+
 START_TEST(two_seeds_with_one_node_id_found_nothing)
 {
     configure(0, "node0:9093,node1:9093");
@@ -353,6 +373,7 @@ int main(void)
         TEST_LOOP(seeds_found_one_cluster_when_all_of_them_answer, 0, 3),
         TEST_LOOP(seeds_found_a_cluster_when_a_stale_name_has_expired, 0, 3),
         TEST(voters_elect_a_leader_when_their_stale_names_have_expired),
+        TEST_LOOP(a_leader_repeats_an_append_that_another_node_has_answered, 0, 4),
         TEST(two_seeds_with_one_node_id_found_nothing),
         TEST_LOOP(voters_find_each_other_when_their_seed_is_gone, 0, 2),
         TEST_LOOP(a_replaced_voter_may_have_another_address, 0, 3),
