@@ -35,6 +35,8 @@ kafka_fetch() {
 
 # Warnings only: the tools' output is compared with text that Kafka prints on stdout.
 kafka_java() {
-  ${kafka_prefix-} java -cp "$kafka_dir/libs/*" -Dorg.slf4j.simpleLogger.defaultLogLevel="${KAFKA_LOG_LEVEL:-warn}" \
+  # Java 25 would print warnings about Kafka's libraries into the output that tests compare.
+  ${kafka_prefix-} java --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow \
+    -cp "$kafka_dir/libs/*" -Dorg.slf4j.simpleLogger.defaultLogLevel="${KAFKA_LOG_LEVEL:-warn}" \
     -Dorg.slf4j.simpleLogger.showDateTime=true -Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS "$@"
 }
