@@ -512,8 +512,8 @@ enum err replica_manager_create(struct env *env, const struct replica_manager_op
     m->env = env;
     m->options = *options;
     m->image = image;
-    m->network =
-        (struct peer_network){env, image, options->dialer, options->listener_name, options->node_id, options->local, &m->wrong_broker_lines};
+    m->network = (struct peer_network){
+        env, image, options->dialer, options->listener_name, options->node_id, options->local, &m->wrong_broker_lines};
     m->broker_epoch = -1;
     m->turn_end.run = on_replica_turn_end;
     m->set = create_set(m);
