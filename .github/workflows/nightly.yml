@@ -32,7 +32,7 @@ jobs:
       matrix:
         target: ${{ fromJSON(needs.list.outputs.targets) }}
     runs-on: ubuntu-24.04
-    # This is Debian 12, for whose gcc the counts of instructions are made. check.yml explains the rights and the cgroup.
+    # check.yml explains the rights and the cgroup.
     container:
       image: python:3.15-bookworm
       options: --privileged --init --cgroupns=host --shm-size=2g
@@ -45,8 +45,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/toolchains
-        with:
-          gcc: ${{ matrix.target != 'long-analysis' && '16' || '' }}
       - name: Install Rust
         run: |
           curl -fsS https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.100

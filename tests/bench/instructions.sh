@@ -10,6 +10,6 @@
 profiles=${1:+$(realpath -m "$1")}
 . "$(dirname "${BASH_SOURCE[0]}")/../support/rig.sh"
 command -v valgrind >/dev/null || skip_all "valgrind is not installed"
-[[ $(uname -m) == x86_64 ]] && grep -qaE 'GCC: \(Debian 12\.' "$skiff" && ! grep -qa 'clang version' "$skiff" ||
-  skip_all "the bounds are for Debian's gcc 12 on x86-64"
+[[ $(uname -m) == x86_64 ]] && grep -qaE 'GCC: \(Debian 12\.|GCC: \([^)]*\) 16\.' "$skiff" && ! grep -qa 'clang version' "$skiff" ||
+  skip_all "the bounds are for GCC 16 and Debian's gcc 12 on x86-64"
 python3 -B "$root/tests/bench/instructions.py" "$work" "$skiff" "$tools/skiff" ${profiles:+"$profiles"} || failures=1
