@@ -125,11 +125,12 @@ enum request_progress handle_api_versions(struct call *call, const void *message
         answer_error(call, KAFKA_INVALID_REQUEST);
         return REQUEST_DONE;
     }
+    struct connection *connection = call->request->connection;
     if (is_for_another_broker(call, request)) {
+        if (connection) connection_end_in_order(connection); /* the requests behind this one are meant for that broker, too */
         answer_error(call, KAFKA_REBOOTSTRAP_REQUIRED);
         return REQUEST_DONE;
     }
-    struct connection *connection = call->request->connection;
     if (connection) connection_notes(connection)->needs_late_brokers = late_brokers_are_needed_by(request->client_software_name);
     if (connection && call->api_version >= 3)
         connection_set_software(connection, request->client_software_name, request->client_software_version);

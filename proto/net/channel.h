@@ -62,9 +62,9 @@ void channel_close(struct channel *channel);
 /* A stale DNS answer can lead to another node, and only a new connection looks the name up again. So a channel to the wrong node must
  * break, with ERR_WRONG_PEER. No other channel may, because a connection that works is irreplaceable while DNS is down.
  *
- * For a broker of this cluster, call this right after channel_open(). Its question leaves ahead of all calls, so none of them gets an
- * answer from another broker. A broker of a release before 0.3.0 does not understand the question, and passes. `lines` limits the
- * warnings about wrong brokers, and must outlive the channel. */
+ * For a broker of this cluster, call this right after channel_open(). Its question leaves ahead of all calls, and another broker
+ * serves nothing behind it. A broker of a release before 0.3.0 does not understand the question, and passes. `lines` limits the warnings
+ * about wrong brokers, and must outlive the channel. */
 void channel_expect_broker(struct channel *channel, const char *cluster_id, int32_t node_id, struct log_limit *lines);
 /* Other peers are judged by their answers. The channel breaks if the doubt is repeated three seconds later, so the owner must retry. */
 void channel_doubt_peer(struct channel *channel);

@@ -147,6 +147,8 @@ void connection_use_reserve(struct connection *connection);
 void connection_mute(struct connection *connection, int64_t until_us);
 /* Closes at once. Abandons the requests, then calls on_closed(). */
 void connection_close(struct connection *connection);
+/* Starts no further request, and closes when those that it has are answered. */
+void connection_end_in_order(struct connection *connection);
 
 /* ---- the server ---------------------------------------------------------------------------------------------------- */
 

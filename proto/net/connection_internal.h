@@ -84,8 +84,6 @@ void connection_open(struct server *server, struct server_listener *listener, st
                      struct seat *seat, bool is_own, int64_t now_us);
 /* Goes on with the bytes that the connection holds. */
 void connection_continue(struct connection *connection);
-/* See server_end_connections(). */
-void connection_end_in_order(struct connection *connection);
 /* Logs the reason, then closes the connection. */
 void connection_refuse(struct connection *connection, enum server_cause cause, const char *format, ...) PRINTF_LIKE(3, 4);
 

@@ -153,6 +153,24 @@ START_TEST(a_pool_passes_on_no_response_of_the_wrong_broker)
 }
 END_TEST
 
+static void ignore_response(struct peer_call *call, const void *response, int64_t now_us) { (void)call, (void)response, (void)now_us; }
+
+START_TEST(the_wrong_broker_carries_out_no_request)
+{
+    begin();
+    fixture_fill(f, "t", -1, 3, fixture_batch("a"));
+    struct peers *pool = create_pool();
+    struct delete_records_request_partitions partition = {.offset = 2};
+    struct delete_records_request_topics topic = {.name = SLICE_LITERAL("t"), .partitions = &partition, .partitions_count = 1};
+    misdirect(1, 2, 0);
+    question = (struct peer_call){.api_key = API_DELETE_RECORDS, .api_version = 1, .timeout_ms = 500, .done = ignore_response};
+    ck_assert(peer_send(pool, &question, 2, &(struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 400}));
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(fixture_fetch(f, 11, "t", 0, 0, "")->responses->partitions->log_start_offset, 0);
+    peers_destroy(pool);
+}
+END_TEST
+
 /* The name now leads to a host where no broker listens, so a new connection would fail as it does without DNS. */
 START_TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless)
 {
@@ -172,6 +190,7 @@ int main(void)
         TEST_LOOP(a_broker_is_active_again_when_its_controllers_name_is_right, 0, 2),
         TEST(c_agree_no_replica_answers_for_another),
         TEST(a_pool_passes_on_no_response_of_the_wrong_broker),
+        TEST(the_wrong_broker_carries_out_no_request),
         TEST(a_pool_keeps_a_good_connection_while_its_name_is_useless),
     };
     return check_main("stale names", tests, COUNT_OF(tests), NULL, teardown);
