@@ -53,6 +53,7 @@ static bool relay_request(struct client *client, const struct client_node *node,
     query->relay = PB_NEW(arena, link_relay);
     query->relay->config_path = pb_lend(client->via_config_path);
     query->relay->address = pb_lend(client_address_text(arena, slice_str(node->host), node->port));
+    query->relay->cluster_id = arena_text(arena, client->relayed_cluster_id);
     query->relay->api_key = api_key;
     query->relay->api_version = version;
     query->relay->body = pb_lend_bytes(*body);
@@ -72,10 +73,11 @@ struct client *client_create_relayed(struct client *via)
     return client;
 }
 
-void client_relay_through(struct client *relayed, int32_t node, const char *config_path)
+void client_relay_through(struct client *relayed, int32_t node, const char *config_path, struct slice cluster_id)
 {
     relayed->via_node = node;
     relayed->via_config_path = config_path;
+    relayed->relayed_cluster_id = cluster_id;
 }
 
 int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)

@@ -43,6 +43,7 @@ struct client {
     struct client *via;   /* NULL: it is not relayed */
     int32_t via_node;
     const char *via_config_path;
+    struct slice relayed_cluster_id;
     /* Replaces the request in *body by its response. False: the failure is set. */
     bool (*relay)(struct client *client, const struct client_node *node, int16_t api_key, int16_t version, struct slice *body);
 };

@@ -19,7 +19,8 @@ struct link_group {
     char *assigned;             /* the linked topics that its members read, with a comma after each; may be NULL */
     int64_t described_us;       /* the last time outside a rebalance; 0: never */
     /* offsets_read.c, of this round. */
-    int32_t source_coordinator; /* -1: unknown */
+    struct group_listing *listings; /* one for each broker that has listed it */
+    int32_t source_coordinator;     /* -1: unknown */
     struct slice state;
     Skiff__LinkMomentGroup *read;
     uint64_t read_hash;

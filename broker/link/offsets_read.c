@@ -108,6 +108,20 @@ static void add_lacking_topics(struct link_job *job)
 
 /* ---- the list of groups ---- */
 
+struct group_listing {
+    int32_t broker_id;
+    const struct list_groups_response_groups *listed;
+    struct group_listing *next;
+};
+
+static void take_group_listing(struct link_group *group, const struct group_listing *listing)
+{
+    group->source_coordinator = listing->broker_id;
+    group->state = listing->listed->group_state;
+    group->has_consumer_protocol = slice_equal_str(listing->listed->group_type, "consumer");
+    group->is_share = slice_equal_str(listing->listed->protocol_type, "share");
+}
+
 static bool is_copied_group(const struct link_job *job, struct slice name)
 {
     return link_wants_group(job->link->options, name) && !memchr(name.p, 0, name.n);
@@ -121,22 +135,14 @@ static void on_source_groups(struct link_job *job, void *broker_id, const void *
     CODEC_EACH (listed, response, groups) {
         if (!is_copied_group(job, listed->group_id)) continue;
         struct link_group *group = map_get(groups, listed->group_id);
-        if (group && group->source_coordinator >= 0 && group->source_coordinator != *(const int32_t *)broker_id) {
-            /* The group is moving just now, or both addresses lead to one broker, and the other's groups are missing. */
-            link_job_fail(job,
-                          "brokers %d and %d of the source list the same group: if this lasts, check their advertised addresses and DNS",
-                          group->source_coordinator, *(const int32_t *)broker_id);
-            source_doubt_unconfirmed(job->link->source.client);
-        }
         if (!group) {
             group = mem_alloc(sizeof *group);
             group->name = mem_strndup((const char *)listed->group_id.p, listed->group_id.n);
             map_put(groups, slice_str(group->name), group);
         }
-        group->source_coordinator = *(const int32_t *)broker_id;
-        group->state = listed->group_state;
-        group->has_consumer_protocol = slice_equal_str(listed->group_type, "consumer");
-        group->is_share = slice_equal_str(listed->protocol_type, "share");
+        struct group_listing *listing = arena_alloc(&job->arena, sizeof *listing);
+        *listing = (struct group_listing){*(const int32_t *)broker_id, listed, group->listings};
+        group->listings = listing;
     }
 }
 
@@ -148,6 +154,12 @@ static void list_source_groups(struct link_job *job, link_response_fn *handle)
         link_job_call_source(job, broker->node_id, API_LIST_GROUPS, LIST_GROUPS_VERSION, &(struct list_groups_request){0}, handle,
                              broker_id);
     }
+}
+
+/* A link that sees __consumer_offsets sees a partition of each coordinator, by which it can check that broker's address. */
+static bool may_reach_wrong_coordinator(const struct source_view *view)
+{
+    return view->metadata->brokers_count > 1 && !source_topic(view, SLICE_LITERAL("__consumer_offsets"));
 }
 
 void offsets_begin_snapshot(struct link_job *job)
@@ -163,9 +175,13 @@ void offsets_begin_snapshot(struct link_job *job)
     map_init(&offsets->places, env_random64(env));
     add_snapshot_topics(offsets);
     MAP_FOR_EACH (&offsets->groups, struct link_group, group) {
+        group->listings = NULL;
         group->source_coordinator = -1;
         group->state = SLICE_NULL;
     }
+    if (may_reach_wrong_coordinator(link_job_view(job)))
+        CODEC_EACH (broker, link_job_view(job)->metadata, brokers)
+            source_renew_unconfirmed(job->link->source.client, broker->host, broker->port);
     link_job_list_offsets(job, follows_log_start, LIST_OFFSETS_EARLIEST, on_source_starts);
     list_source_groups(job, on_source_groups);
 }
@@ -275,25 +291,45 @@ static void read_link_group(struct link_job *job, struct link_group *group)
         fetch_source_offsets(job, group, offsets_of(job)->is_urgent, on_source_offsets);
 }
 
+/* A broker also lists a group that is moving away, and Kafka lists what is left of groups that more partitions of __consumer_offsets have
+ * moved. But if it serves the group, both addresses lead to one broker, and the other's groups are missing. */
+static void on_other_listers_offsets(struct link_job *job, void *context, const void *message)
+{
+    const struct offset_fetch_response *response = message;
+    const struct link_group *group = context;
+    if (response->error_code == KAFKA_NOT_COORDINATOR) return;
+    link_job_fail(job, "several brokers of the source serve group %.200s: if this lasts, check their advertised addresses and DNS",
+                  group->name);
+    source_doubt_unconfirmed(job->link->source.client);
+}
+
 static void on_source_coordinator(struct link_job *job, void *context, const void *message)
 {
     const struct find_coordinator_response *response = message;
     struct link_group *group = context;
     if (!is_group_readable(job, group, response->error_code)) return;
     group->source_coordinator = response->node_id;
+    for (const struct group_listing *listing = group->listings; listing; listing = listing->next)
+        if (listing->broker_id == response->node_id)
+            take_group_listing(group, listing);
+        else
+            link_job_call_source(job, listing->broker_id, API_OFFSET_FETCH, OFFSET_FETCH_VERSION,
+                                 &(struct offset_fetch_request){.group_id = slice_str(group->name)}, on_other_listers_offsets, group);
+    group->read->is_share = group->is_share;
     read_link_group(job, group);
 }
 
 void offsets_read_groups(struct link_job *job)
 {
     MAP_FOR_EACH (&offsets_of(job)->groups, struct link_group, group) {
+        if (group->listings && !group->listings->next) take_group_listing(group, group->listings);
         group->read = PB_NEW(&job->arena, link_moment_group);
         group->read->name = arena_text(&job->arena, slice_str(group->name));
         group->read->is_share = group->is_share;
         group->read_hash = 0;
         if (group->source_coordinator >= 0)
             read_link_group(job, group);
-        else /* it is deleted, or has moved between two lists */
+        else /* it is deleted, has moved between two lists, or is in several */
             link_job_call_source(job, link_job_any_broker(job), API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION,
                                  &(struct find_coordinator_request){.key = slice_str(group->name)}, on_source_coordinator, group);
     }
@@ -406,11 +442,12 @@ static void add_moment_group(struct link_job *job, const struct link_group *grou
         if (i == 0 || read[i]->topic != read[i - 1]->topic) note_active_group(job, group, slice_str(moment->topics[read[i]->topic]->name));
 }
 
-/* With that right the link sees a partition of each coordinator, by which it can check the broker's address. */
+/* __consumer_offsets does not exist before the first group. Then the rights for transactions suggest that the login would see it. */
 static void note_unchecked_broker(struct link_job *job)
 {
     const struct source_view *view = link_job_view(job);
-    if (view->metadata->brokers_count == 1 || source_topic(view, SLICE_LITERAL("__consumer_offsets"))) return;
+    const struct offsets_job *offsets = offsets_of(job);
+    if (!may_reach_wrong_coordinator(view) || (map_count(&offsets->groups) == 0 && offsets->transaction_rights == RIGHTS_GRANTED)) return;
     CODEC_EACH (broker, view->metadata, brokers) {
         if (source_is_confirmed(job->link->source.client, broker->host, broker->port, broker->node_id)) continue;
         link_job_note(job, arena_explain(&job->arena,

@@ -13,6 +13,7 @@
 #define SOURCE_CONNECT_US      5000000
 #define SOURCE_CALL_US         15000000
 #define SOURCE_FRAME_BYTES_MAX (256 << 20)
+#define UNCONFIRMED_US         15000000
 #define HELLO_VERSION          7       /* of Metadata, which Kafka 2.1 and 4 both have */
 #define RELOAD_US              1000000 /* at least, between two readings of the file */
 #define AUDITED_MAX            256     /* uses that a client remembers, so that its retries do not fill the audit log */
@@ -23,9 +24,10 @@ struct source_connection {
     char host[HOST_MAX + 1];
     uint16_t port;
     bool is_fetcher, is_admitted;
-    struct typed_call hello; /* asks for the cluster's id, ahead of all calls */
-    bool is_other_cluster;
-    int32_t broker_id; /* the broker that has proved to be there; -1: none has */
+    struct typed_call hello; /* asks for the cluster's id; meanwhile no call leaves */
+    char *cluster_id;        /* its answer; NULL: there is none yet */
+    int32_t broker_id;       /* the broker that has proved to be there; -1: none has */
+    int64_t opened_us;
     uint64_t serial;
     struct channel *channel; /* NULL: its calls wait for the login's settings */
     struct list calls;
@@ -46,7 +48,8 @@ struct source_client {
     struct env *env;
     const struct source_rules *rules;
     char *link, *config_path;
-    const char *cluster_id;        /* NULL: any */
+    const char *cluster_id; /* NULL: any */
+    bool is_skiff;
     uint64_t audited[AUDITED_MAX]; /* hashes; the oldest is overwritten */
     size_t audited_count;
     struct source_login *login, *loading;
@@ -106,6 +109,7 @@ static void close_source_connection(struct source_connection *connection)
     LIST_FOR_EACH (&connection->calls, node) fail_source_call(connection->client, CONTAINER_OF(node, struct source_call, node));
     if (connection->channel) channel_close(connection->channel);
     list_remove(&connection->node);
+    mem_free(connection->cluster_id);
     mem_free(connection);
 }
 
@@ -138,40 +142,27 @@ static void on_source_response(struct channel_call *raw, enum err err, struct bu
     struct source_connection *connection = raw->user;
     if (err == ERR_TIMEOUT) on_source_closed(connection, NULL, err, now_us);
     if (err) return; /* after any other error the channel calls on_source_closed() */
-    /* The refresh of the metadata goes on, because it tells the operator which cluster is there. */
-    if (connection->is_other_cluster && call->api_key != API_API_VERSIONS && call->api_key != API_METADATA) {
-        on_source_closed(connection, NULL, ERR_WRONG_PEER, now_us);
-        return;
-    }
     connection->is_admitted |= call->api_key != API_API_VERSIONS; /* which a broker serves before the login */
     list_remove(&call->node);
     call->done(call, frame, body);
 }
 
-void source_client_expect_cluster(struct source_client *client, const char *cluster_id) { client->cluster_id = cluster_id; }
-
-static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us)
+void source_client_expect_cluster(struct source_client *client, const char *cluster_id, bool is_skiff)
 {
-    struct source_connection *connection = CONTAINER_OF(call, struct source_connection, hello);
-    const struct metadata_response *response = message;
-    (void)now_us;
-    connection->is_other_cluster = err || !slice_equal_str(response->cluster_id, connection->client->cluster_id);
+    client->cluster_id = cluster_id;
+    client->is_skiff = is_skiff;
+}
+
+/* NULL: any cluster may answer. Metadata says itself whose it is, and so tells the operator which cluster is there. */
+static const char *cluster_of_call(const struct source_client *client, const struct source_call *call)
+{
+    if (call->api_key == API_API_VERSIONS || call->api_key == API_METADATA) return NULL;
+    return call->cluster_id ? call->cluster_id : client->cluster_id;
 }
 
 static void transmit_source_call(struct source_connection *connection, struct source_call *call)
 {
-    struct source_client *client = connection->client;
-    struct channel_handler handler = {.on_closed = on_source_closed, .user = connection};
     struct env_piece piece = env_piece_buf(call->unsent);
-    bool is_new = !connection->channel;
-    if (is_new)
-        connection->channel = channel_open(client->env, &client->dialer, connection->host, connection->port, "skiff-link",
-                                           SOURCE_CONNECT_US, SOURCE_FRAME_BYTES_MAX, &handler);
-    if (is_new && client->cluster_id) {
-        connection->hello = (struct typed_call){.api_key = API_METADATA, .api_version = HELLO_VERSION, .done = on_source_hello};
-        enum err err = channel_request(connection->channel, &connection->hello, &(struct metadata_request){0}, SOURCE_CALL_US);
-        ASSERT(err == ERR_OK);
-    }
     call->unsent = NULL;
     call->connection_serial = connection->serial;
     call->raw = (struct channel_call){.api_key = call->api_key,
@@ -180,6 +171,66 @@ static void transmit_source_call(struct source_connection *connection, struct so
                                       .done = on_source_response,
                                       .user = connection};
     channel_send(connection->channel, &call->raw, &piece, 1, SOURCE_CALL_US);
+}
+
+static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us);
+
+/* Old Kafka lacks DescribeCluster. A demoted broker of Skiff refuses Metadata, although it may have the only replica of a partition. */
+static void ask_for_cluster_id(struct source_connection *connection)
+{
+    struct describe_cluster_request cluster;
+    const struct metadata_request metadata = {0};
+    bool is_skiff = connection->client->is_skiff;
+    CODEC_INIT(describe_cluster_request, &cluster);
+    connection->hello = (struct typed_call){
+        .api_key = is_skiff ? API_DESCRIBE_CLUSTER : API_METADATA, .api_version = is_skiff ? 0 : HELLO_VERSION, .done = on_source_hello};
+    enum err err = channel_request(connection->channel, &connection->hello, is_skiff ? (const void *)&cluster : &metadata, SOURCE_CALL_US);
+    ASSERT(err == ERR_OK);
+}
+
+/* Some calls change the source, so none leaves before the cluster has said who it is. False: the connection is closed. */
+static bool offer_source_call(struct source_connection *connection, struct source_call *call)
+{
+    struct source_client *client = connection->client;
+    const char *wanted = cluster_of_call(client, call);
+    if (!connection->channel) {
+        struct channel_handler handler = {.on_closed = on_source_closed, .user = connection};
+        connection->opened_us = env_now_us(client->env);
+        connection->channel = channel_open(client->env, &client->dialer, connection->host, connection->port, "skiff-link",
+                                           SOURCE_CONNECT_US, SOURCE_FRAME_BYTES_MAX, &handler);
+    }
+    if (channel_call_is_pending(&connection->hello.call)) return true;
+    if (wanted && !connection->cluster_id) {
+        ask_for_cluster_id(connection);
+    } else if (wanted && strcmp(wanted, connection->cluster_id) != 0) {
+        on_source_closed(connection, NULL, ERR_WRONG_PEER, env_now_us(client->env));
+        return false;
+    } else {
+        transmit_source_call(connection, call);
+    }
+    return true;
+}
+
+static void offer_waiting_calls(struct source_connection *connection)
+{
+    LIST_FOR_EACH (&connection->calls, node) {
+        struct source_call *call = CONTAINER_OF(node, struct source_call, node);
+        if (call->unsent && !offer_source_call(connection, call)) return;
+    }
+}
+
+static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us)
+{
+    struct source_connection *connection = CONTAINER_OF(call, struct source_connection, hello);
+    if (err) {
+        on_source_closed(connection, NULL, err, now_us);
+        return;
+    }
+    connection->is_admitted = true;
+    struct slice id = call->api_key == API_METADATA ? ((const struct metadata_response *)message)->cluster_id
+                                                    : ((const struct describe_cluster_response *)message)->cluster_id;
+    connection->cluster_id = mem_strndup((const char *)id.p, id.n);
+    offer_waiting_calls(connection);
 }
 
 /* ---- the login ---- */
@@ -243,7 +294,7 @@ static void on_source_login(struct env_op *op, enum err err, int64_t now_us)
         if (!client->login)
             close_source_connection(connection);
         else if (!connection->channel)
-            LIST_FOR_EACH (&connection->calls, waiting) transmit_source_call(connection, CONTAINER_OF(waiting, struct source_call, node));
+            offer_waiting_calls(connection);
     }
 }
 
@@ -325,7 +376,7 @@ void source_send_encoded(struct source_client *client, struct source_call *call,
     }
     if (*client->config_path && !client->loading && (!client->login || env_now_us(client->env) >= client->reload_at_us))
         load_source_login(client, host);
-    if (connection->channel || !client->loading) transmit_source_call(connection, call);
+    if (connection->channel || !client->loading) (void)offer_source_call(connection, call);
 }
 
 struct channel *source_channel_of(const struct source_call *call) { return ((const struct source_connection *)call->raw.user)->channel; }
@@ -339,6 +390,13 @@ bool source_is_confirmed(const struct source_client *client, struct slice host, 
 {
     const struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
     return connection && connection->broker_id == broker_id;
+}
+
+void source_renew_unconfirmed(struct source_client *client, struct slice host, int32_t port)
+{
+    struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
+    if (!connection || !connection->channel || connection->broker_id >= 0 || !list_is_empty(&connection->calls)) return;
+    if (env_now_us(client->env) - connection->opened_us >= UNCONFIRMED_US) close_source_connection(connection);
 }
 
 void source_doubt_unconfirmed(struct source_client *client)

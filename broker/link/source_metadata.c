@@ -116,7 +116,6 @@ static void on_refresh_due(struct env_timer *timer, int64_t now_us)
 
 void source_metadata_init(struct source_metadata *source)
 {
-    source_client_expect_cluster(source->client, source->cluster_id);
     source->requested_us = source->wanted_us = -1;
     arena_init(&source->arena, SIZE_MAX);
     arena_init(&source->next_arena, SIZE_MAX);

@@ -26,7 +26,8 @@ CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps li
                     link/wrong_broker link/stale_names)
 CHECK_RUN_ASAN += $(call system,tables/life tables/failover)
 DEPLOY_RUN += $(call system,link/verified link/tiered tables/unclean)
-COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka) $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
+COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka link/moved_groups) \
+              $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))

@@ -21,6 +21,7 @@ class LossyProxy:
         self.bootstrap = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.api_key = PRODUCE
         self.next_loss = None  # "close" or "lose_answer"
+        self.repeats_loss = False
         self.target_port = target_port  # for new connections
         self.clients = []
         threading.Thread(target=self.accept, daemon=True).start()
@@ -43,7 +44,7 @@ class LossyProxy:
         def passes_request(frame):
             if frame[4:6] != self.api_key:
                 return True
-            loss, self.next_loss = self.next_loss, None
+            loss, self.next_loss = self.next_loss, self.next_loss if self.repeats_loss else None
             if loss == "lose_answer":
                 lost_ids.add(frame[8:12])
             return loss != "close"

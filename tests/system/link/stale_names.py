@@ -10,6 +10,7 @@ from rig import check, eventually, finish, matches, same
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
+METADATA = b"\0\3"
 SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1, "broker.demotion.enable": "false"}
 
 
@@ -22,8 +23,8 @@ class NamedCluster(Cluster):
         self.proxy = LossyProxy(named.ports["NAMED"])
         named.settings["advertised.listeners"] = f"PLAINTEXT://{named.address('PLAINTEXT')},NAMED://{self.proxy.bootstrap}"
 
-    def misdirect(self):
-        self.proxy.target_port = self.nodes[0].ports["NAMED"]
+    def misdirect(self, node=None):
+        self.proxy.target_port = (node or self.nodes[0]).ports["NAMED"]
         self.proxy.close_connections()
 
     def correct(self):
@@ -34,16 +35,20 @@ class NamedCluster(Cluster):
         self.ask("CreateTopics", 3, request)
 
 
-def check_source():
+def create_link(name):
     """Broker 1 has the partition and the group, so the fetcher, the jobs and the relayed requests of a command all need it."""
-    east, west = NamedCluster("east").start(), Cluster("west").start()
+    east, west = NamedCluster(name + "-east").start(), Cluster(name + "-west").start()
     for topic in "orders", "__consumer_offsets":
         east.create_on(topic, [1])
     east.write("orders", batch("a", "b", "c"))
     east.commit("billing", "orders", 1)
     matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
     west.await_copy("dr", east, "orders")
+    return east, west
 
+
+def check_source():
+    east, west = create_link("source")
     east.misdirect()
     west.reaches("the status has the cause", "dr", "broker 1 of the source does not serve its partitions")
     matches("verify does not call the copy equal", "^1: ", west.link("verify dr"))
@@ -55,6 +60,35 @@ def check_source():
     check("verify reaches the right broker again", eventually(lambda: west.link("verify dr").startswith("0: ")))
     west.promote("dr")
     same("the group has its newest offset", 4, west.committed("billing", "orders")[0])
+    east.kill()
+    west.kill()
+
+
+def check_other_cluster():
+    """The other cluster has no record of the copy any more, so a comparison with it would find no difference."""
+    east, west = create_link("other")
+    north = Cluster("north", protocols={"NAMED": "PLAINTEXT"}).start()
+    north.create("orders")
+    north.write("orders", batch(*"vwxyz"))
+    north.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 4)))
+    east.misdirect(north.nodes[0])
+    matches("verify reads no other cluster", "^1: .*seems to lead to another broker", west.link("verify dr"))
+
+    east.correct()
+    east.proxy.api_key, east.proxy.next_loss, east.proxy.repeats_loss = METADATA, "close", True
+    east.proxy.close_connections()
+    east.write("orders", batch("d"))
+    check("a broker that refuses Metadata, as a demoted one does, is copied", west.has_copy_of(east, "orders"))
+    for cluster in east, west, north:
+        cluster.kill()
+
+
+def check_source_without_groups():
+    east, west = NamedCluster("young-east").start(), Cluster("young-west").start()
+    east.create_on("orders", [0])
+    matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
+    west.reaches("the link finds no group", "dr", "no group has offsets")
+    check("it asks for no right that it has", "Describe" not in west.link("status dr"))
     east.kill()
     west.kill()
 
@@ -78,5 +112,7 @@ def check_follower():
 
 
 check_source()
+check_other_cluster()
+check_source_without_groups()
 check_follower()
 finish()
