@@ -47,7 +47,7 @@ def run(name, *words, text="", listener="PLAINTEXT"):
 
 def late_broker():
     tool("storage", "format", "-c", node.config(), "-t", CLUSTER_ID)
-    early = launch("topics", "--create", "--topic", "t")
+    early = launch("topics", "--create", "--topic", "t", "--config", "retention.ms=-1")  # it gets a record of 1970
     if not KAFKA_TOOL:
         early.stderr.readline()
     node.start()
