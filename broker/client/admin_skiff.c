@@ -53,7 +53,8 @@ static bool relay_request(struct client *client, const struct client_node *node,
     query->relay = PB_NEW(arena, link_relay);
     query->relay->config_path = pb_lend(client->via_config_path);
     query->relay->address = pb_lend(client_address_text(arena, slice_str(node->host), node->port));
-    query->relay->cluster_id = arena_text(arena, client->relayed_cluster_id);
+    query->relay->cluster_id = pb_lend(client->relayed_cluster_id);
+    query->relay->is_skiff = client->is_relayed_to_skiff;
     query->relay->api_key = api_key;
     query->relay->api_version = version;
     query->relay->body = pb_lend_bytes(*body);
@@ -73,11 +74,12 @@ struct client *client_create_relayed(struct client *via)
     return client;
 }
 
-void client_relay_through(struct client *relayed, int32_t node, const char *config_path, struct slice cluster_id)
+void client_relay_through(struct client *relayed, int32_t node, const char *config_path, const char *cluster_id, bool is_skiff)
 {
     relayed->via_node = node;
     relayed->via_config_path = config_path;
     relayed->relayed_cluster_id = cluster_id;
+    relayed->is_relayed_to_skiff = is_skiff;
 }
 
 int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)

@@ -44,7 +44,7 @@ struct client *client_create_unconnected(int64_t timeout_ms);
 struct client *client_create_relayed(struct client *via);
 /* Chooses the node of `via` that passes the requests on, and the file there that has the login. If `cluster_id` is not empty, that node
  * sends them to no other cluster. */
-void client_relay_through(struct client *relayed, int32_t node, const char *config_path, struct slice cluster_id);
+void client_relay_through(struct client *relayed, int32_t node, const char *config_path, const char *cluster_id, bool is_skiff);
 enum client_endpoint { CLIENT_BROKERS = 1, CLIENT_CONTROLLERS = 2 };
 /* Learns the brokers, or the controllers, from the first address of "HOST:PORT,..." that names them. Returns false if none does. */
 NODISCARD bool client_connect(struct client *client, const char *addresses, enum client_endpoint endpoint);

@@ -42,8 +42,8 @@ struct client {
     bool has_sent_change; /* the last request to a node was a change, and may have reached it */
     struct client *via;   /* NULL: it is not relayed */
     int32_t via_node;
-    const char *via_config_path;
-    struct slice relayed_cluster_id;
+    const char *via_config_path, *relayed_cluster_id;
+    bool is_relayed_to_skiff;
     /* Replaces the request in *body by its response. False: the failure is set. */
     bool (*relay)(struct client *client, const struct client_node *node, int16_t api_key, int16_t version, struct slice *body);
 };

@@ -100,7 +100,7 @@ static enum request_progress relay_to_source(struct call *call, const Skiff__Lin
     relay->call = call;
     relay->source =
         (struct source_call){(int16_t)wanted->api_key, (int16_t)wanted->api_version, .done = on_link_relayed, .asker = &call->access};
-    if (*wanted->cluster_id) relay->source.cluster_id = wanted->cluster_id;
+    if (*wanted->cluster_id) relay->source.cluster = (struct source_cluster){wanted->cluster_id, wanted->is_skiff};
     call->request->user = relay;
     call->request->on_abandoned = on_link_relay_abandoned;
     source_send_encoded(relay->client, &relay->source, host, port, buf_copy(pb_slice(wanted->body)));

@@ -95,7 +95,7 @@ static struct link *find_or_add_link(struct links *links, const char *name)
                                             .cluster_id = options->cluster_id,
                                             .on_refreshed = on_source_refreshed,
                                             .add_missing = add_missing_topics};
-    source_client_expect_cluster(link->source.client, options->cluster_id, options->is_skiff);
+    source_client_expect_cluster(link->source.client, (struct source_cluster){options->cluster_id, options->is_skiff});
     source_metadata_init(&link->source);
     map_put(&links->by_name, slice_str(options->name), link);
     return link;

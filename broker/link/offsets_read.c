@@ -156,12 +156,6 @@ static void list_source_groups(struct link_job *job, link_response_fn *handle)
     }
 }
 
-/* A link that sees __consumer_offsets sees a partition of each coordinator, by which it can check that broker's address. */
-static bool may_reach_wrong_coordinator(const struct source_view *view)
-{
-    return view->metadata->brokers_count > 1 && !source_topic(view, SLICE_LITERAL("__consumer_offsets"));
-}
-
 void offsets_begin_snapshot(struct link_job *job)
 {
     struct offsets_job *offsets = offsets_of(job);
@@ -176,12 +170,8 @@ void offsets_begin_snapshot(struct link_job *job)
     add_snapshot_topics(offsets);
     MAP_FOR_EACH (&offsets->groups, struct link_group, group) {
         group->listings = NULL;
-        group->source_coordinator = -1;
         group->state = SLICE_NULL;
     }
-    if (may_reach_wrong_coordinator(link_job_view(job)))
-        CODEC_EACH (broker, link_job_view(job)->metadata, brokers)
-            source_renew_unconfirmed(job->link->source.client, broker->host, broker->port);
     link_job_list_offsets(job, follows_log_start, LIST_OFFSETS_EARLIEST, on_source_starts);
     list_source_groups(job, on_source_groups);
 }
@@ -291,23 +281,36 @@ static void read_link_group(struct link_job *job, struct link_group *group)
         fetch_source_offsets(job, group, offsets_of(job)->is_urgent, on_source_offsets);
 }
 
-/* A broker also lists a group that is moving away, and Kafka lists what is left of groups that more partitions of __consumer_offsets have
- * moved. But if it serves the group, both addresses lead to one broker, and the other's groups are missing. */
-static void on_other_listers_offsets(struct link_job *job, void *context, const void *message)
+static bool is_source_broker_confirmed(const struct link_job *job, int32_t broker_id)
 {
-    const struct offset_fetch_response *response = message;
-    const struct link_group *group = context;
-    if (response->error_code == KAFKA_NOT_COORDINATOR) return;
-    link_job_fail(job, "several brokers of the source serve group %.200s: if this lasts, check their advertised addresses and DNS",
+    const struct metadata_response_brokers *broker = source_broker(link_job_view(job), broker_id);
+    return broker && source_is_confirmed(job->link->source.client, broker->host, broker->port, broker_id);
+}
+
+static void fail_for_shared_group(struct link_job *job, const struct link_group *group)
+{
+    link_job_fail(job, "several brokers of the source have group %.200s: if this lasts, check their advertised addresses and DNS",
                   group->name);
     source_doubt_unconfirmed(job->link->source.client);
+}
+
+/* A broker also lists a group that is moving away, and Kafka lists what is left of groups that more partitions of __consumer_offsets have
+ * moved. But if it serves the group, both addresses lead to one broker, and the other's groups are missing. */
+static void on_other_listers_offsets(struct link_job *job, void *group, const void *message)
+{
+    const struct offset_fetch_response *response = message;
+    if (response->error_code != KAFKA_NOT_COORDINATOR) fail_for_shared_group(job, group);
 }
 
 static void on_source_coordinator(struct link_job *job, void *context, const void *message)
 {
     const struct find_coordinator_response *response = message;
     struct link_group *group = context;
-    if (!is_group_readable(job, group, response->error_code)) return;
+    if (!is_group_readable(job, group, response->error_code)) {
+        for (const struct group_listing *listing = group->listings; listing; listing = listing->next)
+            if (!is_source_broker_confirmed(job, listing->broker_id)) fail_for_shared_group(job, group);
+        return;
+    }
     group->source_coordinator = response->node_id;
     for (const struct group_listing *listing = group->listings; listing; listing = listing->next)
         if (listing->broker_id == response->node_id)
@@ -322,12 +325,14 @@ static void on_source_coordinator(struct link_job *job, void *context, const voi
 void offsets_read_groups(struct link_job *job)
 {
     MAP_FOR_EACH (&offsets_of(job)->groups, struct link_group, group) {
-        if (group->listings && !group->listings->next) take_group_listing(group, group->listings);
+        bool is_listed_once = group->listings && !group->listings->next;
+        group->source_coordinator = -1;
+        if (is_listed_once) take_group_listing(group, group->listings);
         group->read = PB_NEW(&job->arena, link_moment_group);
         group->read->name = arena_text(&job->arena, slice_str(group->name));
         group->read->is_share = group->is_share;
         group->read_hash = 0;
-        if (group->source_coordinator >= 0)
+        if (is_listed_once)
             read_link_group(job, group);
         else /* it is deleted, has moved between two lists, or is in several */
             link_job_call_source(job, link_job_any_broker(job), API_FIND_COORDINATOR, FIND_COORDINATOR_VERSION,
@@ -442,17 +447,17 @@ static void add_moment_group(struct link_job *job, const struct link_group *grou
         if (i == 0 || read[i]->topic != read[i - 1]->topic) note_active_group(job, group, slice_str(moment->topics[read[i]->topic]->name));
 }
 
-/* __consumer_offsets does not exist before the first group. Then the rights for transactions suggest that the login would see it. */
+/* With that right the link sees a partition of each coordinator, by which it can check the broker's address. The topic does not exist
+ * before the first group, and the list of topics does not tell an absent one from a hidden one. */
 static void note_unchecked_broker(struct link_job *job)
 {
     const struct source_view *view = link_job_view(job);
-    const struct offsets_job *offsets = offsets_of(job);
-    if (!may_reach_wrong_coordinator(view) || (map_count(&offsets->groups) == 0 && offsets->transaction_rights == RIGHTS_GRANTED)) return;
+    if (view->metadata->brokers_count == 1 || source_topic(view, SLICE_LITERAL("__consumer_offsets"))) return;
     CODEC_EACH (broker, view->metadata, brokers) {
-        if (source_is_confirmed(job->link->source.client, broker->host, broker->port, broker->node_id)) continue;
+        if (is_source_broker_confirmed(job, broker->node_id)) continue;
         link_job_note(job, arena_explain(&job->arena,
-                                         "if the address of broker %d leads to another broker, its groups are not copied: to have that "
-                                         "checked, give the link Describe on the topic __consumer_offsets",
+                                         "if the address of broker %d leads to another broker, its groups are not copied. If the source "
+                                         "has groups, give the link Describe on the topic __consumer_offsets to have that checked",
                                          broker->node_id));
         return;
     }

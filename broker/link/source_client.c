@@ -13,7 +13,6 @@
 #define SOURCE_CONNECT_US      5000000
 #define SOURCE_CALL_US         15000000
 #define SOURCE_FRAME_BYTES_MAX (256 << 20)
-#define UNCONFIRMED_US         15000000
 #define HELLO_VERSION          7       /* of Metadata, which Kafka 2.1 and 4 both have */
 #define RELOAD_US              1000000 /* at least, between two readings of the file */
 #define AUDITED_MAX            256     /* uses that a client remembers, so that its retries do not fill the audit log */
@@ -27,7 +26,6 @@ struct source_connection {
     struct typed_call hello; /* asks for the cluster's id; meanwhile no call leaves */
     char *cluster_id;        /* its answer; NULL: there is none yet */
     int32_t broker_id;       /* the broker that has proved to be there; -1: none has */
-    int64_t opened_us;
     uint64_t serial;
     struct channel *channel; /* NULL: its calls wait for the login's settings */
     struct list calls;
@@ -48,8 +46,7 @@ struct source_client {
     struct env *env;
     const struct source_rules *rules;
     char *link, *config_path;
-    const char *cluster_id; /* NULL: any */
-    bool is_skiff;
+    struct source_cluster cluster;
     uint64_t audited[AUDITED_MAX]; /* hashes; the oldest is overwritten */
     size_t audited_count;
     struct source_login *login, *loading;
@@ -147,17 +144,13 @@ static void on_source_response(struct channel_call *raw, enum err err, struct bu
     call->done(call, frame, body);
 }
 
-void source_client_expect_cluster(struct source_client *client, const char *cluster_id, bool is_skiff)
-{
-    client->cluster_id = cluster_id;
-    client->is_skiff = is_skiff;
-}
+void source_client_expect_cluster(struct source_client *client, struct source_cluster cluster) { client->cluster = cluster; }
 
-/* NULL: any cluster may answer. Metadata says itself whose it is, and so tells the operator which cluster is there. */
-static const char *cluster_of_call(const struct source_client *client, const struct source_call *call)
+/* Metadata says itself whose it is, and so tells the operator which cluster is there. */
+static struct source_cluster cluster_of_call(const struct source_client *client, const struct source_call *call)
 {
-    if (call->api_key == API_API_VERSIONS || call->api_key == API_METADATA) return NULL;
-    return call->cluster_id ? call->cluster_id : client->cluster_id;
+    if (call->api_key == API_API_VERSIONS || call->api_key == API_METADATA) return (struct source_cluster){0};
+    return call->cluster.id ? call->cluster : client->cluster;
 }
 
 static void transmit_source_call(struct source_connection *connection, struct source_call *call)
@@ -176,11 +169,10 @@ static void transmit_source_call(struct source_connection *connection, struct so
 static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us);
 
 /* Old Kafka lacks DescribeCluster. A demoted broker of Skiff refuses Metadata, although it may have the only replica of a partition. */
-static void ask_for_cluster_id(struct source_connection *connection)
+static void ask_for_cluster_id(struct source_connection *connection, bool is_skiff)
 {
     struct describe_cluster_request cluster;
     const struct metadata_request metadata = {0};
-    bool is_skiff = connection->client->is_skiff;
     CODEC_INIT(describe_cluster_request, &cluster);
     connection->hello = (struct typed_call){
         .api_key = is_skiff ? API_DESCRIBE_CLUSTER : API_METADATA, .api_version = is_skiff ? 0 : HELLO_VERSION, .done = on_source_hello};
@@ -192,17 +184,16 @@ static void ask_for_cluster_id(struct source_connection *connection)
 static bool offer_source_call(struct source_connection *connection, struct source_call *call)
 {
     struct source_client *client = connection->client;
-    const char *wanted = cluster_of_call(client, call);
+    struct source_cluster wanted = cluster_of_call(client, call);
     if (!connection->channel) {
         struct channel_handler handler = {.on_closed = on_source_closed, .user = connection};
-        connection->opened_us = env_now_us(client->env);
         connection->channel = channel_open(client->env, &client->dialer, connection->host, connection->port, "skiff-link",
                                            SOURCE_CONNECT_US, SOURCE_FRAME_BYTES_MAX, &handler);
     }
     if (channel_call_is_pending(&connection->hello.call)) return true;
-    if (wanted && !connection->cluster_id) {
-        ask_for_cluster_id(connection);
-    } else if (wanted && strcmp(wanted, connection->cluster_id) != 0) {
+    if (wanted.id && !connection->cluster_id) {
+        ask_for_cluster_id(connection, wanted.is_skiff);
+    } else if (wanted.id && strcmp(wanted.id, connection->cluster_id) != 0) {
         on_source_closed(connection, NULL, ERR_WRONG_PEER, env_now_us(client->env));
         return false;
     } else {
@@ -222,10 +213,8 @@ static void offer_waiting_calls(struct source_connection *connection)
 static void on_source_hello(struct typed_call *call, enum err err, const void *message, int64_t now_us)
 {
     struct source_connection *connection = CONTAINER_OF(call, struct source_connection, hello);
-    if (err) {
-        on_source_closed(connection, NULL, err, now_us);
-        return;
-    }
+    if (err && err != ERR_RESET) on_source_closed(connection, NULL, err, now_us);
+    if (err) return; /* after ERR_RESET the channel calls on_source_closed() with the cause, which may be a timeout */
     connection->is_admitted = true;
     struct slice id = call->api_key == API_METADATA ? ((const struct metadata_response *)message)->cluster_id
                                                     : ((const struct describe_cluster_response *)message)->cluster_id;
@@ -390,13 +379,6 @@ bool source_is_confirmed(const struct source_client *client, struct slice host, 
 {
     const struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
     return connection && connection->broker_id == broker_id;
-}
-
-void source_renew_unconfirmed(struct source_client *client, struct slice host, int32_t port)
-{
-    struct source_connection *connection = find_connection(client, host, (uint16_t)port, false);
-    if (!connection || !connection->channel || connection->broker_id >= 0 || !list_is_empty(&connection->calls)) return;
-    if (env_now_us(client->env) - connection->opened_us >= UNCONFIRMED_US) close_source_connection(connection);
 }
 
 void source_doubt_unconfirmed(struct source_client *client)

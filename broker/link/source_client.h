@@ -12,6 +12,11 @@
 
 struct source_client;
 
+struct source_cluster {
+    const char *id; /* NULL: any cluster */
+    bool is_skiff;
+};
+
 /* A part of the caller's state, which must live until done() or source_cancel(). */
 struct source_call {
     int16_t api_key, api_version;
@@ -19,9 +24,9 @@ struct source_call {
     /* `body` lies in `frame`. Null: there is no response, and source_client_problem() says why. Never called inside source_send(). */
     void (*done)(struct source_call *call, struct buf *frame, struct slice body);
     void *user;
-    const struct access *asker; /* of a relayed request, for the audit log; otherwise NULL */
-    const char *cluster_id;     /* of a relayed request, in place of source_client_expect_cluster(); may be NULL */
-    uint64_t connection_serial; /* out */
+    const struct access *asker;    /* of a relayed request, for the audit log; otherwise NULL */
+    struct source_cluster cluster; /* of a relayed request, in place of source_client_expect_cluster() */
+    uint64_t connection_serial;    /* out */
     /* For the client. */
     struct list_node node;
     struct channel_call raw;
@@ -42,8 +47,8 @@ void source_client_destroy(struct source_client *client);
 const char *source_client_problem(const struct source_client *client);
 const char *source_client_config_path(const struct source_client *client);
 
-/* From now on, no call but ApiVersions and Metadata is sent to another cluster. `cluster_id` must outlive the client. */
-void source_client_expect_cluster(struct source_client *client, const char *cluster_id, bool is_skiff);
+/* From now on, no call but ApiVersions and Metadata is sent to another cluster. The id must outlive the client. */
+void source_client_expect_cluster(struct source_client *client, struct source_cluster cluster);
 /* Takes over `body`. */
 void source_send_encoded(struct source_client *client, struct source_call *call, struct slice host, int32_t port, struct buf *body);
 void source_send(struct source_client *client, struct source_call *call, struct slice host, int32_t port, const void *request);
@@ -51,10 +56,8 @@ void source_send(struct source_client *client, struct source_call *call, struct 
 struct channel *source_channel_of(const struct source_call *call);
 /* Likewise inside a done(): the response proves that its connection leads to this broker. */
 void source_confirm(const struct source_call *call, int32_t broker_id);
-/* These three are about the connections that are not a fetcher's. */
+/* These two are about the connections that are not a fetcher's. */
 bool source_is_confirmed(const struct source_client *client, struct slice host, int32_t port, int32_t broker_id);
-/* Closes the connection if it is idle and old enough, so that the next call looks the name up again. */
-void source_renew_unconfirmed(struct source_client *client, struct slice host, int32_t port);
 void source_doubt_unconfirmed(struct source_client *client);
 /* Does nothing if the call is not under way. */
 void source_cancel(struct source_call *call);

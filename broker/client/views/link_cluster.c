@@ -2,6 +2,8 @@
 
 #include "common/str.h"
 
+#include <stdio.h>
+
 #define BRIEF_REQUEST_MS 3000 /* for what a broker of the destination answers from memory */
 
 struct link_cluster link_cluster_behind(struct link_cluster *via)
@@ -17,7 +19,7 @@ int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id)
     uint16_t port = 0;
     if (cluster->via)
         client_relay_through(cluster->client, link_cluster_node(cluster->via, cluster->via_broker), cluster->link->config_path,
-                             cluster->view.metadata ? cluster->view.metadata->cluster_id : SLICE_NULL);
+                             cluster->id, cluster->is_skiff);
     if (broker && !cluster->via && client_find_node(cluster->client, broker_id)) return broker_id;
     if (broker) return client_node_at(cluster->client, broker->host, broker->port);
     (void)str_parse_host_port(slice_str(cluster->address), &host, &port);
@@ -41,6 +43,21 @@ enum kafka_error link_cluster_change(struct link_cluster *cluster, const Skiff__
 
 /* ---- the view ---- */
 
+/* A source's name may lead elsewhere while a command runs, so the command stays with the cluster that has answered first. */
+static bool is_first_cluster(struct link_cluster *cluster, const char *address, const struct api_versions_response *versions,
+                             struct slice id)
+{
+    char found[sizeof cluster->id];
+    (void)snprintf(found, sizeof found, "%.*s", SLICE_ARG(id));
+    if (*cluster->id && strcmp(found, cluster->id) != 0) {
+        client_complain(cluster->client, "another cluster answers at %s: its id is %s, not %s", address, found, cluster->id);
+        return false;
+    }
+    memcpy(cluster->id, found, sizeof found);
+    cluster->is_skiff = !slice_is_null(versions->skiff_version);
+    return true;
+}
+
 static bool load_view_from(struct link_cluster *cluster, const char *address)
 {
     struct api_versions_response *versions;
@@ -62,6 +79,7 @@ static bool load_view_from(struct link_cluster *cluster, const char *address)
         return false;
     }
     if (admin_metadata(cluster->client, node, NULL, ADMIN_ALL, &metadata)) return false;
+    if (cluster->via && !is_first_cluster(cluster, address, versions, metadata->cluster_id)) return false;
     source_view_deinit(&cluster->view);
     source_view_init(&cluster->view, versions, metadata, 0);
     cluster->address = address;

@@ -19,6 +19,8 @@ struct link_cluster {
     const Skiff__Link *link; /* with `via` */
     struct source_view view;
     const char *address; /* of the broker that has given the view */
+    char id[128];        /* with `via`, from the first view on */
+    bool is_skiff;       /* likewise */
 };
 
 /* The cluster at the other end of a link of `via`. */

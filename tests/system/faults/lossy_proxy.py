@@ -22,6 +22,7 @@ class LossyProxy:
         self.api_key = PRODUCE
         self.next_loss = None  # "close" or "lose_answer"
         self.repeats_loss = False
+        self.on_loss = lambda: None
         self.target_port = target_port  # for new connections
         self.clients = []
         threading.Thread(target=self.accept, daemon=True).start()
@@ -45,6 +46,8 @@ class LossyProxy:
             if frame[4:6] != self.api_key:
                 return True
             loss, self.next_loss = self.next_loss, self.next_loss if self.repeats_loss else None
+            if loss:
+                self.on_loss()
             if loss == "lose_answer":
                 lost_ids.add(frame[8:12])
             return loss != "close"

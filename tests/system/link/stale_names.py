@@ -10,7 +10,7 @@ from rig import check, eventually, finish, matches, same
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
-METADATA = b"\0\3"
+FETCH, METADATA = b"\0\1", b"\0\3"
 SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1, "broker.demotion.enable": "false"}
 
 
@@ -64,13 +64,18 @@ def check_source():
     west.kill()
 
 
+def create_stranger(name):
+    """This cluster has no record of the copy any more, so a comparison with it would find no difference."""
+    cluster = Cluster(name, protocols={"NAMED": "PLAINTEXT"}).start()
+    cluster.create("orders")
+    cluster.write("orders", batch(*"vwxyz"))
+    cluster.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 4)))
+    return cluster
+
+
 def check_other_cluster():
-    """The other cluster has no record of the copy any more, so a comparison with it would find no difference."""
     east, west = create_link("other")
-    north = Cluster("north", protocols={"NAMED": "PLAINTEXT"}).start()
-    north.create("orders")
-    north.write("orders", batch(*"vwxyz"))
-    north.ask("DeleteRecords", 1, wire_cases.cut("orders", (0, 4)))
+    north = create_stranger("other-north")
     east.misdirect(north.nodes[0])
     matches("verify reads no other cluster", "^1: .*seems to lead to another broker", west.link("verify dr"))
 
@@ -79,18 +84,24 @@ def check_other_cluster():
     east.proxy.close_connections()
     east.write("orders", batch("d"))
     check("a broker that refuses Metadata, as a demoted one does, is copied", west.has_copy_of(east, "orders"))
+    matches("and verified", "^0: ", west.link("verify dr"))
     for cluster in east, west, north:
         cluster.kill()
 
 
-def check_source_without_groups():
-    east, west = NamedCluster("young-east").start(), Cluster("young-west").start()
-    east.create_on("orders", [0])
-    matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
-    west.reaches("the link finds no group", "dr", "no group has offsets")
-    check("it asks for no right that it has", "Describe" not in west.link("status dr"))
-    east.kill()
-    west.kill()
+def check_move_during_command():
+    """The name in --source moves when a Fetch breaks, after which the command loads the source's metadata again."""
+    east, west = create_link("moved")
+    north = create_stranger("moved-north")
+    matches("the link gets that name", "^0: ", west.link(f"alter dr --source {east.proxy.bootstrap}"))
+    matches("it is paused, so that only the command fetches", "^0: ", west.link("pause dr"))
+    west.reaches("the status shows the pause", "dr", "paused")
+    east.proxy.api_key, east.proxy.next_loss = FETCH, "close"
+    east.proxy.on_loss = lambda: east.misdirect(north.nodes[0])
+    matches("verify stays with its cluster", "(?s)^1: .*another cluster answers", west.link("verify dr"))
+    same("the Fetch was lost", None, east.proxy.next_loss)
+    for cluster in east, west, north:
+        cluster.kill()
 
 
 def check_follower():
@@ -113,6 +124,6 @@ def check_follower():
 
 check_source()
 check_other_cluster()
-check_source_without_groups()
+check_move_during_command()
 check_follower()
 finish()

@@ -1,14 +1,8 @@
 """See wrong_broker.sh."""
 
-import sys
-from pathlib import Path
-
 import wire_cases
 from clusters import Cluster, batch
-from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, same
-
-sys.path.append(str(Path(__file__).parents[1] / "faults"))
-from lossy_proxy import LossyProxy
+from rig import AUTHORIZER, finish, jaas, matches, properties, same
 
 GROUPS = [f"group-{i}" for i in range(6)]
 SETTINGS = {"offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 1, "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
@@ -26,32 +20,34 @@ def create_source(name):
     return Cluster(name, 2, {**SETTINGS, **AUTHORIZER, "super.users": "User:ANONYMOUS"}, protocols={"OUTSIDE": "SASL_PLAINTEXT"})
 
 
-def fill(source, offset, sees_coordinators, groups=GROUPS):
+def fill(source, offset, sees_coordinators, described="*"):
     """Broker 1 leads no partition that is copied, so only its groups are at stake."""
     for topic, leaders in ("orders", [0]), ("__consumer_offsets", [0, 1]):
         assignments = [(leader, [leader]) for leader in leaders]
         request = wire_cases.create(source.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=assignments)
         source.ask("CreateTopics", 3, request)
     source.write("orders", batch("a", "b", "c"))
-    for group in groups:
+    for group in GROUPS:
         source.commit(group, "orders", offset)
     source.run("configs", "--alter", "--user", "link", "--add-config", "SCRAM-SHA-512=[password=secret]")
-    rights = ["Read --topic orders", "DescribeConfigs --topic orders", "Describe --group *", "Alter --cluster"]
+    rights = ["Read --topic orders", "DescribeConfigs --topic orders", "Describe --group " + described, "Alter --cluster"]
     for right in rights + ["Describe --topic __consumer_offsets"] * sees_coordinators:
         source.run("acls", "--add", "--allow-principal", "User:link", "--operation", *right.split())
     return source
 
 
-def check_case(name, wrong_address, problem, sees_coordinators=True):
+def check_case(name, wrong_address, problem, sees_coordinators=True, described="*"):
     east, west = create_source(name + "-east"), Cluster(name + "-west").start()
     first, second = east.nodes
     second.settings["advertised.listeners"] = f"PLAINTEXT://{second.address('PLAINTEXT')},OUTSIDE://{wrong_address(first)}"
-    fill(east.start(), 2, sees_coordinators)
+    fill(east.start(), 2, sees_coordinators, described)
     created = west.link(f"create dr --source {first.address('OUTSIDE')} --topic orders --source-config {LOGIN}")
     matches(f"{name}: the link is created", "^0: ", created)
     west.reaches(f"{name}: the status has the cause", "dr", problem)
     matches(f"{name}: promote refuses", "^1: ", west.link("promote dr --timeout 3"))
 
+    if described != "*":
+        east.run("acls", "--add", "--allow-principal", "User:link", "--operation", "Describe", "--group", "*")
     second.stop()
     del second.settings["advertised.listeners"]
     second.launch()
@@ -63,31 +59,14 @@ def check_case(name, wrong_address, problem, sees_coordinators=True):
     west.kill()
 
 
-def check_name_without_proof():
-    """The wrong broker has no group, so nothing shows that it is wrong. The proxy stands for a name that is soon right again."""
-    east, west = create_source("unproved-east"), Cluster("unproved-west").start()
-    first, second = east.nodes
-    name = LossyProxy(first.ports["OUTSIDE"])
-    second.settings["advertised.listeners"] = f"PLAINTEXT://{second.address('PLAINTEXT')},OUTSIDE://{name.bootstrap}"
-    fill(east.start(), 2, sees_coordinators=False, groups=[])
-    group = next(group for group in GROUPS if east.ask("FindCoordinator", 2, {"Key": group, "KeyType": 0})["NodeId"] == 1)
-    east.commit(group, "orders", 2)
-    west.link(f"create dr --source {first.address('OUTSIDE')} --topic orders --source-config {LOGIN}")
-    west.reaches("unproved: the status says what cannot be checked", "dr", "give the link Describe on the topic __consumer_offsets")
-    name.target_port = second.ports["OUTSIDE"]
-    check("unproved: the group is copied when the name is right", eventually(lambda: west.committed(group, "orders")[0] == 2))
-    east.kill()
-    west.kill()
-
-
 def alias_of(node):
     return f"localhost:{node.ports['OUTSIDE']}"
 
 
 check_case("alias", alias_of, "broker 1 of the source does not serve its partitions")
 check_case("shared", lambda first: first.address("OUTSIDE"), "broker 1 of the source does not serve its partitions")
-check_case("few-rights", alias_of, "several brokers of the source serve group", sees_coordinators=False)
-check_name_without_proof()
+check_case("few-rights", alias_of, "several brokers of the source have group", sees_coordinators=False)
+check_case("hidden-groups", alias_of, "several brokers of the source have group", sees_coordinators=False, described="none")
 twin = fill(create_source("twin").start(), 1, True)
 check_case("other-cluster", lambda _: twin.nodes[1].address("OUTSIDE"), "seems to lead to another broker")
 finish()
