@@ -114,7 +114,7 @@ struct group_listing {
     struct group_listing *next;
 };
 
-static void take_group_listing(struct link_group *group, const struct group_listing *listing)
+static void use_group_listing(struct link_group *group, const struct group_listing *listing)
 {
     group->source_coordinator = listing->broker_id;
     group->state = listing->listed->group_state;
@@ -314,7 +314,7 @@ static void on_source_coordinator(struct link_job *job, void *context, const voi
     group->source_coordinator = response->node_id;
     for (const struct group_listing *listing = group->listings; listing; listing = listing->next)
         if (listing->broker_id == response->node_id)
-            take_group_listing(group, listing);
+            use_group_listing(group, listing);
         else
             link_job_call_source(job, listing->broker_id, API_OFFSET_FETCH, OFFSET_FETCH_VERSION,
                                  &(struct offset_fetch_request){.group_id = slice_str(group->name)}, on_other_listers_offsets, group);
@@ -327,7 +327,7 @@ void offsets_read_groups(struct link_job *job)
     MAP_FOR_EACH (&offsets_of(job)->groups, struct link_group, group) {
         bool is_listed_once = group->listings && !group->listings->next;
         group->source_coordinator = -1;
-        if (is_listed_once) take_group_listing(group, group->listings);
+        if (is_listed_once) use_group_listing(group, group->listings);
         group->read = PB_NEW(&job->arena, link_moment_group);
         group->read->name = arena_text(&job->arena, slice_str(group->name));
         group->read->is_share = group->is_share;

@@ -138,7 +138,7 @@ static void on_source_response(struct channel_call *raw, enum err err, struct bu
     struct source_call *call = CONTAINER_OF(raw, struct source_call, raw);
     struct source_connection *connection = raw->user;
     if (err == ERR_TIMEOUT) on_source_closed(connection, NULL, err, now_us);
-    if (err) return; /* after any other error the channel calls on_source_closed() */
+    if (err) return;                                              /* after any other error the channel calls on_source_closed() */
     connection->is_admitted |= call->api_key != API_API_VERSIONS; /* which a broker serves before the login */
     list_remove(&call->node);
     call->done(call, frame, body);

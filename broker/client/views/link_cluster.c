@@ -18,8 +18,8 @@ int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id)
     struct slice host = SLICE_NULL;
     uint16_t port = 0;
     if (cluster->via)
-        client_relay_through(cluster->client, link_cluster_node(cluster->via, cluster->via_broker), cluster->link->config_path,
-                             cluster->id, cluster->is_skiff);
+        client_relay_through(cluster->client, link_cluster_node(cluster->via, cluster->via_broker), cluster->link->config_path, cluster->id,
+                             cluster->is_skiff);
     if (broker && !cluster->via && client_find_node(cluster->client, broker_id)) return broker_id;
     if (broker) return client_node_at(cluster->client, broker->host, broker->port);
     (void)str_parse_host_port(slice_str(cluster->address), &host, &port);
