@@ -29,6 +29,7 @@ static void ask(struct fixture *f, int16_t key, const struct extreme *x, struct 
     if (f->caller.err == ERR_OK) {
         tally->answered++;
         check_answer(f, key, x);
+        if (key == API_API_VERSIONS) fixture_connect(f); /* one that names another cluster is the connection's last request */
         return;
     }
     ck_assert_int_ne(f->caller.err, ERR_TIMEOUT);
