@@ -27,7 +27,10 @@ pid=$(node_pid 0)
 same "the node is in the group" "$pid" "$(cat "$group/cgroup.procs")"
 must "a topic" "$tools/admin" "$bootstrap" create hostile 1 1
 
+# The last crowd has left requests behind. Until they are flushed, the node refuses further ones of that user.
+has_flushed_all() { [[ $(told errors "$("$tools/hostile" "$address" produce 1 --bytes 1000 --answers 1 --seconds 80 | tail -n 1)") == 0 ]]; }
 produce() { # NAME BYTES ANSWERS
+  await 80 has_flushed_all
   crowd=$("$tools/hostile" "$address" produce 200 --bytes "$2" --answers "$3" --seconds 80 | tail -n 1)
   echo "# $1: $crowd; peak $(peak_kb "$pid") KB"
   same "$1: no error" 0 "$(told errors "$crowd")"
