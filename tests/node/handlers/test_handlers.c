@@ -862,8 +862,8 @@ START_TEST(random_requests_do_no_harm)
         if (body->size > 0 && prng_chance(&prng, 1, 2)) body->data[prng_below(&prng, body->size)] ^= (uint8_t)(1 << prng_below(&prng, 8));
         caller_send_raw(&f->caller, handler->api_key, version, api_request_header_version(handler->api_key, version) == 2, body);
         (void)caller_wait(&f->caller, 100 * SIM_MS);
-        if (f->caller.is_answered && f->caller.err == ERR_OK) continue;
-        /* Closed, a produce without answer, or one that waits for long. */
+        if (f->caller.is_answered && f->caller.err == ERR_OK && handler->api_key != API_API_VERSIONS) continue;
+        /* Closed, a produce without answer, one that waits for long, or an ApiVersions that may have named another cluster. */
         sim_run_for(f->sim, SIM_MS);
         fixture_connect(f);
     }
