@@ -15,7 +15,8 @@ as_the_manual_says() { eval "$(manual_block "$1" | sed '$!s/[^\\]$/& \&\&/')"; }
 add_libraries() { # PROGRAM...: what these link, and the parts of glibc that native modules expect
   local libc
   libc=$(ldd "$1" | grep -o '/\S*/libc\.so\.6')
-  { ldd "$@" | grep -oP '\s\K/\S+'; ls "${libc%/*}"/lib{dl,m,pthread,rt}.so.*; } | sort -u | xargs cp --parents -t "$bare"
+  # Only the loader's cache knows the libraries outside the standard folders, such as those of a newer compiler.
+  { ldd "$@" | grep -oP '\s\K/\S+'; ls "${libc%/*}"/lib{dl,m,pthread,rt}.so.* /etc/ld.so.cache; } | sort -u | xargs cp --parents -t "$bare"
 }
 
 add_java() { # sets $jdk
