@@ -49,7 +49,8 @@ static void expect_time(rd_kafka_t *consumer, const char *topic, int64_t time_ms
 static void expect_seek(rd_kafka_t *consumer, const char *topic, int64_t offset)
 {
     rd_kafka_topic_partition_list_t *list = at(topic, offset);
-    rd_kafka_error_t *error = rd_kafka_seek_partitions(consumer, list, KIT_TIMEOUT_MS);
+    /* The seek needs no broker and gets no timeout, because librdkafka 2.0 takes its milliseconds for microseconds. */
+    rd_kafka_error_t *error = rd_kafka_seek_partitions(consumer, list, -1);
     kit_expect(!error, "seek: %s", rd_kafka_error_string(error));
     kit_expect_error("seek", RD_KAFKA_RESP_ERR_NO_ERROR, list->elems[0].err);
     kit_expect(next_offset(consumer) == offset, "after a seek reading goes on elsewhere");
