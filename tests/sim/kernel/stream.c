@@ -378,6 +378,12 @@ static void on_stream_handed(struct env_message *message, int64_t now_us)
     accept_one(accept_handed, stream->handover, stream);
 }
 
+static void drop_handed_stream(struct env_message *message)
+{
+    struct env_handover *handover = CONTAINER_OF(message, struct sim_stream, handing)->handover;
+    handover->dropped(handover);
+}
+
 void sim_net_hand_over(struct env_stream *base, struct env *target, struct env_handover *handover)
 {
     struct sim_stream *stream = CONTAINER_OF(base, struct sim_stream, stream);
@@ -385,6 +391,7 @@ void sim_net_hand_over(struct env_stream *base, struct env *target, struct env_h
     stream->env = sim_env_of(target);
     stream->handover = handover;
     stream->handing.deliver = on_stream_handed;
+    stream->handing.dropped = drop_handed_stream;
     list_remove(&stream->env_link);
     list_push_back(&stream->env->streams, &stream->env_link);
     env_post(target, &stream->handing);
