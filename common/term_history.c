@@ -1,6 +1,7 @@
 /* See term_history.h. */
 #include "common/term_history.h"
 
+#include "common/assert.h"
 #include "common/checked.h"
 #include "common/crc32c.h"
 #include "common/reader.h"
@@ -77,12 +78,17 @@ bool term_history_has_term_twice(const struct term_history *a, const struct term
 }
 
 /* A quorum that starts from an old copy begins a new term. So a term that goes on across the fork is the earlier one, whatever the clocks
- * say. */
-const struct term_range *term_range_earlier(const struct term_range *a, const struct term_range *b, int64_t fork_index)
+ * say. But if a history has a gap before the fork, the two may have parted anywhere in that gap, and their terms tell nothing. Without ids
+ * the witness is then believed, because it is the leader that lacks committed entries. */
+const struct term_range *term_history_find_original(const struct term_history *witness, const struct term_history *leader,
+                                                    int64_t fork_index)
 {
-    if ((a->first < fork_index) != (b->first < fork_index)) return a->first < fork_index ? a : b;
+    const struct term_range *a = term_history_find(witness, fork_index), *b = term_history_find(leader, fork_index);
+    ASSERT(a && b);
+    bool is_fork_exact = term_history_find(witness, fork_index - 1) && term_history_find(leader, fork_index - 1);
+    if (is_fork_exact && (a->first < fork_index) != (b->first < fork_index)) return a->first < fork_index ? a : b;
     if (a->id != 0 && b->id != 0) return a->id < b->id ? a : b;
-    return a->term < b->term ? a : b;
+    return !is_fork_exact || a->term < b->term ? a : b;
 }
 
 /* The newest range comes first. A history is overwritten in place, and then only its first sector changes while a term lasts. */

@@ -42,7 +42,8 @@ int64_t term_history_find_fork(const struct term_history *a, const struct term_h
 /* Whether a term has one leader in `a`, and another in `b`. */
 bool term_history_has_term_twice(const struct term_history *a, const struct term_history *b);
 /* Of the two ranges that have the entry of a fork, the one that was written first. */
-const struct term_range *term_range_earlier(const struct term_range *a, const struct term_range *b, int64_t fork_index);
+const struct term_range *term_history_find_original(const struct term_history *witness, const struct term_history *leader,
+                                                    int64_t fork_index);
 
 void term_history_write(const struct term_history *history, struct writer *w);
 /* More bytes may follow. False: they are damaged, and *history is empty. */

@@ -195,7 +195,7 @@ static bool has_forked_from(struct raft *raft, const struct term_history *known,
 {
     int64_t index = is_of_own_cluster(raft, known) ? term_history_find_fork(known, leaders) : 0;
     if (index == 0 || MUTANT("rollback_is_spliced")) return false;
-    const struct term_range *original = term_range_earlier(term_history_find(known, index), term_history_find(leaders, index), index);
+    const struct term_range *original = term_history_find_original(known, leaders, index);
     raft_rollback_take(raft, &(struct raft_rollback){.fork_index = index,
                                                      .original_term = original->term,
                                                      .original_id = original->id,

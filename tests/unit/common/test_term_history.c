@@ -15,7 +15,21 @@ START_TEST(a_fork_is_the_first_entry_with_another_leader)
     ck_assert_int_eq(term_history_find_fork(&ORIGINAL, &same_term_again), 5);
     ck_assert_int_eq(term_history_find_fork(&from_old_copy, &ORIGINAL), 7);
     ck_assert(term_history_has_term_twice(&ORIGINAL, &same_term_again) && !term_history_has_term_twice(&ORIGINAL, &from_old_copy));
-    ck_assert_ptr_eq(term_range_earlier(&from_old_copy.ranges[2], &ORIGINAL.ranges[1], 7), &ORIGINAL.ranges[1]);
+    ck_assert_ptr_eq(term_history_find_original(&from_old_copy, &ORIGINAL, 7), &ORIGINAL.ranges[1]);
+}
+END_TEST
+
+/* A power cut can take the history and leave the snapshot, which names only the term of its last entry. */
+START_TEST(a_term_that_began_in_a_gap_of_the_other_history_is_not_taken_for_the_original)
+{
+    const struct term_history from_old_copy = {{{9}}, 7, 2, {{1, 3, 1, 11}, {4, TERM_IS_OPEN, 2, 55}}};
+    for (int64_t term = 1; term <= 3; term += 2) {
+        const struct term_history of_snapshot = {{{9}}, 0, 1, {{12, 12, term, 0}}};
+        ck_assert_int_eq(term_history_find_fork(&of_snapshot, &from_old_copy), 12);
+        ck_assert_ptr_eq(term_history_find_original(&of_snapshot, &from_old_copy, 12), &of_snapshot.ranges[0]);
+    }
+    const struct term_history has_forgotten = {{{9}}, 7, 1, {{10, 12, 4, 44}}};
+    ck_assert_ptr_eq(term_history_find_original(&from_old_copy, &has_forgotten, 10), &has_forgotten.ranges[0]);
 }
 END_TEST
 
@@ -52,6 +66,7 @@ int main(void)
 {
     const struct test tests[] = {
         TEST(a_fork_is_the_first_entry_with_another_leader),
+        TEST(a_term_that_began_in_a_gap_of_the_other_history_is_not_taken_for_the_original),
         TEST(only_the_newest_terms_are_kept),
         TEST(damaged_bytes_are_an_empty_history),
     };
