@@ -160,6 +160,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     if (topic_is_of_coordinators(slice_str(topic->name))) out->cleaning.active_bytes_max = node->offsets_active_bytes;
     out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !topic_is_of_coordinators(slice_str(topic->name));
     out->is_of_groups = topic_is_of_coordinators(slice_str(topic->name)) && !slice_equal_str(slice_str(topic->name), "__transaction_state");
+    out->is_of_schemas = strcmp(topic->name, SCHEMAS_TOPIC) == 0;
     out->is_copy_disabled = topic_own_number(topic, TOPIC_CONFIG_REMOTE_LOG_COPY_DISABLE);
     out->table_hold_bytes = table_hold_bytes_of(topic);
     out->disk_priority = disk_priority_of(topic, out->is_deleted_by_age);

@@ -28,6 +28,7 @@ struct topic_settings {
     bool is_copy_disabled;  /* remote.log.copy.disable */
     bool is_recompressed;   /* compression.type is not "producer" */
     bool is_of_groups;      /* __consumer_offsets or __share_group_state */
+    bool is_of_schemas;     /* _schemas */
     enum compression compression;
     enum disk_priority disk_priority;
     enum flush_rule flush_rule; /* flush.policy */

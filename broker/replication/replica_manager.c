@@ -127,8 +127,7 @@ int64_t replica_visible_end(const struct replica *replica, bool is_read_committe
     int64_t end = replica_committed_end(replica, is_read_committed), shown = plog_before_ending(replica->log, end);
     if (shown == end || MUTANT("link_shows_ending")) return end;
     /* The registry must read up to the true end, because it appends only at the offset that it expects. */
-    const struct image_topic *schemas = image_topic_by_name(replica->manager->image, SLICE_LITERAL(SCHEMAS_TOPIC));
-    if (schemas && uuid_equal(schemas->id, replica->target.topic_id)) return end;
+    if (replica->settings->is_of_schemas) return end;
     return min_i64(max_i64(shown, replica_first_offset(replica)), end);
 }
 

@@ -349,7 +349,8 @@ static enum kafka_error check_place(const struct replica *replica, struct produc
     if (by_link != KAFKA_NONE) return by_link;
     /* Another leader may have appended a marker since the guard was taken. */
     if (part->guard.is_taken && part->guard.leader_epoch != replica->partition.leader_epoch) return KAFKA_NOT_LEADER_OR_FOLLOWER;
-    if (part->request->condition.is_set && replica_awaits_schemas_handover(replica->manager)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    /* A separate registry server must wait, too, or schema.check would refuse the ids that it has just given out. */
+    if (replica->settings->is_of_schemas && replica_awaits_schemas_handover(replica->manager)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     /* The end of a transaction may use the reserved space, because consumers and the cleaner wait for it. */
     if (replica_lacks_space(replica) && !part->is_marker && !part->request->may_use_reserve) {
         explain_produce(part, log_dir_produce_refusal(replica->dir));

@@ -625,6 +625,16 @@ static int16_t ask_as_registry(struct fixture *f, int32_t node)
     return ((const struct list_offsets_response *)fixture_ask(f, API_LIST_OFFSETS, 10, &request))->topics->partitions->error_code;
 }
 
+/* Such a server sends ordinary batches, without the condition that Skiff's own registry sets. */
+static int16_t write_as_separate_registry(struct fixture *f, int32_t node)
+{
+    struct buf *batch = fixture_batch("schema");
+    fixture_connect_to(f, node);
+    const struct produce_response *response = fixture_produce(f, 9, SCHEMAS_TOPIC, -1, batch);
+    buf_unref(batch);
+    return response->responses->partition_responses->error_code;
+}
+
 START_TEST(reg_fresh_two_leaders_never_answer_registries_at_once)
 {
     struct fixture *f = fixture_create_nodes("", 5);
@@ -634,10 +644,12 @@ START_TEST(reg_fresh_two_leaders_never_answer_registries_at_once)
     ck_assert_int_eq(fixture_reassign(f, SCHEMAS_TOPIC, (int32_t[]){4}, 1), KAFKA_NONE);
     sim_run_for(f->sim, SIM_SECOND);
     ck_assert_int_eq(ask_as_registry(f, 4), KAFKA_OFFSET_NOT_AVAILABLE);
+    ck_assert_int_eq(write_as_separate_registry(f, 4), KAFKA_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(ask_as_registry(f, 3), KAFKA_NONE);
     sim_run_for(f->sim, 9L * SIM_SECOND);
     ck_assert_int_eq(ask_as_registry(f, 3), KAFKA_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(ask_as_registry(f, 4), KAFKA_NONE);
+    ck_assert_int_eq(write_as_separate_registry(f, 4), KAFKA_NONE);
     fixture_end(f);
 }
 END_TEST
