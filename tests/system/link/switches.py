@@ -109,13 +109,15 @@ def moved_leader():
     proxies = put_behind_proxies(east)
     east, west = linked_pair("leader", east=east)
     west.link("failover dr")
+    one_move = threading.Lock()  # A move in the other direction would cancel the one that a proxy is waiting for.
 
     def move_away(broker):
         own = east.other_connections()
         topics = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [1 - broker]}]}]
-        own.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
         request = wire_cases.list_offsets(-1, "orders", [0])
-        assert eventually(lambda: own.peers[broker].ask("ListOffsets", 3, request)["Topics"][0]["Partitions"][0]["ErrorCode"])
+        with one_move:
+            own.ask("AlterPartitionReassignments", 0, {"TimeoutMs": 60000, "Topics": topics})
+            assert eventually(lambda: own.peers[broker].ask("ListOffsets", 3, request)["Topics"][0]["Partitions"][0]["ErrorCode"])
 
     # The partition leaves whichever broker is asked, because a late request of the link can move it before the command starts.
     for broker, proxy in enumerate(proxies):
