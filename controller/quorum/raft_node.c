@@ -141,6 +141,7 @@ static void take_raft_snapshot(struct raft_node *node)
     if (now_us < node->burst_ends_us && node->bytes_since_snapshot / 2 < enough) return;
     raft_describe_snapshot(node->raft, node->applied_index, &snapshot);
     struct buf *bytes = raft_addresses_put_before(node->addresses, node->callbacks.take_snapshot(node->callbacks.user));
+    raft_store_note_committed(node->store, raft_committed_terms(node->raft));
     bool is_taken = raft_store_take_snapshot(node->store, &snapshot, bytes);
     buf_unref(bytes);
     if (is_taken) node->bytes_since_snapshot = 0;
@@ -245,7 +246,10 @@ void raft_node_process(struct raft_node *node, const struct raft_event *event)
     raft_store_write(node->store, node->raft, &actions);
     if (actions.persist.directory_id) node->identity.directory_id = *actions.persist.directory_id;
     if (has_changed_voters(node->raft, &actions)) raft_addresses_read_log(node->addresses, node->applied_index, event->now_us);
-    if (actions.persist.chunk) raft_store_chunk(node->store, actions.persist.chunk);
+    if (actions.persist.chunk) {
+        raft_store_note_committed(node->store, raft_committed_terms(node->raft));
+        raft_store_chunk(node->store, actions.persist.chunk);
+    }
     for (size_t i = 0; i < actions.send_now_count; i++) raft_outbox_send(node->outbox, &actions.send_now[i]);
     for (size_t i = 0; i < actions.send_after_persist_count; i++)
         raft_outbox_send_after(node->outbox, actions.write, &actions.send_after_persist[i]);

@@ -63,7 +63,7 @@ void raft_store_close(struct raft_store *store);
 void raft_store_write(struct raft_store *store, const struct raft *raft, const struct raft_actions *actions);
 /* Starts a commit of what is queued, unless one is under way. */
 void raft_store_flush(struct raft_store *store);
-/* Writes the history if it has grown. That needs no commit, and may be lost in a power cut. */
+/* Writes the history if it has grown. It may be lost in a power cut, until a later snapshot is durable. */
 void raft_store_note_committed(struct raft_store *store, const struct term_history *history);
 /* Entries up to `index` are no longer needed. */
 void raft_store_compact(struct raft_store *store, int64_t index);

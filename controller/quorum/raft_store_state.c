@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#define STATE_FILE    "quorum-state"
 #define STATE_MAGIC   0x534b5153u
 #define STATE_VERSION 1
 #define SLOT_BYTES    4096 /* a page each: a torn page is one slot */
@@ -138,7 +139,7 @@ enum err store_state_open(struct store_state *state, struct env *env, const char
 {
     *state = (struct store_state){.env = env};
     char path[PATH_BYTES_MAX];
-    (void)snprintf(path, sizeof path, "%s/quorum-state", directory);
+    (void)snprintf(path, sizeof path, "%s/" STATE_FILE, directory);
     uint8_t bytes[SLOT_BYTES + CONTENT_BYTES];
     size_t size = 0;
     enum err err = env_open(env, path, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE, &state->file);
@@ -165,6 +166,14 @@ enum err store_state_open(struct store_state *state, struct env *env, const char
     }
     if (err != ERR_OK) store_state_close(state);
     return err;
+}
+
+struct env_file *store_state_open_again(const struct store_state *state, const char *directory)
+{
+    char path[PATH_BYTES_MAX];
+    struct env_file *file = NULL;
+    (void)snprintf(path, sizeof path, "%s/" STATE_FILE, directory);
+    return env_open(state->env, path, ENV_OPEN_READ | ENV_OPEN_WRITE, &file) == ERR_OK ? file : NULL;
 }
 
 void store_state_write_history(const struct store_state *state, const struct term_history *history)

@@ -4,8 +4,8 @@
  * slot is as it was. So one commit of one file is enough, without a temporary file or a rename. A slot is written only after the one before
  * is durable.
  *
- * A third page says which terms are known to be committed. It changes with each commit, and is not flushed for its own sake: after a
- * power cut it may be behind or torn, and the node then notices fewer rollbacks. */
+ * A third page says which terms are known to be committed. It changes with each commit, and is flushed only with a snapshot or a
+ * slot: after a power cut it may be behind or torn, and the node then notices fewer rollbacks. */
 #ifndef SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
 #define SKIFF_CONTROLLER_QUORUM_RAFT_STORE_STATE_H
 
@@ -24,6 +24,9 @@ NODISCARD enum err store_state_open(struct store_state *state, struct env *env, 
                                     struct uuid proposed_cluster_id, struct raft_hard_state *hard_state);
 void store_state_close(struct store_state *state);
 NODISCARD enum err store_state_write(struct store_state *state, const struct raft_hard_state *hard_state);
+/* For a commit that may run beside that of a slot. Linux reports a failed write once to each descriptor, and the slot's commit must see it.
+ * NULL: the file cannot be opened now. */
+struct env_file *store_state_open_again(const struct store_state *state, const char *directory);
 void store_state_write_history(const struct store_state *state, const struct term_history *history);
 /* The history is empty if it cannot be read. */
 void store_state_read_history(const struct store_state *state, struct term_history *history);

@@ -1,5 +1,6 @@
 #include "common/assert.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "controller/quorum/raft_store_internal.h"
 
 #include <inttypes.h>
@@ -55,8 +56,11 @@ static enum err commit_snapshot(struct raft_store *store, struct snapshot_job *j
 {
     enum err err = store_snapshot_end(&job->writer);
     if (err != ERR_OK) return err;
+    /* Once the snapshot has replaced the entries, only the history says who wrote them (R-ROLLBACK). */
+    struct env_file *history = MUTANT("snapshot_outlives_history") ? NULL : store_state_open_again(&store->state, store->directory);
     store_operation_begin(job->commit, on_snapshot_written);
-    env_commit(store->env, &job->commit->op, &job->writer.file, 1, NULL, 0);
+    env_commit(store->env, &job->commit->op, (struct env_file *[]){job->writer.file, history}, history ? 2 : 1, NULL, 0);
+    if (history) env_file_unref(history);
     return ERR_OK;
 }
 

@@ -664,8 +664,9 @@ struct raft *raft_create(const struct raft_config *config, const struct raft_rec
     raft->halted_start_us = raft_is_halted(raft) ? now_us : RAFT_NEVER;
     raft->witnessed = recovered->witnessed;
     if (uuid_equal(recovered->committed.cluster_id, raft->hard.cluster_id)) raft->committed = recovered->committed;
-    raft_note_snapshot(raft);
     recover_log(raft, recovered);
+    raft_restore_history(raft);
+    raft_note_snapshot(raft);
     recover_history(raft, recovered);
     raft->rank = raft_rank_by_id(raft);
     raft->hear_all_until_us = raft->hard.term > 0 ? now_us + config->election_timeout_us : INT64_MIN;

@@ -97,6 +97,17 @@ static bool is_of_own_cluster(const struct raft *raft, const struct term_history
     return history->count > 0 && uuid_equal(history->cluster_id, raft->hard.cluster_id) && !is_of_other_founding;
 }
 
+/* A power cut can tear the stored history. If the log directories have the snapshot's term, their copy says what came before it. */
+void raft_restore_history(struct raft *raft)
+{
+    const struct term_history *copy = &raft->witnessed;
+    const struct term_range *range = term_history_find(copy, min_i64(raft->snapshot.index, term_history_last(copy).last));
+    if (raft->committed.count > 0 || !range || range->term != raft->snapshot.term || !is_of_own_cluster(raft, copy)) return;
+    if (MUTANT("torn_history_stays_lost")) return;
+    raft->committed.founding = copy->founding;
+    term_history_add_all(&raft->committed, copy, raft->snapshot.index);
+}
+
 /* Only a leader of that term or a later one must have its entries. So this node refuses all others, which makes them resign. */
 void raft_reach_known_terms(struct raft *raft)
 {

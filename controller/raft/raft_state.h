@@ -308,6 +308,7 @@ struct buf *raft_leader_entry_make(const struct raft *raft);
 uint32_t raft_founding(const struct raft *raft);
 void raft_note_committed(struct raft *raft, int64_t from, int64_t to);
 void raft_note_snapshot(struct raft *raft);
+void raft_restore_history(struct raft *raft);
 /* Raises the term to the last one that is known to have committed entries. */
 void raft_reach_known_terms(struct raft *raft);
 void raft_truncate_other_leaders_entries(struct raft *raft, const struct raft_message *message);

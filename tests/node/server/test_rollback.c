@@ -4,8 +4,11 @@
 #include "broker/storage/log/checkpoint.h"
 
 #define METADATA_DIRECTORY "/data/controller"
+#define SETTINGS           "num.shards=1\nunclean.recovery.timeout.ms=10000\n"
 #define OLD_RECORDS        10
 #define WRITING_EPOCH      5
+#define SNAPSHOT_INDEX     100
+#define HISTORY_POSITION   8192
 
 static const struct raft_rollback *proof_of(int32_t node)
 {
@@ -23,14 +26,16 @@ static const struct image_partition *state_on(int32_t node)
     return topic ? &topic->partitions[0] : &unknown;
 }
 
-static void begin_on(int32_t count)
+static void begin_with_settings(const char *settings, int32_t count)
 {
-    f = fixture_create_nodes("num.shards=1\nunclean.recovery.timeout.ms=10000", count);
+    f = fixture_create_nodes(settings, count);
     fixture_create_topic_on(f, TOPIC, (int32_t[]){0, 1, 2}, count);
     topic_id = fixture_topic(f, 0, TOPIC)->id;
     set_topic("min.insync.replicas", "2");
     fixture_fill(f, TOPIC, -1, 1, fixture_batch("first"));
 }
+
+static void begin_on(int32_t count) { begin_with_settings(SETTINGS, count); }
 
 /* Nodes 0 and `other` run. They take turns as the leader until WRITING_EPOCH, so that both histories write in that one. */
 static void write_beside(int32_t other, int count, const char *value)
@@ -186,6 +191,40 @@ START_TEST(q_compare_records_of_the_other_history_are_set_aside_whatever_their_e
 }
 END_TEST
 
+static int64_t snapshot_index_on(int32_t node)
+{
+    struct raft_status status;
+    raft_status(raft_node_raft(controller_node_raft(f->nodes[node].controller)), &status);
+    return status.snapshot.index;
+}
+
+enum history_loss { HISTORY_IS_UNFLUSHED, HISTORY_IS_TORN, HISTORY_LOSSES };
+
+/* The old copy has the longer log, and has not come as far as the witness's snapshot. So only the exact fork keeps it from leading. */
+START_TEST(r_rollback_a_witness_knows_the_terms_before_its_snapshot_after_a_power_cut)
+{
+    begin_with_settings(SETTINGS "metadata.log.max.record.bytes.between.snapshots=4096", 3);
+    sim_disk_keep_copy(host_of(0));
+    sim_node_crash(host_of(2), SIM_CRASH_PROCESS);
+    write_beside(1, OLD_RECORDS, "original");
+    for (int change = 0; snapshot_index_on(1) < SNAPSHOT_INDEX; change++) set_topic("retention.bytes", change % 2 ? "-1" : "1000000000");
+    sim_run_for(f->sim, 6L * SIM_SECOND);
+    sim_disk_set_outcome(host_of(1), SIM_DISK_DROP_ALL);
+    sim_node_crash(host_of(1), SIM_CRASH_POWER);
+    sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
+    sim_disk_put_back(host_of(0));
+    if (_i == HISTORY_IS_UNFLUSHED) sim_disk_write(host_of(1), "/data/" HISTORY_FILE, "", 0);
+    if (_i == HISTORY_IS_TORN) ck_assert(sim_disk_flip_bit(host_of(1), METADATA_DIRECTORY "/quorum-state", HISTORY_POSITION, 0));
+    start_old_copies();
+    write_beside(2, 2 * OLD_RECORDS, "rewritten");
+    sim_node_start(host_of(1));
+    check_all_halt_and_name(1);
+    recover_on(1);
+    check_all_have(OLD_RECORDS, 0);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(r_rollback_records_that_only_the_old_copy_got_stay)
 {
     lose_history_but_on_node_1(0);
@@ -299,6 +338,7 @@ int main(void)
         TEST_LOOP(r_rollback_two_old_nodes_outvote_the_third_and_all_halt_until_it_is_recovered, 0, WITNESS_KINDS),
         TEST_LOOP(q_compare_records_of_the_other_history_are_set_aside_whatever_their_epochs, 0, 6),
         TEST(r_rollback_the_log_of_a_keeper_that_was_down_does_not_lead),
+        TEST_LOOP(r_rollback_a_witness_knows_the_terms_before_its_snapshot_after_a_power_cut, 0, HISTORY_LOSSES),
         TEST(r_rollback_records_that_only_the_old_copy_got_stay),
         TEST_LOOP(r_rollback_the_log_directory_proves_that_the_metadata_is_old, 0, PROOF_KINDS),
         TEST_LOOP(r_rollback_across_a_recovery_moves_beyond_that_one, 0, 2),
