@@ -37,6 +37,10 @@ static bool find_resync_cut(struct link_run *run, const struct linked_view *topi
     const Skiff__LinkProgress *row = topic->rows[start.partition];
     struct compared_log log = {topic, start.partition, start.offset, end};
     const char *difference = NULL;
+    if (row->fault == LINK_OTHER_CLUSTER) { /* the link has tried a stale address, and finds its source again by itself */
+        *cut = -1;
+        return true;
+    }
     if (row->state == LINK_STUCK)
         return row->fault != LINK_DIVERGED || linked_view_is_compacted(topic) || find_shared_end(run, start, end, cut);
     /* Compaction may have removed the batch by which the link would have noticed another history. */
@@ -113,6 +117,30 @@ static bool carry_out_resync(struct link_run *run, struct link_facts *facts, con
     return link_offsets_commit_and_cut(run, &run->own, verdict, change, "nothing was cut");
 }
 
+static bool has_link_met_other_cluster(const struct link_run *run)
+{
+    LINKED_EACH (topic, &run->view)
+        for (int32_t i = 0; i < topic->count; i++)
+            if (topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER) return true;
+    return false;
+}
+
+/* The link also uses the brokers that its source advertises, so it may still reach a source to which no address of --source leads. */
+static bool accept_other_cluster(struct link_run *run)
+{
+    const char *name = run->selection.name, *old_id = run->view.link->cluster_id;
+    if (has_link_met_other_cluster(run)) {
+        link_print(run, "the link changes its source from cluster %s to cluster %s, which answers at %s", old_id, run->source.id,
+                   run->source.address);
+        return true;
+    }
+    cli_note(run->command,
+             "nothing was changed, because another cluster answers at %s: its id is %s, not %s. `skiff link alter %s --source HOST:PORT` "
+             "corrects the address. If the source was rebuilt, run `skiff link resume %s`, and resync when the status names that cause",
+             run->source.address, run->source.id, old_id, name, name);
+    return false;
+}
+
 bool link_resync(struct link_run *run)
 {
     Skiff__LinkChange *change = link_run_new_change(run, LINK_RESYNC);
@@ -122,6 +150,7 @@ bool link_resync(struct link_run *run)
     if (!(is_stuck ? link_run_reach_source(run) : link_run_load_source(run))) return false;
     change->link = run->view.link;
     bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, change->link->cluster_id);
+    if (is_other_cluster && !accept_other_cluster(run)) return false;
     change->link->cluster_id = arena_text(run->arena, run->source.view.metadata->cluster_id);
     LINKED_EACH (topic, &run->view) {
         enum link_state state = link_lag_of(topic).state;

@@ -107,7 +107,8 @@ const char *link_run_topic_options(const struct link_run *run)
 bool link_run_reach_source(struct link_run *run)
 {
     run->source.link = run->view.link;
-    return link_cluster_load(&run->source) || link_run_fail_source(run, "the source cannot be reached");
+    return link_cluster_load_preferring(&run->source, run->view.link->cluster_id) ||
+           link_run_fail_source(run, "the source cannot be reached");
 }
 
 bool link_run_load_source(struct link_run *run)

@@ -51,6 +51,7 @@ static bool is_first_cluster(struct link_cluster *cluster, const char *address, 
     (void)snprintf(found, sizeof found, "%.*s", SLICE_ARG(id));
     if (*cluster->id && strcmp(found, cluster->id) != 0) {
         client_complain(cluster->client, "another cluster answers at %s: its id is %s, not %s", address, found, cluster->id);
+        cluster->has_met_other = true;
         return false;
     }
     memcpy(cluster->id, found, sizeof found);
@@ -98,6 +99,16 @@ bool link_cluster_load(struct link_cluster *cluster)
     for (struct slice rest = slice_str(cluster->via ? cluster->link->source : NULL), address; str_split(&rest, ',', &address);)
         if (load_view_from(cluster, arena_text(arena, str_trim(address)))) return true;
     return false;
+}
+
+bool link_cluster_load_preferring(struct link_cluster *cluster, const char *id)
+{
+    if (*cluster->id) return link_cluster_load(cluster);
+    (void)snprintf(cluster->id, sizeof cluster->id, "%s", id);
+    cluster->has_met_other = false;
+    if (link_cluster_load(cluster)) return true;
+    *cluster->id = '\0';
+    return cluster->has_met_other && link_cluster_load(cluster);
 }
 
 void link_cluster_deinit(struct link_cluster *cluster) { source_view_deinit(&cluster->view); }

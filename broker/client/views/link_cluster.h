@@ -21,12 +21,15 @@ struct link_cluster {
     const char *address; /* of the broker that has given the view */
     char id[128];        /* with `via`, from the first view on */
     bool is_skiff;       /* likewise */
+    bool has_met_other;  /* an address has led to a cluster with another id */
 };
 
 /* The cluster at the other end of a link of `via`. */
 struct link_cluster link_cluster_behind(struct link_cluster *via);
 /* Loads the view, also anew. */
 NODISCARD bool link_cluster_load(struct link_cluster *cluster);
+/* Likewise, but the first view is of another cluster than `id` only if no address leads to that one. */
+NODISCARD bool link_cluster_load_preferring(struct link_cluster *cluster, const char *id);
 void link_cluster_deinit(struct link_cluster *cluster);
 /* The `node` for a request to that broker with the cluster's client. */
 int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id);

@@ -104,6 +104,42 @@ def check_move_during_command():
         cluster.kill()
 
 
+def check_stale_source_address():
+    """The link goes on copying through the brokers that its source advertises, and one of its topics gets stuck for another reason."""
+    east, west = create_link("stale")
+    north = create_stranger("stale-north")
+    name, right = LossyProxy(east.nodes[0].ports["NAMED"]), east.nodes[0].address("NAMED")
+    matches("the link gets a name and an address", "^0: ", west.link(f"alter dr --source {name.bootstrap},{right}"))
+    name.target_port = north.nodes[0].ports["NAMED"]
+    name.close_connections()
+    check("verify passes over the other cluster", eventually(lambda: west.link("verify dr").startswith("0: ")))
+
+    def replace_topic(value):
+        east.run("topics", "--delete", "--topic", "orders")
+        east.create_on("orders", [1])
+        east.write("orders", batch(value))
+        west.reaches("the partition is stuck", "dr", "deleted and created again")
+
+    replace_topic("second")
+    matches("so does resync", "^0: (?!.*changes its source)", west.link("resync dr"))
+    check("and the copy is of the right cluster", west.has_copy_of(east, "orders"))
+
+    name.target_port = east.nodes[0].ports["NAMED"]
+    name.close_connections()
+    matches("the link keeps only the name", "^0: ", west.link(f"alter dr --source {name.bootstrap}"))
+    replace_topic("third")
+    name.target_port = north.nodes[0].ports["NAMED"]
+    name.close_connections()
+    matches("resync does not leave a source that the link still reaches", "^1: .*another cluster answers", west.link("resync dr"))
+
+    east.kill()
+    west.reaches("without its source the link meets the other cluster", "dr", "another cluster answers")
+    matches("resync says that it changes the source", "^0: .*changes its source from cluster", west.link("resync dr"))
+    check("and copies that cluster", west.has_copy_of(north, "orders"))
+    west.kill()
+    north.kill()
+
+
 def check_follower():
     settings = {"inter.broker.listener.name": "NAMED", "replica.lag.time.max.ms": 2000, "min.insync.replicas": 1}
     cluster = NamedCluster("own", settings).start()
@@ -125,5 +161,6 @@ def check_follower():
 check_source()
 check_other_cluster()
 check_move_during_command()
+check_stale_source_address()
 check_follower()
 finish()
