@@ -171,6 +171,35 @@ static bool read_cluster_offsets(struct link_run *run, const struct offsets_read
     return !error || link_run_fail(run, r->cluster->via ? "the other cluster's groups are unknown" : "the groups here are unknown");
 }
 
+static bool leads_visible_partition(const struct source_view *view, int32_t broker_id)
+{
+    CODEC_EACH (topic, view->metadata, topics)
+        CODEC_EACH (partition, topic, partitions)
+            if (partition->leader_id == broker_id) return true;
+    return false;
+}
+
+/* The link checks a broker's address by a partition that the broker leads (broker/link/link_job.c). A broker that leads none has no groups,
+ * unless the offsets topic is hidden from the login. Only a request for that topic by name tells a hidden one from an absent one. */
+static bool add_unchecked_coordinators(struct link_run *run, struct verdict *verdict)
+{
+    const struct source_view *view = &run->source.view;
+    const struct slice name = SLICE_LITERAL("__consumer_offsets");
+    struct metadata_response_topics *offsets;
+    if (verdict->step > STEP_PROMOTION || view->metadata->brokers_count == 1 || source_topic(view, name)) return true;
+    CODEC_EACH (broker, view->metadata, brokers) {
+        if (leads_visible_partition(view, broker->node_id)) continue;
+        int16_t error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
+        if (!offsets) return link_run_fail(run, "the other cluster's groups are unknown");
+        if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+            link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN_OFFSETS,
+                                   ARENA_TEXT(run->arena, "groups of broker %d at the source", broker->node_id),
+                                   "its address cannot be checked, because the link's login lacks Describe on topic __consumer_offsets");
+        break;
+    }
+    return true;
+}
+
 bool link_offsets_read(struct link_run *run, struct link_cluster *cluster, struct verdict *verdict)
 {
     /* The offsets in such a topic would seem to be missing. */
@@ -182,8 +211,9 @@ bool link_offsets_read(struct link_run *run, struct link_cluster *cluster, struc
         if (verdict->step <= STEP_FAILOVER) verdict->exact_moment = verdict->later_moment = NULL;
         if (verdict->step <= STEP_FAILOVER) return true;
     }
-    return read_cluster_offsets(run, &(struct offsets_reading){cluster, verdict, false}) &&
-           (!verdict->is_source_known || read_cluster_offsets(run, &(struct offsets_reading){&run->source, verdict, true}));
+    if (!read_cluster_offsets(run, &(struct offsets_reading){cluster, verdict, false})) return false;
+    return !verdict->is_source_known ||
+           (read_cluster_offsets(run, &(struct offsets_reading){&run->source, verdict, true}) && add_unchecked_coordinators(run, verdict));
 }
 
 /* ---- committing ---- */

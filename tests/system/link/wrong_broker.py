@@ -17,7 +17,14 @@ LOGIN = properties(
 
 
 def create_source(name):
-    return Cluster(name, 2, {**SETTINGS, **AUTHORIZER, "super.users": "User:ANONYMOUS"}, protocols={"OUTSIDE": "SASL_PLAINTEXT"})
+    protocols = {"OUTSIDE": "SASL_PLAINTEXT", "UNUSED": "PLAINTEXT"}
+    return Cluster(name, 2, {**SETTINGS, **AUTHORIZER, "super.users": "User:ANONYMOUS"}, protocols=protocols)
+
+
+def advertise(node, outside):
+    """The controller lets brokers share a loopback address only if each has another that it does not recognize as one."""
+    own = f"[::ffff:127.0.0.1]:{node.ports['UNUSED']}"
+    node.settings["advertised.listeners"] = f"PLAINTEXT://{node.address('PLAINTEXT')},OUTSIDE://{outside},UNUSED://{own}"
 
 
 def fill(source, offset, sees_coordinators, described="*"):
@@ -39,7 +46,8 @@ def fill(source, offset, sees_coordinators, described="*"):
 def check_case(name, wrong_address, problem, sees_coordinators=True, described="*"):
     east, west = create_source(name + "-east"), Cluster(name + "-west").start()
     first, second = east.nodes
-    second.settings["advertised.listeners"] = f"PLAINTEXT://{second.address('PLAINTEXT')},OUTSIDE://{wrong_address(first)}"
+    advertise(first, first.address("OUTSIDE"))
+    advertise(second, wrong_address(first))
     fill(east.start(), 2, sees_coordinators, described)
     created = west.link(f"create dr --source {first.address('OUTSIDE')} --topic orders --source-config {LOGIN}")
     matches(f"{name}: the link is created", "^0: ", created)
@@ -49,11 +57,14 @@ def check_case(name, wrong_address, problem, sees_coordinators=True, described="
     if described != "*":
         east.run("acls", "--add", "--allow-principal", "User:link", "--operation", "Describe", "--group", "*")
     second.stop()
-    del second.settings["advertised.listeners"]
+    advertise(second, second.address("OUTSIDE"))
     second.launch()
     if not sees_coordinators:
         west.reaches(f"{name}: the status says what cannot be checked", "dr", "give the link Describe on the topic __consumer_offsets")
-    west.promote("dr")
+        west.reaches(f"{name}: the link is ready", "dr", "ready for a promotion")
+        matches(f"{name}: so does promote", "^0: .*unknown: groups of broker 1 .*was not compared", west.link("promote dr"))
+    else:
+        west.promote("dr")
     same(f"{name}: all groups have their offsets", [2] * len(GROUPS), [west.committed(group, "orders")[0] for group in GROUPS])
     east.kill()
     west.kill()
