@@ -66,8 +66,8 @@ static bool fits_source(struct link_partition *part, const struct metadata_respo
                         const struct metadata_response_partitions *source)
 {
     const struct source_metadata *metadata = &part->topic->link->source;
-    part->passing_fault = topic && !linked_has_source(part->topic->linked, topic->topic_id) ? LINK_TOPIC_REPLACED : LINK_NO_FAULT;
-    if (metadata->is_other_cluster) part->passing_fault = LINK_OTHER_CLUSTER;
+    part->passing_fault = metadata->is_other_cluster ? LINK_OTHER_CLUSTER : LINK_NO_FAULT;
+    if (topic && !linked_has_source(part->topic->linked, topic->topic_id)) part->passing_fault = LINK_TOPIC_REPLACED;
     if (part->passing_fault || !metadata->view.metadata) return false;
     if (topic && !source && part->copy.end == 0) { /* the topic has fewer partitions there */
         part->copy.source_end = 0;

@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+#define OTHER_CLUSTER_AFTER_US 3000000 /* of failed refreshes, which try the bootstrap list at random */
+
 static const struct backoff refresh_pause_us = {20000, 1000000};
 
 static void plan_source_refresh(struct source_metadata *source)
@@ -33,13 +35,23 @@ static void end_source_refresh(struct source_metadata *source, const char *probl
     source->on_refreshed(source);
 }
 
+/* One stale name must not make the link stuck while another broker of its source answers. Every second refresh tries a known broker. */
+static bool has_tried_all_brokers(const struct source_metadata *source)
+{
+    uint32_t known = source->view.metadata ? (uint32_t)source->view.metadata->brokers_count : 0;
+    return source->failures > 2 * known && source->began_us - source->first_try_us >= OTHER_CLUSTER_AFTER_US;
+}
+
 static const char *take_source_metadata(struct source_metadata *source, struct metadata_response *metadata)
 {
     if (metadata->brokers_count == 0 || metadata->cluster_id.n == 0) return "the source is starting";
-    source->is_other_cluster = !slice_equal_str(metadata->cluster_id, source->cluster_id);
-    if (source->is_other_cluster)
+    bool is_other = !slice_equal_str(metadata->cluster_id, source->cluster_id);
+    source->is_other_cluster = is_other && has_tried_all_brokers(source);
+    if (is_other) {
+        channel_doubt_peer(source_channel_of(&source->call));
         return ARENA_TEXT(&source->next_arena, "the cluster at %.*s:%u has the id %.*s, not %s", SLICE_ARG(source->host), source->port,
                           SLICE_ARG(metadata->cluster_id), source->cluster_id);
+    }
     struct arena old = source->arena;
     source->arena = source->next_arena;
     source->next_arena = old;
@@ -81,9 +93,7 @@ static void on_refresh_response(struct source_call *call, struct buf *frame, str
         source->next_missing = response;
         ask_for_topics(source, false);
     } else {
-        const char *problem = take_source_metadata(source, response);
-        if (source->is_other_cluster) channel_doubt_peer(source_channel_of(call));
-        end_source_refresh(source, problem);
+        end_source_refresh(source, take_source_metadata(source, response));
     }
 }
 
@@ -108,6 +118,7 @@ static void on_refresh_due(struct env_timer *timer, int64_t now_us)
     struct api_versions_request request;
     CODEC_INIT(api_versions_request, &request);
     source->began_us = now_us;
+    if (source->failures == 0) source->first_try_us = now_us;
     source->host = SLICE_LITERAL("");
     choose_metadata_broker(source);
     source->call = (struct source_call){.api_key = API_API_VERSIONS, .done = on_refresh_response};

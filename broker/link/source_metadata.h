@@ -16,9 +16,9 @@ struct source_metadata {
 
     /* For reading. The view is valid until the next event. */
     struct source_view view;
-    int64_t requested_us; /* of the view; -1: there is none */
-    struct map deleted;   /* by name: those of the missing topics of which the source says that it has none */
-    bool is_other_cluster;
+    int64_t requested_us;           /* of the view; -1: there is none */
+    struct map deleted;             /* by name: those of the missing topics of which the source says that it has none */
+    bool is_other_cluster;          /* it has answered, and no broker of the source does */
     char problem[LINK_PROBLEM_MAX]; /* of the last refresh */
 
     struct arena arena, next_arena;
@@ -30,6 +30,7 @@ struct source_metadata {
     struct source_call call;
     struct env_timer timer;
     int64_t began_us, wanted_us;
+    int64_t first_try_us; /* since the last refresh that has succeeded */
     uint32_t turn, failures;
 };
 

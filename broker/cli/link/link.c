@@ -187,6 +187,8 @@ int command_link(int argc, char **argv)
         {"--no-follow-start", NULL, "stop that", .only_with = "alter", .not_with = "--follow-start"},
         {"--with-copies", NULL, "also delete the topics that it still copies; with --topic, exclude them", .only_with = "delete"},
         {"--set-aside", NULL, "also if the old source must give up records that only it has", .only_with = "reverse"},
+        {"--cluster-id", "ID", "of a source that was rebuilt, to copy that cluster from now on", .text = &run.cluster_id,
+         .only_with = "resync"},
         {"--dry-run", NULL, "say what would be done", .only_with = "create promote failover follow reverse resync"},
         {"--accept-loss", NULL, "also if records, keys or offsets would be lost or skipped", .only_with = "promote reverse"},
         {"--strict", NULL, "refuse any difference, also of settings and ACLs", .only_with = "promote reverse", .not_with = "--accept-loss"},

@@ -2,6 +2,7 @@
 #include "broker/cli/link/batch_reader_internal.h"
 #include "broker/cli/link/link_verdict_internal.h"
 #include "broker/link/core/copy.h"
+#include "broker/link/core/shell_word.h"
 #include "common/checked.h"
 
 /* Bisects from place.offset up to `end`. *shared_end is 0 if no batch is the same. */
@@ -37,7 +38,9 @@ static bool find_resync_cut(struct link_run *run, const struct linked_view *topi
     const Skiff__LinkProgress *row = topic->rows[start.partition];
     struct compared_log log = {topic, start.partition, start.offset, end};
     const char *difference = NULL;
-    if (row->fault == LINK_OTHER_CLUSTER) { /* the link has tried a stale address, and finds its source again by itself */
+    if (row->fault == LINK_OTHER_CLUSTER) {
+        link_print(run, "%s-%d stays as it is, because its source answers again. An address in --source may be stale", topic->name,
+                   start.partition);
         *cut = -1;
         return true;
     }
@@ -125,19 +128,24 @@ static bool has_link_met_other_cluster(const struct link_run *run)
     return false;
 }
 
-/* The link also uses the brokers that its source advertises, so it may still reach a source to which no address of --source leads. */
-static bool accept_other_cluster(struct link_run *run)
+/* A stale name must not move the link to a stranger. The link also uses the brokers that its source advertises, so it may still reach a
+ * source to which no address of --source leads. And the source may only be down, if one of these addresses is silent. */
+static bool reach_resync_source(struct link_run *run, bool is_stuck)
 {
-    const char *name = run->selection.name, *old_id = run->view.link->cluster_id;
-    if (has_link_met_other_cluster(run)) {
-        link_print(run, "the link changes its source from cluster %s to cluster %s, which answers at %s", old_id, run->source.id,
-                   run->source.address);
-        return true;
+    const char *name = run->selection.name, *wanted = run->cluster_id ? run->cluster_id : run->view.link->cluster_id;
+    if (!is_stuck && strcmp(wanted, run->view.link->cluster_id) != 0) {
+        cli_note(run->command, "nothing was changed, because no partition is stuck: the link keeps cluster %s", run->view.link->cluster_id);
+        return false;
     }
+    if (!is_stuck) return link_run_load_source(run);
+    if (!link_run_reach_source(run, wanted)) return false;
+    if (strcmp(run->source.id, wanted) == 0) return true;
+    if (!run->cluster_id && has_link_met_other_cluster(run) && link_cluster_is_at_each_address(&run->source)) return true;
     cli_note(run->command,
              "nothing was changed, because another cluster answers at %s: its id is %s, not %s. `skiff link alter %s --source HOST:PORT` "
-             "corrects the address. If the source was rebuilt, run `skiff link resume %s`, and resync when the status names that cause",
-             run->source.address, run->source.id, old_id, name, name);
+             "corrects the address. If that cluster is the rebuilt source, run `skiff link resync %s%s --cluster-id=%s`",
+             run->source.address, run->source.id, wanted, name, name, link_run_topic_options(run),
+             link_shell_word(run->arena, slice_str(run->source.id)));
     return false;
 }
 
@@ -146,11 +154,11 @@ bool link_resync(struct link_run *run)
     Skiff__LinkChange *change = link_run_new_change(run, LINK_RESYNC);
     struct link_facts facts = {0};
     struct link_lines left = {0};
-    bool is_stuck = link_view_lag(&run->view).state == LINK_STUCK;
-    if (!(is_stuck ? link_run_reach_source(run) : link_run_load_source(run))) return false;
+    bool is_stuck = link_view_lag(&run->view).state == LINK_STUCK, is_dry = cli_has(run->command, "--dry-run");
+    if (!reach_resync_source(run, is_stuck)) return false;
     change->link = run->view.link;
-    bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, change->link->cluster_id);
-    if (is_other_cluster && !accept_other_cluster(run)) return false;
+    const char *old_id = change->link->cluster_id;
+    bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, old_id);
     change->link->cluster_id = arena_text(run->arena, run->source.view.metadata->cluster_id);
     LINKED_EACH (topic, &run->view) {
         enum link_state state = link_lag_of(topic).state;
@@ -168,7 +176,10 @@ bool link_resync(struct link_run *run)
     }
     bool is_done = change->n_topics == 0 || carry_out_resync(run, &facts, change), is_guarded = facts.verdict.knows_origins;
     verdict_deinit(&facts.verdict);
-    if (is_done && cli_has(run->command, "--dry-run"))
+    if (is_done && is_other_cluster && change->n_topics > 0)
+        link_print(run, "the link %s its source from cluster %s to cluster %s", is_dry ? "would change" : "has changed", old_id,
+                   change->link->cluster_id);
+    if (is_done && is_dry)
         link_print(run, "dry run: nothing was changed");
     else if (is_done && change->n_topics > 0)
         link_print(run, is_guarded ? "resyncing" : "resyncing. Below skiff.version 9, a failover can skip input until that is done");

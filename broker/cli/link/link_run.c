@@ -104,16 +104,15 @@ const char *link_run_topic_options(const struct link_run *run)
     return text;
 }
 
-bool link_run_reach_source(struct link_run *run)
+bool link_run_reach_source(struct link_run *run, const char *preferred_id)
 {
     run->source.link = run->view.link;
-    return link_cluster_load_preferring(&run->source, run->view.link->cluster_id) ||
-           link_run_fail_source(run, "the source cannot be reached");
+    return link_cluster_load_preferring(&run->source, preferred_id) || link_run_fail_source(run, "the source cannot be reached");
 }
 
 bool link_run_load_source(struct link_run *run)
 {
-    if (!link_run_reach_source(run)) return false;
+    if (!link_run_reach_source(run, run->view.link->cluster_id)) return false;
     struct slice found = run->source.view.metadata->cluster_id;
     if (slice_equal_str(found, run->view.link->cluster_id)) return true;
     client_complain(run->client, "its id is %.*s, not %s", SLICE_ARG(found), run->view.link->cluster_id);

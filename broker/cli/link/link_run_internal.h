@@ -16,6 +16,7 @@ struct link_run {
     struct link_selection selection;
     struct link_list_edit lists[LINK_LIST_COUNT];
     int64_t rate, replication_factor, quiet_s, timeout_s;
+    const char *cluster_id; /* of the source that a resync shall change to; NULL: not given */
     struct client *client;
     struct arena *arena;
     struct link_cluster own, source;
@@ -45,8 +46,8 @@ bool link_run_has_ended(const struct link_run *run);
 bool link_run_leaves_alone(const struct link_run *run, const char *topic);
 /* The selection as options of a command, each after a space. */
 const char *link_run_topic_options(const struct link_run *run);
-/* Loads the source's view. */
-bool link_run_reach_source(struct link_run *run);
+/* Loads the source's view. It is of another cluster only if no address leads to the preferred one. */
+bool link_run_reach_source(struct link_run *run, const char *preferred_id);
 /* Also demands that it is the cluster that was linked. */
 bool link_run_load_source(struct link_run *run);
 /* The offsets of the view's topics, in its order. NULL: it has printed why. */

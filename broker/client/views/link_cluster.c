@@ -111,6 +111,13 @@ bool link_cluster_load_preferring(struct link_cluster *cluster, const char *id)
     return cluster->has_met_other && link_cluster_load(cluster);
 }
 
+bool link_cluster_is_at_each_address(struct link_cluster *cluster)
+{
+    for (struct slice rest = slice_str(cluster->link->source), address; str_split(&rest, ',', &address);)
+        if (!load_view_from(cluster, arena_text(client_arena(cluster->client), str_trim(address)))) return false;
+    return true;
+}
+
 void link_cluster_deinit(struct link_cluster *cluster) { source_view_deinit(&cluster->view); }
 
 /* ---- logs ---- */

@@ -30,6 +30,8 @@ struct link_cluster link_cluster_behind(struct link_cluster *via);
 NODISCARD bool link_cluster_load(struct link_cluster *cluster);
 /* Likewise, but the first view is of another cluster than `id` only if no address leads to that one. */
 NODISCARD bool link_cluster_load_preferring(struct link_cluster *cluster, const char *id);
+/* Whether all addresses of the link lead to the cluster of the view. */
+bool link_cluster_is_at_each_address(struct link_cluster *cluster);
 void link_cluster_deinit(struct link_cluster *cluster);
 /* The `node` for a request to that broker with the cluster's client. */
 int32_t link_cluster_node(struct link_cluster *cluster, int32_t broker_id);

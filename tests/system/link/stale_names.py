@@ -1,5 +1,6 @@
 """See stale_names.sh. A proxy stands for the name, so that only new connections notice a change."""
 
+import re
 import sys
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from rig import check, eventually, finish, matches, same
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
 from lossy_proxy import LossyProxy
 
-FETCH, METADATA = b"\0\1", b"\0\3"
+FETCH, METADATA, API_VERSIONS = b"\0\1", b"\0\3", b"\0\x12"
 SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1, "broker.demotion.enable": "false"}
 
 
@@ -121,7 +122,7 @@ def check_stale_source_address():
         west.reaches("the partition is stuck", "dr", "deleted and created again")
 
     replace_topic("second")
-    matches("so does resync", "^0: (?!.*changes its source)", west.link("resync dr"))
+    matches("so does resync", "^0: (?!.*its source from)", west.link("resync dr"))
     check("and the copy is of the right cluster", west.has_copy_of(east, "orders"))
 
     name.target_port = east.nodes[0].ports["NAMED"]
@@ -130,12 +131,34 @@ def check_stale_source_address():
     replace_topic("third")
     name.target_port = north.nodes[0].ports["NAMED"]
     name.close_connections()
-    matches("resync does not leave a source that the link still reaches", "^1: .*another cluster answers", west.link("resync dr"))
+    refusal = west.link("resync dr")
+    matches("resync does not leave a source that the link still reaches", "^1: .*another cluster answers", refusal)
+    matches("nor does it take a wrong id", "^1: .*, not misspelt", west.link("resync dr --cluster-id misspelt"))
 
     east.kill()
+    advice = re.search("`skiff link (resync .*)`", refusal)[1]
+    matches("the advised command changes the source", "^0: .*has changed its source from cluster", west.link(advice))
+    check("and the link copies that cluster", west.has_copy_of(north, "orders"))
+    west.kill()
+    north.kill()
+
+
+def check_stale_name_of_stopped_source():
+    east, west = create_link("stopped")
+    north = create_stranger("stopped-north")
+    silent = LossyProxy(east.nodes[0].ports["NAMED"])
+    matches("the link gets two addresses", "^0: ", west.link(f"alter dr --source {east.proxy.bootstrap},{silent.bootstrap}"))
+    silent.api_key, silent.next_loss, silent.repeats_loss = API_VERSIONS, "close", True
+    silent.target_port = north.nodes[0].ports["NAMED"]
+    east.misdirect(north.nodes[0])
+    east.kill()
     west.reaches("without its source the link meets the other cluster", "dr", "another cluster answers")
-    matches("resync says that it changes the source", "^0: .*changes its source from cluster", west.link("resync dr"))
-    check("and copies that cluster", west.has_copy_of(north, "orders"))
+    matches("a silent address may be the source's", "^1: .*--cluster-id", west.link("resync dr"))
+
+    silent.api_key = None
+    matches("if all addresses agree, a dry run names the change", "^0: .*would change its source", west.link("resync dr --dry-run"))
+    matches("and resync needs no id", "^0: .*has changed its source", west.link("resync dr"))
+    check("the link copies the rebuilt source", west.has_copy_of(north, "orders"))
     west.kill()
     north.kill()
 
@@ -162,5 +185,6 @@ check_source()
 check_other_cluster()
 check_move_during_command()
 check_stale_source_address()
+check_stale_name_of_stopped_source()
 check_follower()
 finish()
