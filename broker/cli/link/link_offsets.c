@@ -179,6 +179,13 @@ static bool leads_visible_partition(const struct source_view *view, int32_t brok
     return false;
 }
 
+static bool excludes_all_groups(const Skiff__Link *link)
+{
+    for (size_t i = 0; i < link->n_excluded_groups; i++)
+        if (strcmp(link->excluded_groups[i], "*") == 0) return true;
+    return link->n_groups == 0;
+}
+
 /* The link checks a broker's address by a partition that the broker leads (broker/link/link_job.c). A broker that leads none has no groups,
  * unless the offsets topic is hidden from the login. Only a request for that topic by name tells a hidden one from an absent one. */
 static bool add_unchecked_coordinators(struct link_run *run, struct verdict *verdict)
@@ -186,17 +193,16 @@ static bool add_unchecked_coordinators(struct link_run *run, struct verdict *ver
     const struct source_view *view = &run->source.view;
     const struct slice name = SLICE_LITERAL("__consumer_offsets");
     struct metadata_response_topics *offsets;
+    const char *ids = "";
     if (verdict->step > STEP_PROMOTION || view->metadata->brokers_count == 1 || source_topic(view, name)) return true;
-    CODEC_EACH (broker, view->metadata, brokers) {
-        if (leads_visible_partition(view, broker->node_id)) continue;
-        int16_t error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
-        if (!offsets) return link_run_fail(run, "the other cluster's groups are unknown");
-        if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
-            link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN_OFFSETS,
-                                   ARENA_TEXT(run->arena, "groups of broker %d at the source", broker->node_id),
-                                   "its address cannot be checked, because the link's login lacks Describe on topic __consumer_offsets");
-        break;
-    }
+    CODEC_EACH (broker, view->metadata, brokers)
+        if (!leads_visible_partition(view, broker->node_id)) ids = ARENA_TEXT(run->arena, "%s%s%d", ids, *ids ? ", " : "", broker->node_id);
+    if (!*ids || excludes_all_groups(verdict->link)) return true;
+    int16_t error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
+    if (!offsets) return link_run_fail(run, "the other cluster's groups are unknown");
+    if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN_OFFSETS, ARENA_TEXT(run->arena, "groups of broker %s at the source", ids),
+                               "the link cannot check such a broker's address, because its login lacks Describe on __consumer_offsets");
     return true;
 }
 
