@@ -405,7 +405,8 @@ def most_rules(node):
 def warnings(node):
     matches("the log warns", r"WARN[^\n]*--allow-faults", node.log())
     matches("the doctor warns", r"warning[^\n]*--allow-faults", node.tool("doctor")[1])
-    same("a fault causes no other warning", [], re.findall(r"WARN(?!.*--allow-faults).*(?:fault|acks=0).*", node.log()))
+    log = node.log().replace(os.getcwd(), "")  # This folder has the test's name, and a warning names it if it is under /tmp.
+    same("a fault causes no other warning", [], re.findall(r"WARN(?!.*--allow-faults).*(?:fault|acks=0).*", log))
     matches("hits are counted", r"\nskiff_faults_injected_total [1-9]", node.http("GET", "/metrics")[1])
 
 
