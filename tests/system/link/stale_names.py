@@ -143,6 +143,23 @@ def check_stale_source_address():
     north.kill()
 
 
+def check_stale_name_of_one_broker():
+    """The link asks its source's brokers for metadata in turn, and connects anew after each answer of the other cluster."""
+    east, west = NamedCluster("one-east").start(), Cluster("one-west").start()
+    north = create_stranger("one-north")
+    east.create_on("orders", [0])
+    east.write("orders", batch("a"))
+    matches("the link has one name", "^0: ", west.link(f"create dr --source {east.proxy.bootstrap} --topic orders"))
+    west.await_copy("dr", east, "orders")
+    enough, looks = len(east.proxy.clients) + 10, []
+    east.misdirect(north.nodes[0])
+    check("the link tries the stale name", eventually(lambda: looks.append(west.link("status dr")) or len(east.proxy.clients) >= enough))
+    same("but it is never stuck, because another broker answers", [], [look for look in looks if "skiff link resync" in look][:1])
+    matches("so no id changes its source", "^1: .*no partition is stuck", west.link("resync dr --cluster-id other"))
+    for cluster in east, west, north:
+        cluster.kill()
+
+
 def check_stale_name_of_stopped_source():
     east, west = create_link("stopped")
     north = create_stranger("stopped-north")
@@ -185,6 +202,7 @@ check_source()
 check_other_cluster()
 check_move_during_command()
 check_stale_source_address()
+check_stale_name_of_one_broker()
 check_stale_name_of_stopped_source()
 check_follower()
 finish()

@@ -61,6 +61,10 @@ def check_case(name, wrong_address, problem, sees_coordinators=True, described="
     second.launch()
     if not sees_coordinators:
         west.reaches(f"{name}: the status says what cannot be checked", "dr", "give the link Describe on the topic __consumer_offsets")
+        matches(f"{name}: all groups are excluded", "^0: ", west.link("alter dr --add-excluded-group *"))
+        west.reaches(f"{name}: the link is ready without them", "dr", "ready for a promotion")
+        same(f"{name}: and nothing is unknown then", "whole", west.verdict("promote dr --dry-run")[1]["outcome"])
+        matches(f"{name}: they are included again", "^0: ", west.link("alter dr --remove-excluded-group *"))
         west.reaches(f"{name}: the link is ready", "dr", "ready for a promotion")
         matches(f"{name}: so does promote", "^0: .*unknown: groups of broker 1 .*was not compared", west.link("promote dr"))
     else:
