@@ -173,7 +173,9 @@ struct env_file *store_state_open_again(const struct store_state *state, const c
     char path[PATH_BYTES_MAX];
     struct env_file *file = NULL;
     (void)snprintf(path, sizeof path, "%s/" STATE_FILE, directory);
-    return env_open(state->env, path, ENV_OPEN_READ | ENV_OPEN_WRITE, &file) == ERR_OK ? file : NULL;
+    enum err err = env_open(state->env, path, ENV_OPEN_READ | ENV_OPEN_WRITE, &file);
+    if (err != ERR_OK) log_line(env_logger(state->env), LOG_INFO, "raft", "%s is not flushed with the snapshot: %s", path, err_text(err));
+    return err == ERR_OK ? file : NULL;
 }
 
 void store_state_write_history(const struct store_state *state, const struct term_history *history)
