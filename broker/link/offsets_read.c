@@ -451,16 +451,12 @@ static void add_moment_group(struct link_job *job, const struct link_group *grou
  * before the first group, and the list of topics does not tell an absent one from a hidden one. */
 static void note_unchecked_broker(struct link_job *job)
 {
-    const struct source_view *view = link_job_view(job);
-    if (view->metadata->brokers_count == 1 || source_topic(view, SLICE_LITERAL("__consumer_offsets"))) return;
-    CODEC_EACH (broker, view->metadata, brokers) {
-        if (is_source_broker_confirmed(job, broker->node_id)) continue;
-        link_job_note(job, arena_explain(&job->arena,
-                                         "if the address of broker %d leads to another broker, its groups are not copied. If the source "
-                                         "has groups, give the link Describe on the topic __consumer_offsets to have that checked",
-                                         broker->node_id));
-        return;
-    }
+    const char *ids = source_unchecked_brokers(link_job_view(job), &job->arena);
+    if (!*ids || !link_wants_any_group(job->link->options)) return;
+    link_job_note(job, arena_explain(&job->arena,
+                                     "if the address of broker %s leads to another broker, its groups are not copied. If the source "
+                                     "has groups, give the link Describe on the topic __consumer_offsets to have that checked",
+                                     ids));
 }
 
 void offsets_end_snapshot(struct link_job *job)

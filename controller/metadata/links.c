@@ -228,6 +228,13 @@ bool link_wants_group(const Skiff__Link *link, struct slice name)
            !link_patterns_match(link->excluded_groups, link->n_excluded_groups, name);
 }
 
+bool link_wants_any_group(const Skiff__Link *link)
+{
+    for (size_t i = 0; i < link->n_excluded_groups; i++)
+        if (strcmp(link->excluded_groups[i], "*") == 0) return false;
+    return link->n_groups > 0;
+}
+
 const char *link_setting_find(Skiff__LinkSetting *const *settings, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)

@@ -125,6 +125,7 @@ bool link_wants_topic(const Skiff__Link *link, struct slice name);
 bool link_may_adopt(const Skiff__Link *link, const struct image_topic *topic);
 /* Whether the link copies the offsets of this group. */
 bool link_wants_group(const Skiff__Link *link, struct slice name);
+bool link_wants_any_group(const Skiff__Link *link);
 /* NULL: the list lacks it. */
 const char *link_setting_find(Skiff__LinkSetting *const *settings, size_t count, const char *name);
 /* In any order. Neither list has a name twice. */

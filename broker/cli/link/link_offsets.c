@@ -171,33 +171,14 @@ static bool read_cluster_offsets(struct link_run *run, const struct offsets_read
     return !error || link_run_fail(run, r->cluster->via ? "the other cluster's groups are unknown" : "the groups here are unknown");
 }
 
-static bool leads_visible_partition(const struct source_view *view, int32_t broker_id)
-{
-    CODEC_EACH (topic, view->metadata, topics)
-        CODEC_EACH (partition, topic, partitions)
-            if (partition->leader_id == broker_id) return true;
-    return false;
-}
-
-static bool excludes_all_groups(const Skiff__Link *link)
-{
-    for (size_t i = 0; i < link->n_excluded_groups; i++)
-        if (strcmp(link->excluded_groups[i], "*") == 0) return true;
-    return link->n_groups == 0;
-}
-
-/* The link checks a broker's address by a partition that the broker leads (broker/link/link_job.c). A broker that leads none has no groups,
- * unless the offsets topic is hidden from the login. Only a request for that topic by name tells a hidden one from an absent one. */
+/* Only a request for the offsets topic by name tells a hidden one from an absent one, with which there are no groups. */
 static bool add_unchecked_coordinators(struct link_run *run, struct verdict *verdict)
 {
-    const struct source_view *view = &run->source.view;
     const struct slice name = SLICE_LITERAL("__consumer_offsets");
     struct metadata_response_topics *offsets;
-    const char *ids = "";
-    if (verdict->step > STEP_PROMOTION || view->metadata->brokers_count == 1 || source_topic(view, name)) return true;
-    CODEC_EACH (broker, view->metadata, brokers)
-        if (!leads_visible_partition(view, broker->node_id)) ids = ARENA_TEXT(run->arena, "%s%s%d", ids, *ids ? ", " : "", broker->node_id);
-    if (!*ids || excludes_all_groups(verdict->link)) return true;
+    if (verdict->step > STEP_PROMOTION || !link_wants_any_group(verdict->link)) return true;
+    const char *ids = source_unchecked_brokers(&run->source.view, run->arena);
+    if (!*ids) return true;
     int16_t error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
     if (!offsets) return link_run_fail(run, "the other cluster's groups are unknown");
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)

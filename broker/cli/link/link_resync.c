@@ -120,32 +120,54 @@ static bool carry_out_resync(struct link_run *run, struct link_facts *facts, con
     return link_offsets_commit_and_cut(run, &run->own, verdict, change, "nothing was cut");
 }
 
-static bool has_link_met_other_cluster(const struct link_run *run)
+/* Each broker has its own list of the source's brokers, and loses it in a restart. So all topics count, whatever --topic says. */
+static bool has_whole_link_met_other_cluster(struct link_run *run)
 {
-    LINKED_EACH (topic, &run->view)
-        for (int32_t i = 0; i < topic->count; i++)
-            if (topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER) return true;
-    return false;
+    struct link_view whole = {0};
+    bool has_met = false;
+    if (!link_view_load(&whole, &run->own, &(struct link_selection){.name = run->selection.name})) return false;
+    LINKED_EACH (topic, &whole)
+        for (int32_t i = 0; i < topic->count; i++) {
+            if (topic->rows[i] && topic->rows[i]->state == LINK_COPYING) return false;
+            has_met |= topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER;
+        }
+    return has_met;
 }
 
 /* A stale name must not move the link to a stranger. The link also uses the brokers that its source advertises, so it may still reach a
  * source to which no address of --source leads. And the source may only be down, if one of these addresses is silent. */
+static bool may_change_source(struct link_run *run, bool is_stuck)
+{
+    const char *name = run->selection.name, *found = run->source.id;
+    if (slice_equal_str(run->own.view.metadata->cluster_id, found)) {
+        cli_note(run->command, "nothing was changed, because %s leads to this cluster. If the source is lost, run `skiff link failover %s`",
+                 run->source.address, name);
+    } else if (!is_stuck) {
+        cli_note(run->command, "nothing was changed, because another cluster answers at %s, with the id %s, but no partition is stuck. %s",
+                 run->source.address, found,
+                 link_view_lag(&run->view).state == LINK_PAUSED
+                     ? "If that is the rebuilt source, resume the link, and repeat this command when the status says stuck"
+                     : "If that is the rebuilt source, repeat this command when the link has tried all old brokers, and says stuck");
+    } else if (run->cluster_id || (has_whole_link_met_other_cluster(run) && link_cluster_is_at_each_address(&run->source))) {
+        return true;
+    } else {
+        cli_note(run->command,
+                 "nothing was changed, because another cluster answers at %s: its id is %s, not %s. `skiff link alter %s --source "
+                 "HOST:PORT` corrects the address. If that cluster is the rebuilt source, make it the source of all the link's topics "
+                 "with `skiff link resync %s%s%s --cluster-id=%s`",
+                 run->source.address, found, run->view.link->cluster_id, name, name, link_run_topic_options(run),
+                 cli_has(run->command, "--dry-run") ? " --dry-run" : "", link_shell_word(run->arena, slice_str(found)));
+    }
+    return false;
+}
+
 static bool reach_resync_source(struct link_run *run, bool is_stuck)
 {
-    const char *name = run->selection.name, *wanted = run->cluster_id ? run->cluster_id : run->view.link->cluster_id;
-    if (!is_stuck && strcmp(wanted, run->view.link->cluster_id) != 0) {
-        cli_note(run->command, "nothing was changed, because no partition is stuck: the link keeps cluster %s", run->view.link->cluster_id);
-        return false;
-    }
-    if (!is_stuck) return link_run_load_source(run);
+    const char *linked = run->view.link->cluster_id, *wanted = run->cluster_id ? run->cluster_id : linked;
     if (!link_run_reach_source(run, wanted)) return false;
-    if (strcmp(run->source.id, wanted) == 0) return true;
-    if (!run->cluster_id && has_link_met_other_cluster(run) && link_cluster_is_at_each_address(&run->source)) return true;
-    cli_note(run->command,
-             "nothing was changed, because another cluster answers at %s: its id is %s, not %s. `skiff link alter %s --source HOST:PORT` "
-             "corrects the address. If that cluster is the rebuilt source, run `skiff link resync %s%s --cluster-id=%s`",
-             run->source.address, run->source.id, wanted, name, name, link_run_topic_options(run),
-             link_shell_word(run->arena, slice_str(run->source.id)));
+    if (!run->cluster_id || strcmp(run->source.id, wanted) == 0)
+        return strcmp(run->source.id, linked) == 0 || may_change_source(run, is_stuck);
+    cli_note(run->command, "nothing was changed, because no address in --source leads to a cluster with the id '%s'", wanted);
     return false;
 }
 

@@ -74,6 +74,23 @@ const struct metadata_response_brokers *source_broker(const struct source_view *
     return NULL;
 }
 
+static bool leads_visible_partition(const struct source_view *view, int32_t broker_id)
+{
+    CODEC_EACH (topic, view->metadata, topics)
+        CODEC_EACH (partition, topic, partitions)
+            if (partition->leader_id == broker_id) return true;
+    return false;
+}
+
+const char *source_unchecked_brokers(const struct source_view *view, struct arena *arena)
+{
+    const char *ids = "";
+    if (view->metadata->brokers_count == 1 || source_topic(view, SLICE_LITERAL("__consumer_offsets"))) return ids;
+    CODEC_EACH (broker, view->metadata, brokers)
+        if (!leads_visible_partition(view, broker->node_id)) ids = ARENA_TEXT(arena, "%s%s%d", ids, *ids ? ", " : "", broker->node_id);
+    return ids;
+}
+
 void list_offsets_add(struct arena *arena, struct list_offsets_request *request, struct slice topic, int32_t partition,
                       int32_t leader_epoch, int64_t timestamp)
 {

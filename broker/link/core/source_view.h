@@ -29,6 +29,9 @@ void source_view_deinit(struct source_view *view);
 const struct metadata_response_topics *source_topic(const struct source_view *view, struct slice name);
 const struct metadata_response_partitions *source_partition(const struct metadata_response_topics *topic, int32_t index);
 const struct metadata_response_brokers *source_broker(const struct source_view *view, int32_t id);
+/* A link checks a broker's address by a partition that the broker leads. This lists the ids of those that lead no visible one, and may
+ * still have groups, because the offsets topic is not visible either. The text is empty if there are none. */
+const char *source_unchecked_brokers(const struct source_view *view, struct arena *arena);
 
 /* Adjacent partitions of one topic share its entry. */
 void list_offsets_add(struct arena *arena, struct list_offsets_request *request, struct slice topic, int32_t partition,

@@ -122,7 +122,8 @@ def check_stale_source_address():
         west.reaches("the partition is stuck", "dr", "deleted and created again")
 
     replace_topic("second")
-    matches("so does resync", "^0: (?!.*its source from)", west.link("resync dr"))
+    matches("a misspelt id changes nothing", "^1: .*no address .*'misspelt'", west.link("resync dr --cluster-id misspelt"))
+    matches("resync passes over the other cluster, too", "^0: (?!.*its source from)", west.link("resync dr"))
     check("and the copy is of the right cluster", west.has_copy_of(east, "orders"))
 
     name.target_port = east.nodes[0].ports["NAMED"]
@@ -133,7 +134,6 @@ def check_stale_source_address():
     name.close_connections()
     refusal = west.link("resync dr")
     matches("resync does not leave a source that the link still reaches", "^1: .*another cluster answers", refusal)
-    matches("nor does it take a wrong id", "^1: .*, not misspelt", west.link("resync dr --cluster-id misspelt"))
 
     east.kill()
     advice = re.search("`skiff link (resync .*)`", refusal)[1]
@@ -155,9 +155,39 @@ def check_stale_name_of_one_broker():
     east.misdirect(north.nodes[0])
     check("the link tries the stale name", eventually(lambda: looks.append(west.link("status dr")) or len(east.proxy.clients) >= enough))
     same("but it is never stuck, because another broker answers", [], [look for look in looks if "skiff link resync" in look][:1])
-    matches("so no id changes its source", "^1: .*no partition is stuck", west.link("resync dr --cluster-id other"))
+    matches("so resync keeps the source", "^1: .*no partition is stuck", west.link("resync dr"))
     for cluster in east, west, north:
         cluster.kill()
+
+
+def check_restart_beside_stale_name():
+    """The restarted broker knows only the name, while the other one still copies through an advertised address."""
+    east, west = Cluster("half-east").start(), Cluster("half-west", 2).start()
+    north = create_stranger("half-north")
+    east.create("orders", partitions=2)
+    east.write("orders", batch("a"))
+    name = LossyProxy(east.nodes[0].ports["PLAINTEXT"])
+    matches("the link has one name", "^0: ", west.link(f"create dr --source {name.bootstrap} --topic orders --replication-factor 1"))
+    west.await_copy("dr", east, "orders")
+    name.target_port = north.nodes[0].ports["PLAINTEXT"]
+    name.close_connections()
+    west.nodes[1].stop()
+    west.nodes[1].start()
+    west.reaches("one partition is stuck", "dr", "another cluster answers")
+    matches("resync keeps a source that is still copied", "^1: .*--dry-run --cluster-id", west.link("resync dr --dry-run"))
+    for cluster in east, west, north:
+        cluster.kill()
+
+
+def check_name_that_leads_here():
+    east, west = create_link("here")
+    matches("the link gets one name", "^0: ", west.link(f"alter dr --source {east.proxy.bootstrap}"))
+    east.proxy.target_port = west.nodes[0].ports["PLAINTEXT"]
+    east.kill()
+    west.reaches("the name now leads to the standby", "dr", "another cluster answers")
+    matches("resync refuses", "^1: .*leads to this cluster.*failover", west.link("resync dr"))
+    same("and sets no group back", 1, west.committed("billing", "orders")[0])
+    west.kill()
 
 
 def check_stale_name_of_stopped_source():
@@ -203,6 +233,8 @@ check_other_cluster()
 check_move_during_command()
 check_stale_source_address()
 check_stale_name_of_one_broker()
+check_restart_beside_stale_name()
+check_name_that_leads_here()
 check_stale_name_of_stopped_source()
 check_follower()
 finish()
