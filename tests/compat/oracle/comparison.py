@@ -3,16 +3,17 @@
 import re
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from allowed import judge
 from client import MAY_BLOCK, Client, Request, Response
-from conditions import Case
+from conditions import Case, disputed_partitions
 
 from broker import Message, attempts
 
 READ_ONLY = re.compile(r".*Describe.*|List.*|OffsetFetch")
+MAY_ASSIGN = "JoinGroup", "ConsumerGroupHeartbeat"
 STALE_READ_SECONDS = 10
 
 
@@ -24,6 +25,7 @@ class Exchange:
     response: Response | None = None
     answered_after: int | None = None
     met_empty_group: bool = False  # a JoinGroup with a member id, sent to an empty consumer or streams group
+    disputed: set[tuple[str, int]] = field(default_factory=set)  # the partitions whose target owners differed after it
 
 
 class Difference(Exception):
@@ -97,6 +99,9 @@ class Comparison:
         self.allowed.update(reasons)
         if has_diverged:
             raise Diverged
+        # A classic member of a consumer group has a random id, by which assignors sort, and its JoinGroup does not show their choice.
+        if request.api in MAY_ASSIGN and any(earlier.request.api == "JoinGroup" for earlier in self.history):
+            exchange.disputed = disputed_partitions(Case(request, exchange.response, skiff, self))
         if isinstance(exchange.response, dict):
             on_response(exchange.response)
 

@@ -143,8 +143,8 @@ def differs_only_in(disputed: set[tuple[str, int]], case: Case) -> bool:
     return (fewer ^ more if behind.get("MemberEpoch") == ahead.get("MemberEpoch") else fewer - more) <= disputed
 
 
-def assignors_chose_differently(case: Case) -> bool:
-    """Whether both assignors have covered the same partitions, but with other owners, and the responses differ in only those."""
+def disputed_partitions(case: Case) -> set[tuple[str, int]]:
+    """The partitions that both assignors have covered, but with other owners."""
     clients = case.comparison.kafka, case.comparison.skiff
     symbols = {value: symbol for client in clients for symbol, value in client.symbols.values.items()}  # a client may have two members
     for groups in case.groups("Consumer", "Streams"):
@@ -160,8 +160,15 @@ def assignors_chose_differently(case: Case) -> bool:
         )
         has_lost_targets = all(group["GroupEpoch"] > group["AssignmentEpoch"] for group in groups)  # with a member that has left
         if kafka != skiff and (has_lost_targets or sorted(owned[1:] for owned in kafka) == sorted(owned[1:] for owned in skiff)):
-            return differs_only_in({owned[2:] for owned in kafka ^ skiff}, case)
-    return False
+            return {owned[2:] for owned in kafka ^ skiff}
+    return set()
+
+
+def assignors_chose_differently(case: Case) -> bool:
+    """An earlier choice counts too, because a member gets a partition only when its earlier owner has revoked it."""
+    earlier = (e.disputed for e in case.comparison.history if e.disputed and case.is_about(e.request.body["GroupId"]))
+    disputed = disputed_partitions(case).union(*earlier)
+    return bool(disputed) and differs_only_in(disputed, case)
 
 
 def has_old_epoch(case: Case) -> bool:

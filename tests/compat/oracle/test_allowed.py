@@ -221,12 +221,15 @@ def check_limits() -> list[bool]:
     all_three = delivered(0, 1, 2)
     first, none, gap = (Pair(SHARE_FETCH, all_three, delivered(*offsets)) for offsets in ((0,), (), (0, 2)))
     unflushed = produced(1), first
+    chosen = [CONSUMER_JOIN, Exchange(CLASSIC_JOIN.request, CLASSIC_JOIN.response, disputed={("a", 1)})]
+    withheld, other_one = (heartbeats({"partitions": (0,)}, {"partitions": (0, index)}) for index in (1, 2))
     limits = {
         "a ShareFetch may stop early only if the last write had acks=1": (unflushed, (produced(1) + produced(-1), first)),
         "that write has to be to the same partition": (unflushed, (produced(-1) + produced(1, "b") + produced(1, index=1), first)),
         "a ShareFetch without other records has to wait for the flush": (unflushed, (produced(1), none)),
         "a pending flush excuses no skipped record": (unflushed, (produced(1), gap)),
         "a share group's lag may differ only with its start offset": ((fetch, lags((2, 5), (3, 4))), (fetch, lags((3, 5), (3, 4)))),
+        "an earlier choice of an assignor excuses only its own partitions": ((chosen, withheld), (chosen, other_one)),
         "a downgrade excuses nothing after the next assignment": ((downgrade, missed), (downgrade + rebalance, missed)),
     }
     results = []
