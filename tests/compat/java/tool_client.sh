@@ -6,6 +6,7 @@ root=$(cd "$client_dir/../../../.." && pwd)
 build=$root/build/compat/$(basename "$client_dir")
 patience=${COMPAT_PATIENCE:-1} # multiplies all time limits, for machines that have other work
 case_limit=$((180 * patience)) # seconds: each of these programs starts a JVM
+. "$root/deploy/free-ports.sh"
 . "$root/tests/compat/kafka-env.sh"
 . "$root/tests/compat/clients/run_limited.sh"
 . "$root/tests/compat/clients/assertions.sh"
@@ -33,7 +34,7 @@ skiff_tool() { "$root/build/release/skiff" "$1" --bootstrap-server "$BOOTSTRAP" 
 create_replicated() { "$root/build/release/admin" "$BOOTSTRAP" create "$1" "$2" 3 min.insync.replicas=2 || fail "cannot create $1"; } # TOPIC PARTITIONS
 revive_nodes() { "$KILL_LEADER" >&2 || fail "not all nodes come back"; }
 
-free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
+free_port() { find_free_ports 1; }
 rest() { curl -sf "http://127.0.0.1:$1$2" "${@:3}"; } # PORT PATH [OPTION]...
 
 # start NAME COMMAND...: in the background; sets `pid`. What it prints goes to $WORK/NAME.
