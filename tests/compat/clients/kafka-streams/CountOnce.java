@@ -1,4 +1,5 @@
 import static org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
+import static org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
 
 import java.io.FileReader;
 import java.io.IOException;
@@ -34,7 +35,13 @@ public final class CountOnce {
         builder.<String, String>stream(arguments[2]).groupBy((key, number) -> number.substring(number.length() - 1)).count().toStream()
             .mapValues((digit, count) -> Long.toString(10 * (count - 1) + Long.parseLong(digit))).to(arguments[3]);
         KafkaStreams streams = new KafkaStreams(builder.build(), settings);
-        if (Boolean.getBoolean("replaces.threads")) streams.setUncaughtExceptionHandler(error -> REPLACE_THREAD);
+        streams.setUncaughtExceptionHandler(
+            error -> Boolean.getBoolean("replaces.threads") || isRaceOfClient(error) ? REPLACE_THREAD : SHUTDOWN_CLIENT);
         streams.start();
+    }
+
+    /** A client that is evicted while it leaves can send its topology with an epoch other than 0, which the protocol forbids. */
+    private static boolean isRaceOfClient(Throwable error) {
+        return String.valueOf(error.getMessage()).contains("Topology can only be provided when (re-)joining");
     }
 }
