@@ -362,18 +362,29 @@ static Skiff__LinkChange *change_of_exact_cuts(struct link_run *run, const struc
     return change;
 }
 
-static bool check_exact_moment(struct link_run *run, struct link_facts *facts)
+/* A paused link does not say which topics its source has deleted, so that is taken from `unpaused`, which may be NULL. */
+static bool check_exact_moment(struct link_run *run, struct link_facts *facts, const struct verdict *unpaused)
 {
-    return load_failover_facts(run, facts) && foresee_failover(run, facts) && link_offsets_can_be_set(run, &facts->verdict, NOT_EXACT);
+    if (!load_failover_facts(run, facts)) return false;
+    VERDICT_EACH(topic, &facts->verdict)
+    {
+        const struct verdict_topic *before = unpaused ? verdict_find_topic(unpaused, slice_str(topic->name)) : NULL;
+        if (before && before->fate != TOPIC_COPIED) topic->fate = before->fate;
+    }
+    return foresee_failover(run, facts) && link_offsets_can_be_set(run, &facts->verdict, NOT_EXACT);
 }
 
 /* The first check spares the link a pause if it fails. The second one sees logs and a moment that no longer move. */
 static bool cut_at_exact_moment(struct link_run *run, struct link_facts *facts)
 {
-    if (!check_exact_moment(run, facts)) return false;
+    if (!check_exact_moment(run, facts, NULL)) return false;
     if (link_run_has_ended(run)) return true;
     if (!link_run_change_as_seen(run, link_run_new_change(run, LINK_PAUSE)) || !await_rest(run)) return false;
-    if (!check_exact_moment(run, facts)) {
+    struct verdict unpaused = facts->verdict;
+    *facts = (struct link_facts){0};
+    bool is_possible = check_exact_moment(run, facts, &unpaused);
+    verdict_deinit(&unpaused);
+    if (!is_possible) {
         cli_note(run->command, "the link is paused: `skiff link resume %s%s` lets it go on", run->selection.name,
                  link_run_topic_options(run));
         return false;
