@@ -187,6 +187,24 @@ static struct refusal resync_topic(const struct link_edit *edit, const Skiff__Li
     return NOT_REFUSED;
 }
 
+/* A source without topic ids could otherwise continue a copy of the old cluster, if its topic begins where the copy ends. */
+static void mark_copies_of_former_source(const struct link_edit *edit)
+{
+    struct control *control = edit->control;
+    const struct image_topic *topic = NULL;
+    struct map resynced;
+    map_init(&resynced, image_seed(control->image));
+    for (size_t i = 0; i < edit->change->n_topics; i++)
+        map_put(&resynced, slice_str(edit->change->topics[i]->name), edit->change->topics[i]);
+    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
+        Skiff__LinkedTopic *linked = linked_topic_read(topic, control->arena);
+        if (!linked || strcmp(linked->link, edit->change->name) != 0 || map_get(&resynced, slice_str(topic->name))) continue;
+        linked->source_id = pb_lend_bytes(MAP_KEY(&LINK_FORMER_SOURCE_ID));
+        linked_topic_write(control, topic, linked);
+    }
+    map_deinit(&resynced);
+}
+
 static struct refusal check_link(const struct link_edit *edit)
 {
     struct control *control = edit->control;
@@ -222,7 +240,10 @@ static struct refusal put_link(const struct link_edit *edit)
     for (size_t i = 0; i < change->n_topics; i++) (void)take(edit, change->topics[i], false);
     if (edit->link) {
         change->link->is_paused = edit->link->is_paused;
-        if (change->action == LINK_RESYNC) edit->link->cluster_id = change->link->cluster_id;
+        if (change->action == LINK_RESYNC && strcmp(edit->link->cluster_id, change->link->cluster_id) != 0) {
+            mark_copies_of_former_source(edit);
+            edit->link->cluster_id = change->link->cluster_id;
+        }
     }
     const Skiff__Link *link = change->link;
     ASSERT_IMPLIES(change->action == LINK_ALTER, edit->link);

@@ -168,10 +168,13 @@ bool linked_is_all_own(const Skiff__LinkedTopic *linked)
     return !linked || linked->has_ended;
 }
 
+const struct uuid LINK_FORMER_SOURCE_ID = {{[15] = 1}};
+
 bool linked_has_source(const Skiff__LinkedTopic *linked, struct uuid source_id)
 {
     struct uuid copied = UUID_ZERO;
-    return !pb_uuid(linked->source_id, &copied) || uuid_is_zero(copied) || uuid_is_zero(source_id) || uuid_equal(copied, source_id);
+    if (!pb_uuid(linked->source_id, &copied) || uuid_is_zero(copied)) return true;
+    return uuid_equal(copied, source_id) || (uuid_is_zero(source_id) && !uuid_equal(copied, LINK_FORMER_SOURCE_ID));
 }
 
 const char *link_state_name(enum link_state state)

@@ -102,7 +102,9 @@ struct acl link_acl_of(const Skiff__LinkAcl *message);
 /* `linked` may be NULL. */
 enum link_state linked_state(const Skiff__LinkedTopic *linked, int32_t partition);
 bool linked_is_all_own(const Skiff__LinkedTopic *linked);
-/* False if the source's topic has another id than the one that was copied. */
+/* The source id of a copy whose link has changed to another cluster. Kafka reserves it, so no topic of a source has it. */
+extern const struct uuid LINK_FORMER_SOURCE_ID;
+/* False if the source's topic has another id than the one that was copied, or is in another cluster. */
 bool linked_has_source(const Skiff__LinkedTopic *linked, struct uuid source_id);
 const char *link_state_name(enum link_state state);
 

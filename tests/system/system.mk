@@ -23,7 +23,7 @@ COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak se
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
 CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps link/logins link/selection link/advice link/msk \
-                    link/wrong_broker link/stale_names)
+                    link/wrong_broker link/stale_names link/rebuilt)
 CHECK_RUN_ASAN += $(call system,tables/life tables/failover)
 DEPLOY_RUN += $(call system,link/verified link/tiered tables/unclean)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka link/moved_groups) \

@@ -72,12 +72,9 @@ static bool is_link_verb_confirmed(const struct link_run *run)
 {
     const char *what = cli_has(run->command, "--exact")    ? "stop copying, and set aside the records since the last exact moment"
                        : cli_has(run->command, "failover") ? "stop copying, without the records that have not arrived yet"
-                       : cli_has(run->command, "resync")   ? "set aside the records of stuck partitions that differ from the source's"
                        : cli_has(run->command, "delete")   ? "forget the link, and stop watching its source"
                                                            : NULL;
-    return !what || cli_count(run->command, "--dry-run --with-copies") ||
-           confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what, run->selection.name,
-                               run->view.link->source, run->view.topic_count);
+    return !what || cli_has(run->command, "--with-copies") || link_run_confirm(run, what);
 }
 
 static bool run_link_verb(struct link_run *run)

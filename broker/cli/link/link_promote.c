@@ -37,13 +37,6 @@ static void drop_absent_topics(struct link_run *run)
     run->view.topic_count = count;
 }
 
-static bool is_any_linked(const struct link_view *view)
-{
-    LINKED_EACH (topic, view)
-        if (!topic->linked->has_ended) return true;
-    return false;
-}
-
 /* ---- waiting ---- */
 
 /* An end that a Kafka source has passed during the promotion proves that a producer still runs, however slowly. */
@@ -72,6 +65,12 @@ static void note_copied_ends(struct promotion *p)
 
 enum promotion_look { PROMOTION_WAITS, PROMOTION_GOES_ON, PROMOTION_REFUSED };
 
+static void explain_old_offsets(const Skiff__LinkSyncStatus *sync, struct link_lines *reasons)
+{
+    for (size_t i = 0; sync && i < sync->n_problems; i++) link_lines_add(reasons, sync->problems[i]);
+    if (reasons->count == 0) link_lines_add(reasons, "the last group offsets are not copied yet");
+}
+
 static enum promotion_look judge_promotion(struct promotion *p, bool needs_end, int64_t polled_us)
 {
     const struct link_view *view = &p->run->view;
@@ -82,8 +81,7 @@ static enum promotion_look judge_promotion(struct promotion *p, bool needs_end, 
     if (state == LINK_STUCK || state == LINK_PAUSED || has_source_grown(p)) return PROMOTION_REFUSED;
     if (needs_end) note_copied_ends(p);
     if (!sync || !sync->are_offsets_exact || sync->offsets_age_ms < 0 || sync->offsets_age_ms * 1000 > polled_us - p->still_since_us) {
-        for (size_t i = 0; sync && i < sync->n_problems; i++) link_lines_add(&p->reasons, sync->problems[i]);
-        if (p->reasons.count == 0) link_lines_add(&p->reasons, "the last group offsets are not copied yet");
+        explain_old_offsets(sync, &p->reasons);
         return PROMOTION_WAITS;
     }
     link_view_active_groups(view, &groups, p->run->arena);
@@ -368,6 +366,12 @@ static bool is_only_behind(const struct link_view *view, const struct link_view 
     return true;
 }
 
+/* Some problems let the link copy group offsets all the same. Only a round that ends in spite of them shows that. */
+static bool are_offsets_copied(const Skiff__LinkSyncStatus *sync, int64_t waited_us)
+{
+    return sync && sync->offsets_age_ms >= 0 && (sync->n_problems == 0 || sync->offsets_age_ms * 1000 <= waited_us);
+}
+
 /* Waits as a promotion does, but leaves the source and the copying of group offsets alone. p->reasons gets what is still in the way. */
 static bool find_blockers(struct promotion *p, bool can_stop)
 {
@@ -377,11 +381,15 @@ static bool find_blockers(struct promotion *p, bool can_stop)
     for (int64_t began_us = client_now_us(run->client);;) {
         enum link_state state = link_view_lag(&run->view).state;
         p->reasons = link_view_blockers(&run->view, p->quiet_ms, run->arena);
-        if (can_stop && is_only_behind(&run->view, &first)) {
+        bool would_catch_up = can_stop && is_only_behind(&run->view, &first);
+        if (would_catch_up) {
             p->reasons.count = 0;
             link_view_active_groups(&run->view, &p->reasons, run->arena);
-            return true;
         }
+        if (!are_offsets_copied(run->view.sync, client_now_us(run->client) - began_us))
+            explain_old_offsets(run->view.sync, &p->reasons);
+        else if (would_catch_up)
+            return true;
         if (state == LINK_STUCK || state == LINK_PAUSED || has_source_grown(p) || p->reasons.count == 0) return true;
         if (client_now_us(run->client) - began_us > (run->timeout_s * 1000 + p->quiet_ms) * 1000) return true;
         if (!poll_link(run, mark, began_us)) return false;
@@ -457,7 +465,7 @@ static bool check_promotion(struct promotion *p)
 {
     struct link_run *run = p->run;
     run->selection.is_urgent = true;
-    if (is_any_linked(&run->view)) {
+    if (link_view_copies_any(&run->view)) {
         if (!stop_source(p) || !await_promotion(p, true)) return false;
         if (!p->is_read_only) find_slow_producers(p);
         if (p->reasons.count > 0) return link_run_refuse(run, NOT_PROMOTED, &p->reasons);

@@ -120,43 +120,58 @@ static bool carry_out_resync(struct link_run *run, struct link_facts *facts, con
     return link_offsets_commit_and_cut(run, &run->own, verdict, change, "nothing was cut");
 }
 
-/* Each broker has its own list of the source's brokers, and loses it in a restart. So all topics count, whatever --topic says. */
-static bool has_whole_link_met_other_cluster(struct link_run *run)
+/* ---- another cluster as the source ---- */
+
+/* Each broker has its own list of the source's brokers, and loses it in a restart. So all topics count, whatever --topic says, and a
+ * partition that is silent, paused or stuck for another reason may still reach the old source. NULL: each has met the other cluster. */
+static const char *find_doubting_partition(struct link_run *run)
 {
     struct link_view whole = {0};
     bool has_met = false;
-    if (!link_view_load(&whole, &run->own, &(struct link_selection){.name = run->selection.name})) return false;
+    if (!link_view_load(&whole, &run->own, &(struct link_selection){.name = run->selection.name}))
+        return ARENA_TEXT(run->arena, "The status of the whole link is unknown: %s", client_reason(run->client));
     LINKED_EACH (topic, &whole)
-        for (int32_t i = 0; i < topic->count; i++) {
-            if (topic->rows[i] && topic->rows[i]->state == LINK_COPYING) return false;
-            has_met |= topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER;
+        for (int32_t i = 0; !topic->linked->has_ended && i < topic->count; i++) {
+            has_met = topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER;
+            if (!has_met) return ARENA_TEXT(run->arena, "%s-%d may still reach the old source", topic->name, i);
         }
-    return has_met;
+    return has_met ? NULL : "The link has no topic that could reach the old source";
+}
+
+static bool ask_for_cluster_id(const struct link_run *run, const char *doubt)
+{
+    const char *name = run->selection.name;
+    cli_note(run->command,
+             "nothing was changed, because another cluster answers at %s: its id is %s, not %s. %s. `skiff link alter %s --source "
+             "HOST:PORT` corrects the address. If that cluster is the rebuilt source, name it with `skiff link resync %s%s%s "
+             "--cluster-id=%s`",
+             run->source.address, run->source.id, run->view.link->cluster_id, doubt, name, name, link_run_topic_options(run),
+             cli_has(run->command, "--dry-run") ? " --dry-run" : "", link_shell_word(run->arena, slice_str(run->source.id)));
+    return false;
 }
 
 /* A stale name must not move the link to a stranger. The link also uses the brokers that its source advertises, so it may still reach a
  * source to which no address of --source leads. And the source may only be down, if one of these addresses is silent. */
 static bool may_change_source(struct link_run *run, bool is_stuck)
 {
-    const char *name = run->selection.name, *found = run->source.id;
-    if (slice_equal_str(run->own.view.metadata->cluster_id, found)) {
+    const char *name = run->selection.name;
+    if (slice_equal_str(run->own.view.metadata->cluster_id, run->source.id)) {
         cli_note(run->command, "nothing was changed, because %s leads to this cluster. If the source is lost, run `skiff link failover %s`",
                  run->source.address, name);
-    } else if (!is_stuck) {
-        cli_note(run->command, "nothing was changed, because another cluster answers at %s, with the id %s, but no partition is stuck. %s",
-                 run->source.address, found,
+    } else if (link_has_ended(run->view.link)) {
+        cli_note(run->command, "nothing was changed, because the link has ended. To copy cluster %s, create a new link", run->source.id);
+    } else if (!is_stuck && link_view_copies_any(&run->view)) {
+        cli_note(run->command,
+                 "nothing was changed, because another cluster answers at %s, with the id %s, but no partition%s is stuck. %s",
+                 run->source.address, run->source.id, run->selection.pattern_count ? " of these topics" : "",
                  link_view_lag(&run->view).state == LINK_PAUSED
                      ? "If that is the rebuilt source, resume the link, and repeat this command when the status says stuck"
                      : "If that is the rebuilt source, repeat this command when the link has tried all old brokers, and says stuck");
-    } else if (run->cluster_id || (has_whole_link_met_other_cluster(run) && link_cluster_is_at_each_address(&run->source))) {
-        return true;
     } else {
-        cli_note(run->command,
-                 "nothing was changed, because another cluster answers at %s: its id is %s, not %s. `skiff link alter %s --source "
-                 "HOST:PORT` corrects the address. If that cluster is the rebuilt source, make it the source of all the link's topics "
-                 "with `skiff link resync %s%s%s --cluster-id=%s`",
-                 run->source.address, found, run->view.link->cluster_id, name, name, link_run_topic_options(run),
-                 cli_has(run->command, "--dry-run") ? " --dry-run" : "", link_shell_word(run->arena, slice_str(found)));
+        const char *doubt = run->cluster_id ? NULL : find_doubting_partition(run);
+        if (!run->cluster_id && !doubt && !link_cluster_is_at_each_address(&run->source))
+            doubt = "Not every address in --source leads to it";
+        return !doubt || ask_for_cluster_id(run, doubt);
     }
     return false;
 }
@@ -171,6 +186,21 @@ static bool reach_resync_source(struct link_run *run, bool is_stuck)
     return false;
 }
 
+static bool is_resync_confirmed(const struct link_run *run, bool is_other_cluster)
+{
+    if (!is_other_cluster) return link_run_confirm(run, "set aside the records of stuck partitions that differ from the source's");
+    return link_run_confirm(run, ARENA_TEXT(run->arena, "copy cluster %s in place of %s, and set aside all records of stuck partitions",
+                                            run->source.id, run->view.link->cluster_id));
+}
+
+static void print_source_change(const struct link_run *run, const char *old_id, const Skiff__LinkChange *change)
+{
+    link_print(run, "the link %s its source from cluster %s to cluster %s",
+               cli_has(run->command, "--dry-run") ? "would change" : "has changed", old_id, change->link->cluster_id);
+    if (run->selection.pattern_count > 0 || change->n_topics < run->view.topic_count)
+        link_print(run, "topics that are not resynced now keep the old cluster's records, and are not copied until you resync them");
+}
+
 bool link_resync(struct link_run *run)
 {
     Skiff__LinkChange *change = link_run_new_change(run, LINK_RESYNC);
@@ -178,16 +208,21 @@ bool link_resync(struct link_run *run)
     struct link_lines left = {0};
     bool is_stuck = link_view_lag(&run->view).state == LINK_STUCK, is_dry = cli_has(run->command, "--dry-run");
     if (!reach_resync_source(run, is_stuck)) return false;
-    change->link = run->view.link;
-    const char *old_id = change->link->cluster_id;
+    const char *old_id = run->view.link->cluster_id;
     bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, old_id);
+    if (!is_resync_confirmed(run, is_other_cluster)) return false;
+    Skiff__Link link = *run->view.link;
+    change->link = &link;
     change->link->cluster_id = arena_text(run->arena, run->source.view.metadata->cluster_id);
     LINKED_EACH (topic, &run->view) {
         enum link_state state = link_lag_of(topic).state;
         bool is_suspect = state == LINK_STUCK || (state == LINK_COPYING && may_have_other_keys(topic));
         if (is_suspect && !has_too_many_partitions(run, topic, &left) && !plan_resync(run, topic, change, is_other_cluster)) return false;
     }
-    if (change->n_topics == 0 && left.count == 0) {
+    bool has_change = change->n_topics > 0 || is_other_cluster;
+    if (is_other_cluster && change->n_topics == 0 && !run->cluster_id)
+        return ask_for_cluster_id(run, "It has none of these topics, or has them with fewer partitions");
+    if (!has_change && left.count == 0) {
         cli_note(run->command, is_stuck ? "nothing can be resynced" : "no partition is stuck, and no compacted one differs");
         /* A link that has just started, or was altered, has yet to find its stuck partitions again. */
         struct link_lag lag = link_view_lag(&run->view);
@@ -196,11 +231,9 @@ bool link_resync(struct link_run *run)
                      "the link has not checked each partition with the source yet. If one gets stuck, run this command again");
         return !is_stuck;
     }
-    bool is_done = change->n_topics == 0 || carry_out_resync(run, &facts, change), is_guarded = facts.verdict.knows_origins;
+    bool is_done = !has_change || carry_out_resync(run, &facts, change), is_guarded = facts.verdict.knows_origins;
     verdict_deinit(&facts.verdict);
-    if (is_done && is_other_cluster && change->n_topics > 0)
-        link_print(run, "the link %s its source from cluster %s to cluster %s", is_dry ? "would change" : "has changed", old_id,
-                   change->link->cluster_id);
+    if (is_done && is_other_cluster) print_source_change(run, old_id, change);
     if (is_done && is_dry)
         link_print(run, "dry run: nothing was changed");
     else if (is_done && change->n_topics > 0)

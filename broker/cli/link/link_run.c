@@ -1,5 +1,6 @@
 #include "broker/cli/link/link_run_internal.h"
 
+#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "broker/link/core/shell_word.h"
 #include "common/checked.h"
@@ -80,11 +81,15 @@ bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_m
     return run->view.link != NULL;
 }
 
+bool link_run_confirm(const struct link_run *run, const char *what)
+{
+    return cli_has(run->command, "--dry-run") || confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what,
+                                                                     run->selection.name, run->view.link->source, run->view.topic_count);
+}
+
 bool link_run_has_ended(const struct link_run *run)
 {
-    LINKED_EACH (topic, &run->view)
-        if (!topic->linked->has_ended) return false;
-    return run->selection.pattern_count > 0 || link_has_ended(run->view.link);
+    return !link_view_copies_any(&run->view) && (run->selection.pattern_count > 0 || link_has_ended(run->view.link));
 }
 
 bool link_run_leaves_alone(const struct link_run *run, const char *topic)

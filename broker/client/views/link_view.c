@@ -208,6 +208,13 @@ void link_view_active_groups(const struct link_view *view, struct link_lines *li
     lines->count += names.count - shown;
 }
 
+bool link_view_copies_any(const struct link_view *view)
+{
+    LINKED_EACH (topic, view)
+        if (!topic->linked->has_ended) return true;
+    return false;
+}
+
 struct link_lines link_view_blockers(const struct link_view *view, int64_t quiet_ms, struct arena *arena)
 {
     struct link_lines lines = {0};

@@ -71,6 +71,8 @@ void link_lines_add(struct link_lines *lines, const char *line);
 const char *link_partitions_line(struct arena *arena, const char *topic, int32_t first, int32_t end, const char *text);
 /* Why this partition could not be promoted now, or NULL. `row` may be NULL. */
 const char *link_partition_blocker(const Skiff__LinkProgress *row, int64_t quiet_ms, struct arena *arena);
+/* Whether the link has not ended for one of the view's topics. */
+bool link_view_copies_any(const struct link_view *view);
 /* Why a promotion would not succeed now. Records that came in the last `quiet_ms` are a reason. */
 struct link_lines link_view_blockers(const struct link_view *view, int64_t quiet_ms, struct arena *arena);
 /* Those that are groups. */

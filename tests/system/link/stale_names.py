@@ -65,6 +65,21 @@ def check_source():
     west.kill()
 
 
+def check_coordinator():
+    """Only the group is on broker 1, so the records are copied all the same."""
+    east, west = NamedCluster("group-east").start(), Cluster("group-west").start()
+    east.create_on("orders", [0])
+    east.create_on("__consumer_offsets", [1])
+    east.write("orders", batch("a"))
+    matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
+    west.await_copy("dr", east, "orders")
+    east.misdirect()
+    west.reaches("the status has the cause", "dr", "group offsets: broker 1")
+    matches("a dry run is blocked as a promotion is", "(?s)^1: .*group offsets: broker 1", west.link("promote dr --dry-run --timeout 1"))
+    east.kill()
+    west.kill()
+
+
 def create_stranger(name):
     """This cluster has no record of the copy any more, so a comparison with it would find no difference."""
     cluster = Cluster(name, protocols={"NAMED": "PLAINTEXT"}).start()
@@ -164,17 +179,24 @@ def check_restart_beside_stale_name():
     """The restarted broker knows only the name, while the other one still copies through an advertised address."""
     east, west = Cluster("half-east").start(), Cluster("half-west", 2).start()
     north = create_stranger("half-north")
-    east.create("orders", partitions=2)
-    east.write("orders", batch("a"))
+    for topic, leader in ("invoices", 0), ("orders", 1):
+        east.create(topic)
+        east.write(topic, batch("a"))
+        west.ask("CreateTopics", 3, wire_cases.create(west.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=[(0, [leader])]))
+        west.end(topic)
     name = LossyProxy(east.nodes[0].ports["PLAINTEXT"])
-    matches("the link has one name", "^0: ", west.link(f"create dr --source {name.bootstrap} --topic orders --replication-factor 1"))
-    west.await_copy("dr", east, "orders")
+    matches("the link has one name", "^0: ", west.link(f"create dr --source {name.bootstrap} --topic *"))
+    west.await_copy("dr", east, "invoices", "orders")
     name.target_port = north.nodes[0].ports["PLAINTEXT"]
     name.close_connections()
     west.nodes[1].stop()
     west.nodes[1].start()
     west.reaches("one partition is stuck", "dr", "another cluster answers")
     matches("resync keeps a source that is still copied", "^1: .*--dry-run --cluster-id", west.link("resync dr --dry-run"))
+    east.run("topics", "--delete", "--topic", "invoices")
+    east.create("invoices")
+    west.reaches("the other partition is stuck for another reason", "dr", "created again")
+    matches("which is no sign of a rebuilt source", "^1: .*invoices-0 may still reach the old source", west.link("resync dr"))
     for cluster in east, west, north:
         cluster.kill()
 
@@ -229,6 +251,7 @@ def check_follower():
 
 
 check_source()
+check_coordinator()
 check_other_cluster()
 check_move_during_command()
 check_stale_source_address()

@@ -92,9 +92,26 @@ START_TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)
 }
 END_TEST
 
+START_TEST(a_copy_that_a_change_of_source_leaves_out_fits_no_topic)
+{
+    begin_link();
+    Skiff__LinkChange *change = PB_NEW(&meta.arena, link_change);
+    change->action = LINK_RESYNC;
+    change->link = PB_NEW(&meta.arena, link);
+    change->link->name = pb_lend("east");
+    change->link->source = pb_lend("east:9092");
+    change->link->cluster_id = pb_lend(_i ? "rebuilt" : "east");
+    ck_assert_int_eq(send_change(change), KAFKA_NONE);
+    ck_assert_int_eq(linked_has_source(linked(), UUID_ZERO), !_i);
+    ck_assert_int_eq(linked_has_source(linked(), (struct uuid){{7}}), !_i);
+    meta_deinit(&meta);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {TEST_LOOP(an_end_that_was_sent_before_a_cut_is_refused, 0, 2),
+                                 TEST_LOOP(a_copy_that_a_change_of_source_leaves_out_fits_no_topic, 0, 2),
                                  TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)};
     return check_main("link_control", tests, COUNT_OF(tests), NULL, NULL);
 }
