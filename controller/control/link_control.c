@@ -187,18 +187,27 @@ static struct refusal resync_topic(const struct link_edit *edit, const Skiff__Li
     return NOT_REFUSED;
 }
 
-/* A source without topic ids could otherwise continue a copy of the old cluster, if its topic begins where the copy ends. */
+static bool link_lacks_source_id(ProtobufCBinaryData stored)
+{
+    struct uuid id;
+    return !pb_uuid(stored, &id) || uuid_is_zero(id);
+}
+
+/* Without topic ids, the new source could continue a copy of the old one, if its topic begins where the copy ends. If both have ids, a
+ * copy keeps its own, so that it goes on when a mistaken change is undone. */
 static void mark_copies_of_former_source(const struct link_edit *edit)
 {
     struct control *control = edit->control;
     const struct image_topic *topic = NULL;
     struct map resynced;
+    bool lacks_ids = edit->change->n_topics > 0 && link_lacks_source_id(edit->change->topics[0]->source_id);
     map_init(&resynced, image_seed(control->image));
     for (size_t i = 0; i < edit->change->n_topics; i++)
         map_put(&resynced, slice_str(edit->change->topics[i]->name), edit->change->topics[i]);
     for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
         Skiff__LinkedTopic *linked = linked_topic_read(topic, control->arena);
         if (!linked || strcmp(linked->link, edit->change->name) != 0 || map_get(&resynced, slice_str(topic->name))) continue;
+        if (!lacks_ids && !link_lacks_source_id(linked->source_id)) continue;
         linked->source_id = pb_lend_bytes(MAP_KEY(&LINK_FORMER_SOURCE_ID));
         linked_topic_write(control, topic, linked);
     }
@@ -268,6 +277,7 @@ static void steer_topic(const struct link_edit *edit, const struct image_topic *
     uint32_t action = edit->change->action;
     linked->is_paused = action == LINK_PAUSE;
     linked->has_ended = action == LINK_END;
+    linked->has_freed_name = linked->has_ended && edit->change->frees_names;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         if (action == LINK_END)
             enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(edit->control, linked->partitions[i]));

@@ -68,13 +68,28 @@ static bool is_each_pattern_used(const struct link_run *run)
     return true;
 }
 
+/* The question comes before the source is asked, so that the command acts on what it finds after the answer. */
+static const char *describe_resync(const struct link_run *run)
+{
+    const char *linked = run->view.link->cluster_id;
+    bool is_other = run->cluster_id && strcmp(run->cluster_id, linked) != 0;
+    LINKED_EACH (topic, &run->view)
+        for (int32_t i = 0; !run->cluster_id && i < topic->count; i++)
+            is_other |= topic->rows[i] && topic->rows[i]->fault == LINK_OTHER_CLUSTER;
+    if (!is_other) return "set aside the records of stuck partitions that differ from the source's";
+    return ARENA_TEXT(run->arena, "copy another cluster in place of %s, and set aside all records of stuck partitions", linked);
+}
+
 static bool is_link_verb_confirmed(const struct link_run *run)
 {
     const char *what = cli_has(run->command, "--exact")    ? "stop copying, and set aside the records since the last exact moment"
                        : cli_has(run->command, "failover") ? "stop copying, without the records that have not arrived yet"
+                       : cli_has(run->command, "resync")   ? describe_resync(run)
                        : cli_has(run->command, "delete")   ? "forget the link, and stop watching its source"
                                                            : NULL;
-    return !what || cli_has(run->command, "--with-copies") || link_run_confirm(run, what);
+    return !what || cli_count(run->command, "--dry-run --with-copies") ||
+           confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what, run->selection.name,
+                               run->view.link->source, run->view.topic_count);
 }
 
 static bool run_link_verb(struct link_run *run)

@@ -52,8 +52,7 @@ static void take_own_topic(struct link_run *run, struct verdict *verdict, const 
     topic->is_in_step = topic->is_selected && topic->was_own == (verdict->step == STEP_FOLLOW);
     for (int32_t i = 0; i < topic->count; i++) take_own_log(&topic->logs[i], linked, i);
     uint32_t fault = topic->count > 0 && linked->rows[0] ? linked->rows[0]->fault : LINK_NO_FAULT;
-    bool is_of_former_source = !topic->was_own && !linked_has_source(linked->linked, UUID_ZERO);
-    topic->fate = fault == LINK_TOPIC_REPLACED || is_of_former_source ? TOPIC_REPLACED : TOPIC_COPIED;
+    topic->fate = fault == LINK_TOPIC_REPLACED ? TOPIC_REPLACED : TOPIC_COPIED;
     if (linked_view_is_deleted(linked)) topic->fate = TOPIC_DELETED;
 }
 

@@ -366,10 +366,15 @@ static bool is_only_behind(const struct link_view *view, const struct link_view 
     return true;
 }
 
-/* Some problems let the link copy group offsets all the same. Only a round that ends in spite of them shows that. */
-static bool are_offsets_copied(const Skiff__LinkSyncStatus *sync, int64_t waited_us)
+/* Some problems let the link copy group offsets all the same, which a round that has ended since `began_us` shows. Below
+ * SKIFF_LEVEL_STANDBY the offsets also wait for a backlog and for topics that are not selected, but a promotion would get past those. */
+static bool are_offsets_held_up(const struct promotion *p, int64_t began_us)
 {
-    return sync && sync->offsets_age_ms >= 0 && (sync->n_problems == 0 || sync->offsets_age_ms * 1000 <= waited_us);
+    const struct link_run *run = p->run;
+    const Skiff__LinkSyncStatus *sync = run->view.sync;
+    if (!sync || sync->n_problems == 0 || !link_view_copies_any(&run->view)) return false;
+    if (!p->facts.verdict.knows_origins && (run->selection.pattern_count > 0 || link_view_lag(&run->view).records != 0)) return false;
+    return sync->offsets_age_ms < 0 || sync->offsets_age_ms * 1000 > client_now_us(run->client) - began_us;
 }
 
 /* Waits as a promotion does, but leaves the source and the copying of group offsets alone. p->reasons gets what is still in the way. */
@@ -386,7 +391,7 @@ static bool find_blockers(struct promotion *p, bool can_stop)
             p->reasons.count = 0;
             link_view_active_groups(&run->view, &p->reasons, run->arena);
         }
-        if (!are_offsets_copied(run->view.sync, client_now_us(run->client) - began_us))
+        if (are_offsets_held_up(p, began_us))
             explain_old_offsets(run->view.sync, &p->reasons);
         else if (would_catch_up)
             return true;

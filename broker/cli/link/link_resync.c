@@ -160,7 +160,7 @@ static bool may_change_source(struct link_run *run, bool is_stuck)
                  run->source.address, name);
     } else if (link_has_ended(run->view.link)) {
         cli_note(run->command, "nothing was changed, because the link has ended. To copy cluster %s, create a new link", run->source.id);
-    } else if (!is_stuck && link_view_copies_any(&run->view)) {
+    } else if (!is_stuck && (run->selection.pattern_count > 0 || link_view_copies_any(&run->view))) {
         cli_note(run->command,
                  "nothing was changed, because another cluster answers at %s, with the id %s, but no partition%s is stuck. %s",
                  run->source.address, run->source.id, run->selection.pattern_count ? " of these topics" : "",
@@ -186,13 +186,6 @@ static bool reach_resync_source(struct link_run *run, bool is_stuck)
     return false;
 }
 
-static bool is_resync_confirmed(const struct link_run *run, bool is_other_cluster)
-{
-    if (!is_other_cluster) return link_run_confirm(run, "set aside the records of stuck partitions that differ from the source's");
-    return link_run_confirm(run, ARENA_TEXT(run->arena, "copy cluster %s in place of %s, and set aside all records of stuck partitions",
-                                            run->source.id, run->view.link->cluster_id));
-}
-
 static void print_source_change(const struct link_run *run, const char *old_id, const Skiff__LinkChange *change)
 {
     link_print(run, "the link %s its source from cluster %s to cluster %s",
@@ -210,9 +203,8 @@ bool link_resync(struct link_run *run)
     if (!reach_resync_source(run, is_stuck)) return false;
     const char *old_id = run->view.link->cluster_id;
     bool is_other_cluster = !slice_equal_str(run->source.view.metadata->cluster_id, old_id);
-    if (!is_resync_confirmed(run, is_other_cluster)) return false;
-    Skiff__Link link = *run->view.link;
-    change->link = &link;
+    change->link = PB_NEW(run->arena, link);
+    *change->link = *run->view.link;
     change->link->cluster_id = arena_text(run->arena, run->source.view.metadata->cluster_id);
     LINKED_EACH (topic, &run->view) {
         enum link_state state = link_lag_of(topic).state;

@@ -1,6 +1,5 @@
 #include "broker/cli/link/link_run_internal.h"
 
-#include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
 #include "broker/link/core/shell_word.h"
 #include "common/checked.h"
@@ -81,12 +80,6 @@ bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_m
     return run->view.link != NULL;
 }
 
-bool link_run_confirm(const struct link_run *run, const char *what)
-{
-    return cli_has(run->command, "--dry-run") || confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what,
-                                                                     run->selection.name, run->view.link->source, run->view.topic_count);
-}
-
 bool link_run_has_ended(const struct link_run *run)
 {
     return !link_view_copies_any(&run->view) && (run->selection.pattern_count > 0 || link_has_ended(run->view.link));
@@ -96,6 +89,8 @@ bool link_run_leaves_alone(const struct link_run *run, const char *topic)
 {
     const Skiff__Link *link = run->view.link;
     if (run->selection.pattern_count > 0) return false;
+    const struct linked_view *copy = link_view_find(&run->view, topic);
+    if (copy && copy->linked->has_freed_name) return true;
     for (size_t i = 0; i < link->n_ended_topics; i++)
         if (strcmp(link->ended_topics[i], "*") != 0 && link_patterns_match(&link->ended_topics[i], 1, slice_str(topic))) return true;
     return !link_has_ended(link);

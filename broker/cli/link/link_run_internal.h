@@ -39,8 +39,6 @@ bool link_run_load(struct link_run *run);
 void link_run_sleep_until(struct link_run *run, int64_t until_us);
 /* Frees what came after the mark, and loads them again after a moment. */
 bool link_run_poll(struct link_run *run, struct arena_mark mark, int64_t pause_ms);
-/* Asks on a terminal whether to do `what`, unless this is a dry run. */
-bool link_run_confirm(const struct link_run *run, const char *what);
 /* Whether the link has ended for all selected topics. */
 bool link_run_has_ended(const struct link_run *run);
 /* For a topic whose link has ended: whether --topic did that, and this command has no --topic. Such a topic may be in production while

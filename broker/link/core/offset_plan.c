@@ -117,20 +117,10 @@ const char *verdict_cut_at_moment(struct verdict *verdict)
         const struct verdict_topic *topic = find_moment_topic(verdict, moment->topics[t]);
         if (topic) listed[topic - verdict->topics] = moment->topics[t];
     }
-    /* An older topic that the moment lacks is one that the source had deleted, and it stays. So do its offsets, unless the link has
-     * copied it again since. A second run cannot know that, and relies on the first. */
+    /* An older topic that the moment lacks is one that the source had deleted, and it stays. */
     VERDICT_EACH(topic, verdict)
-    {
-        if (why || !topic->is_in_step) continue;
-        if (listed[topic - verdict->topics] || topic->linked->began_ms > moment->wall_ms)
-            why = cut_topic_at_moment(verdict, topic, listed[topic - verdict->topics]);
-        else
-            topic->ends_before_moment = topic->fate != TOPIC_COPIED || topic->was_own;
-    }
-    for (size_t t = 0; verdict->later_moment && t < verdict->later_moment->n_topics; t++) {
-        struct verdict_topic *topic = find_moment_topic(verdict, verdict->later_moment->topics[t]);
-        if (topic) topic->ends_before_moment = false;
-    }
+    if (!why && topic->is_in_step && (listed[topic - verdict->topics] || topic->linked->began_ms > moment->wall_ms))
+        why = cut_topic_at_moment(verdict, topic, listed[topic - verdict->topics]);
     return why;
 }
 
@@ -169,7 +159,7 @@ static int64_t offset_after_failover(const struct offset_place *at, const struct
     if (!at->is_linked || at->is_running) return verdict->is_exact && log->end != VERDICT_NONE && after > limit ? log->end : after;
     if (after == VERDICT_NONE)
         after = goes_back ? stored : max_i64(offset->last_seen, 0);
-    else if (offset->is_copied && goes_back && !at->reader->key.topic->ends_before_moment)
+    else if (offset->is_copied && goes_back)
         after = verdict->is_exact ? stored : min_i64(after, stored);
     if (log->end == VERDICT_NONE) return after == offset->before || after > 0 ? after : VERDICT_NONE;
     if (after > limit || (after != offset->before && after > log->end)) after = log->end;

@@ -53,7 +53,6 @@ struct verdict_topic {
     bool ended_earlier; /* by something else than the last failover, so its groups do not go back */
     bool is_forgotten;  /* its link has ended and was deleted, so it is not copied, and this cluster has it as its own */
     bool is_compacted;
-    bool ends_before_moment; /* the source had deleted it before the exact moment, so --exact keeps its records and its offsets */
     struct uuid id;
     const Skiff__LinkedTopic *linked; /* NULL: it is not copied, or the step is a reversal */
     int32_t count, source_count;

@@ -30,7 +30,6 @@ def rebuild(east, west, *topics):
     for topic in topics:
         east.create(topic)
         east.write(topic, batch("new"))
-        east.commit("billing", topic, 1)
     west.reaches("the link meets the new cluster", "dr", "another cluster answers")
     return east
 
@@ -53,7 +52,7 @@ def check_question(west):
         os.write(person, b"n\n")
         read_to_end(person)
     os.close(person)
-    matches(name, r"copy cluster \S+ in place of " + west.status("dr")["source_cluster"], shown.decode())
+    matches(name, "copy another cluster in place of " + west.status("dr")["source_cluster"], shown.decode())
 
 
 def check_fewer_partitions():
@@ -86,35 +85,50 @@ def check_link_without_topics():
     west.kill()
 
 
-def check_exact_failover(west):
-    """The exact moment must be one that lacks `invoices`, and has all of `orders`."""
-    assert eventually(lambda: re.match("(?s)0: (?!.*each replica)", west.link("failover dr --exact --dry-run")))
-    matches("an exact failover names the topic", "(?s)^0: .*lost: .*topic invoices", west.link("failover dr --exact"))
-    same("the group keeps its offset in it", 3, west.committed("billing", "invoices")[0])
-    matches("a second run sets no group", "(?s)^0: (?!.*is set to)", west.link("failover dr --exact"))
-
-
 def check_topic_left_out():
+    """The old source comes back with its disk, so the change to the rebuilt one was a mistake."""
     east, west = create_link("left", "orders", "invoices")
+    disk, old_id = east.nodes[0].settings["log.dirs"], west.status("dr")["source_cluster"]
+    east.stop()
+    shutil.copytree(disk, disk + ".old")
     east = rebuild(east, west, "orders", "invoices")
     check_question(west)
     matches("resync says what --topic leaves out", "(?s)^0: .*keep the old cluster's records", west.link("resync dr --topic orders"))
     check("the chosen topic is copied", west.has_copy_of(east, "orders"))
     west.reaches("the other one is stuck", "dr", "resync dr --topic invoices")
-    check_exact_failover(west)
+
+    east.kill()
+    shutil.rmtree(disk)
+    os.rename(disk + ".old", disk)
+    east = east.other_connections().start()
+    west.reaches("the link meets the old cluster", "dr", "another cluster answers")
+    matches("and changes back", "^0: .*has changed its source", west.link(f"resync dr --topic orders --cluster-id={old_id}"))
+    east.write("invoices", batch("f"))
+    check("and the copy that was left out goes on", west.has_copy_of(east, "invoices"))
     east.kill()
     west.kill()
 
 
-def check_replaced_topic():
-    east, west = create_link("replaced", "orders", "invoices")
+def check_replaced_topic(name, option):
+    east, west = create_link(name, "orders", "invoices")
     east.run("topics", "--delete", "--topic", "invoices")
     east.create("invoices")
     west.reaches("the topic is stuck", "dr", "created again")
-    west.await_copy("dr", east, "orders")
-    east.write("orders", batch("f"))
-    check("a later record is copied", west.has_copy_of(east, "orders"))
-    check_exact_failover(west)
+    assert eventually(lambda: west.link(f"failover dr --topic invoices --dry-run {option}").startswith("0: "))
+    matches(f"the {name} failover names it", "(?s)^0: .*lost: .*topic invoices", west.link(f"failover dr --topic invoices {option}"))
+    west.write("invoices", batch("production"))
+    kept = west.batches("invoices")
+    matches("the rest of the link has a drill", "^0: ", west.link("failover dr"))
+    matches("follow leaves the topic alone", "(?s)^0: .*invoices stays as it is", west.link("follow dr"))
+    same("so it keeps its records", kept, west.batches("invoices"))
+    east.kill()
+    west.kill()
+
+
+def check_dry_run_without_work():
+    east, west = create_link("moved", "orders")
+    matches("the only topic is promoted", "^0: ", west.link("promote dr --topic orders"))
+    matches("a dry run for the link waits for no offsets", "^0: ", west.link("promote dr --dry-run --timeout 1"))
     east.kill()
     west.kill()
 
@@ -122,5 +136,7 @@ def check_replaced_topic():
 check_fewer_partitions()
 check_link_without_topics()
 check_topic_left_out()
-check_replaced_topic()
+check_replaced_topic("plain", "")
+check_replaced_topic("exact", "--exact")
+check_dry_run_without_work()
 finish()

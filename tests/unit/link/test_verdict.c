@@ -122,32 +122,6 @@ START_TEST(a_topic_that_was_deleted_here_sets_the_groups_back)
 }
 END_TEST
 
-START_TEST(an_exact_failover_keeps_the_offsets_of_a_topic_that_was_deleted_before_its_moment)
-{
-    static const struct {
-        enum topic_fate fate;
-        bool is_second_run, is_in_later_moment;
-        int64_t after;
-    } cases[] = {{TOPIC_DELETED, false, false, 60},
-                 {TOPIC_REPLACED, false, false, 60},
-                 {TOPIC_COPIED, true, false, 60},
-                 {TOPIC_COPIED, false, false, 10},
-                 {TOPIC_DELETED, false, true, 10}};
-    begin_step(STEP_FAILOVER);
-    verdict.is_exact = true;
-    verdict.exact_moment = PB_NEW(&arena, link_moment);
-    verdict.later_moment = cases[_i].is_in_later_moment ? moment_at(80, 60) : NULL;
-    topic->fate = cases[_i].fate;
-    topic->was_own = cases[_i].is_second_run;
-    offsets->before = 60;
-    offsets->is_copied = true;
-    ck_assert_ptr_null(verdict_cut_at_moment(&verdict));
-    verdict_judge(&verdict);
-    ck_assert_int_eq(topic->logs->end, 100);
-    ck_assert_int_eq(offsets->after, cases[_i].after);
-}
-END_TEST
-
 START_TEST(an_exact_cut_stops_at_compaction)
 {
     begin_step(STEP_FAILOVER);
@@ -296,7 +270,6 @@ int main(void)
     const struct test tests[] = {TEST_LOOP(each_step_puts_a_group_in_its_place, 0, COUNT_OF(OFFSET_CASES)),
                                  TEST_LOOP(offsets_that_are_ahead_go_to_the_newest_moment_that_the_logs_reach, 0, 3),
                                  TEST(a_topic_that_was_deleted_here_sets_the_groups_back),
-                                 TEST_LOOP(an_exact_failover_keeps_the_offsets_of_a_topic_that_was_deleted_before_its_moment, 0, 5),
                                  TEST_LOOP(an_exact_cut_stops_at_compaction, 0, 2),
                                  TEST_LOOP(an_exact_cut_empties_a_log_that_has_expired_beyond_it, 0, 2),
                                  TEST_LOOP(a_gap_is_a_loss_for_a_group_before_its_end, 0, 2),

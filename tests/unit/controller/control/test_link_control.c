@@ -92,7 +92,7 @@ START_TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)
 }
 END_TEST
 
-START_TEST(a_copy_that_a_change_of_source_leaves_out_fits_no_topic)
+START_TEST(a_copy_without_id_that_a_change_of_source_leaves_out_fits_no_topic)
 {
     begin_link();
     Skiff__LinkChange *change = PB_NEW(&meta.arena, link_change);
@@ -111,7 +111,7 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {TEST_LOOP(an_end_that_was_sent_before_a_cut_is_refused, 0, 2),
-                                 TEST_LOOP(a_copy_that_a_change_of_source_leaves_out_fits_no_topic, 0, 2),
+                                 TEST_LOOP(a_copy_without_id_that_a_change_of_source_leaves_out_fits_no_topic, 0, 2),
                                  TEST(a_copy_ends_at_the_cut_that_its_leader_has_not_made)};
     return check_main("link_control", tests, COUNT_OF(tests), NULL, NULL);
 }
