@@ -138,7 +138,7 @@ static const char *find_doubting_partition(struct link_run *run)
     return has_met ? NULL : "The link has no topic that could reach the old source";
 }
 
-static bool ask_for_cluster_id(const struct link_run *run, const char *doubt)
+static bool advise_cluster_id(const struct link_run *run, const char *doubt)
 {
     const char *name = run->selection.name;
     cli_note(run->command,
@@ -171,7 +171,7 @@ static bool may_change_source(struct link_run *run, bool is_stuck)
         const char *doubt = run->cluster_id ? NULL : find_doubting_partition(run);
         if (!run->cluster_id && !doubt && !link_cluster_is_at_each_address(&run->source))
             doubt = "Not every address in --source leads to it";
-        return !doubt || ask_for_cluster_id(run, doubt);
+        return !doubt || advise_cluster_id(run, doubt);
     }
     return false;
 }
@@ -213,7 +213,7 @@ bool link_resync(struct link_run *run)
     }
     bool has_change = change->n_topics > 0 || is_other_cluster;
     if (is_other_cluster && change->n_topics == 0 && !run->cluster_id)
-        return ask_for_cluster_id(run, "It has none of these topics, or has them with fewer partitions");
+        return advise_cluster_id(run, "It has none of these topics, or has them with fewer partitions");
     if (!has_change && left.count == 0) {
         cli_note(run->command, is_stuck ? "nothing can be resynced" : "no partition is stuck, and no compacted one differs");
         /* A link that has just started, or was altered, has yet to find its stuck partitions again. */
