@@ -11,7 +11,8 @@ done
 must "make image in the clone" quiet_make -C "$work/source" image
 prints_nothing "git sees no new file" git -C "$work/source" status --short
 mv "$work/source/build/"{dist,release-profile} "$work"
-check_image_size "$work"/dist/*-image-*.tar
+# Released images are built with Debian's gcc 12. With a profile, a later compiler makes a larger program.
+check_image_size "$work"/dist/*-image-*.tar $(($(gcc -dumpversion | cut -d. -f1) > 12))
 rm -rf "$work/source" && mkdir "$work/source" # the same path, which goes into the program's build id
 tar -C "$work/source" --strip-components=1 -xf "$work"/dist/*-source.tar.gz
 mkdir "$work/source/build" && mv "$work/release-profile" "$work/source/build"
