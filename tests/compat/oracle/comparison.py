@@ -77,8 +77,15 @@ class Comparison:
         """If one broker has answered a blocked request, the other has to."""
         self.skiff.await_dispatch()
         self.kafka.await_dispatch()
-        while ready := [number for number in self.blocked if self.kafka.has_response(number) or self.skiff.has_response(number)]:
+        while ready := [number for number in self.blocked if self._is_answered(number)]:
             self._compare(ready[0], self.skiff.response(ready[0]), self.blocked.pop(ready[0]))
+
+    def _is_answered(self, number: int) -> bool:
+        """The answer to a stable group's SyncGroup may still wait for a flush, and a JoinGroup sent before it would change it."""
+        if self.kafka.has_response(number) or self.skiff.has_response(number):
+            return True
+        request = self.history[number].request
+        return request.api == "SyncGroup" and self.kafka.describe_classic(request.body["GroupId"])["GroupState"] == "Stable"
 
     def _compare(self, number: int, skiff: Response, on_response: Callable[[Message], None]) -> None:
         """Kafka's reads may lag, and it resolves a new member's regex later, so these are repeated. Skiff has to be right at once."""

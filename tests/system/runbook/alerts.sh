@@ -269,7 +269,7 @@ page_skifflimitnear() {
   given python3 "$here/take_ids.py" "${address##*:}"
   fires "$HTTP uses [0-9]+% of its limit transaction_bytes"
   step 1 "transactional.id.expiration.ms"
-  TIME=1s step 2
+  TIME=1ms step 2 # an id that is not due at the one early sweep would stay until the hourly one
   given await 60 shows 'used_ratio.limit="transaction_bytes". 0$' curl -fsS "$HTTP/metrics"
   given admin cluster config --unset transactional.id.expiration.ms
   TIME=1h step 3

@@ -158,6 +158,8 @@ def test_minio(kit):
 def start_minio_with_kms(kit):
     """libcurl takes every name below localhost for the loopback address."""
     port = start_minio(kit, MINIO_DOMAIN="s3.localhost", MINIO_KMS_SECRET_KEY="logs:" + base64.b64encode(os.urandom(32)).decode())
+    # MinIO makes buckets before it has loaded its users, and its STS refuses every request until then. This check waits for both.
+    wait_until(lambda: ask_server(kit, port, "minio/health/cluster").returncode == 0, 120)
     wait_until(lambda: has_made_bucket(kit, port), 120)
     return port
 
