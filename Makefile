@@ -67,8 +67,7 @@ WARN += -Werror
 endif
 # Only MODE=debug describes variables, since they take a fifth more time to compile. CFLAGS=-g3 adds them to the same code.
 DEBUG_INFO := $(if $(filter debug,$(MODE)),-g3,-g1)
-# c2x is the name of C23 that the compilers of Debian 12 know, too.
-BASE   := -std=c2x $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
+BASE   := -std=c23 $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict-aliasing -fvisibility=hidden -pthread
 CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64  := -fcf-protection=full
 HARDEN_aarch64 := -mbranch-protection=standard

@@ -156,11 +156,7 @@ uint32_t crc32c_extend_by(enum crc32c_method method, uint32_t crc, struct slice 
 #else
 static enum crc32c_method detect_crc_method(void) { return CRC32C_TABLES; }
 
-uint32_t crc32c_extend_by(enum crc32c_method method, uint32_t crc, struct slice bytes)
-{
-    (void)method;
-    return extend_by_tables(crc, bytes);
-}
+uint32_t crc32c_extend_by(enum crc32c_method, uint32_t crc, struct slice bytes) { return extend_by_tables(crc, bytes); }
 #endif
 
 __attribute__((constructor)) static void prepare_crc(void)

@@ -73,9 +73,8 @@ void env_at_turn_end(struct env *env, struct env_turn_end *turn_end)
     if (!list_is_linked(&turn_end->node)) list_push_back(&env->turn_ends, &turn_end->node);
 }
 
-void env_cancel_turn_end(struct env *env, struct env_turn_end *turn_end)
+void env_cancel_turn_end(struct env *, struct env_turn_end *turn_end)
 {
-    (void)env;
     if (list_is_linked(&turn_end->node)) list_remove(&turn_end->node);
 }
 

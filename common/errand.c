@@ -93,20 +93,18 @@ static void drop_signals(struct env_message *message)
     errand_unref(errand);
 }
 
-static void deliver_signals(struct env_message *message, int64_t now_us)
+static void deliver_signals(struct env_message *message, int64_t)
 {
     struct errand_leg *leg = leg_of_signals(message);
     uint32_t signals = atomic_exchange(&leg->signals.bits, 0);
-    (void)now_us;
     if (!leg->has_returned) leg->errand->type->on_signal(leg, signals);
     errand_unref(leg->errand);
 }
 
-static void deliver_notes(struct env_message *message, int64_t now_us)
+static void deliver_notes(struct env_message *message, int64_t)
 {
     struct errand_leg *leg = leg_of_notes(message);
     uint32_t notes = atomic_exchange(&leg->notes.bits, 0);
-    (void)now_us;
     if (!leg->errand->is_over) leg->errand->type->on_note(leg, notes);
     errand_unref(leg->errand);
 }

@@ -15,10 +15,9 @@ static void set_claim_waiting(struct shared_claim *claim, bool is_waiting)
 }
 
 /* A take that fails again sets the timer again. Until that is known, the other loops must go on seeing this one as waiting. */
-static void on_claim_timer(struct env_timer *timer, int64_t now_us)
+static void on_claim_timer(struct env_timer *timer, int64_t)
 {
     struct shared_claim *claim = CONTAINER_OF(timer, struct shared_claim, timer);
-    (void)now_us;
     claim->on_retry(claim);
     if (!heap_is_linked(&timer->node)) set_claim_waiting(claim, false);
 }

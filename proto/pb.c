@@ -12,7 +12,7 @@
 size_t pb_unpack_budget(size_t size) { return UNPACK_BASE + size * UNPACK_FACTOR; }
 
 static void *arena_allocate(void *arena, size_t size) { return arena_try_alloc(arena, size); }
-static void arena_keep(void *arena, void *pointer) { (void)arena, (void)pointer; }
+static void arena_keep(void *, void *) {}
 
 void *pb_unpack(const ProtobufCMessageDescriptor *descriptor, struct slice bytes, struct arena *arena)
 {
@@ -94,17 +94,9 @@ bool pb_uuid(ProtobufCBinaryData data, struct uuid *out)
     return true;
 }
 
-static void *heap_allocate(void *user, size_t size)
-{
-    (void)user;
-    return mem_alloc(size);
-}
+static void *heap_allocate(void *, size_t size) { return mem_alloc(size); }
 
-static void heap_release(void *user, void *pointer)
-{
-    (void)user;
-    mem_free(pointer);
-}
+static void heap_release(void *, void *pointer) { mem_free(pointer); }
 
 void *pb_clone(const ProtobufCMessage *message)
 {

@@ -40,10 +40,9 @@ static void add_grant_request(const struct bearer_source *source, struct arena *
         download->form = ARENA_TEXT(arena, "%s&scope=%s", download->form, url_encoded(arena, source->scope));
 }
 
-static void on_token_downloaded(struct env_download *download, struct slice body, const char *reason, int64_t now_us)
+static void on_token_downloaded(struct env_download *download, struct slice body, const char *reason, int64_t)
 {
     struct token_download *job = CONTAINER_OF(download, struct token_download, download);
-    (void)now_us;
     if (slice_is_null(body))
         job->wrong = ARENA_TEXT(job->arena, "no token from " URL_SETTING ": %s", reason);
     else

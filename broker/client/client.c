@@ -75,11 +75,7 @@ int16_t client_judge(struct client *client, int16_t error, struct slice message)
 
 /* ---- waiting ------------------------------------------------------------------------------------------------------- */
 
-static void on_pause(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    io_stop(CONTAINER_OF(timer, struct client_core, pause)->io);
-}
+static void on_pause(struct env_timer *timer, int64_t) { io_stop(CONTAINER_OF(timer, struct client_core, pause)->io); }
 
 int64_t client_now_us(struct client *client)
 {

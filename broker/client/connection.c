@@ -59,10 +59,9 @@ static void *refuse_as_unserved(struct client *client, const struct client_node 
 
 /* ---- the exchange of bytes ---- */
 
-static void on_client_answered(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_client_answered(struct channel_call *call, enum err err, struct buf *, struct slice body, int64_t)
 {
     struct question *question = call->user;
-    (void)frame, (void)now_us;
     question->err = err;
     if (!err) question->body = arena_copy(&question->core->arena, body);
     if (!question->unanswered || --*question->unanswered == 0) io_stop(question->core->io);

@@ -133,9 +133,8 @@ void controller_channel_alter_partition(struct controller_channel *cc, struct al
     controller_schedule(cc);
 }
 
-void controller_channel_cancel_alter(struct controller_channel *cc, struct alter_partition *item)
+void controller_channel_cancel_alter(struct controller_channel *, struct alter_partition *item)
 {
-    (void)cc;
     if (list_is_linked(&item->node)) list_remove(&item->node);
 }
 
@@ -223,10 +222,9 @@ static void repeat_forward(struct forward *forward, int64_t now_us)
     controller_schedule(forward->owner);
 }
 
-static void on_forward_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_forward_answer(struct channel_call *call, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
     struct forward *forward = CONTAINER_OF(call, struct forward, call);
-    (void)frame;
     if (err != ERR_OK) { /* connection lost: try again, perhaps with the next controller, until the forward's own timer ends it */
         repeat_forward(forward, now_us);
         return;

@@ -34,9 +34,8 @@ Skiff__Sender controller_sender(struct controller_channel *cc)
     return sender;
 }
 
-static void on_controller_response(struct typed_call *typed, enum err err, const void *message, int64_t now_us)
+static void on_controller_response(struct typed_call *typed, enum err, const void *message, int64_t now_us)
 {
-    (void)err;
     struct controller_rpc *rpc = CONTAINER_OF(typed, struct controller_rpc, typed);
     rpc->is_out = false;
     rpc->done(rpc, message, now_us);
@@ -448,16 +447,10 @@ static void disconnect_controller(struct controller_channel *cc)
     controller_schedule(cc);
 }
 
-static void on_controller_connected(void *user, struct channel *channel, int64_t now_us)
-{
-    (void)channel;
-    (void)now_us;
-    ((struct controller_channel *)user)->connect_failures = 0;
-}
+static void on_controller_connected(void *user, struct channel *, int64_t) { ((struct controller_channel *)user)->connect_failures = 0; }
 
-static void on_controller_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_controller_closed(void *user, struct channel *channel, enum err, int64_t now_us)
 {
-    (void)err;
     struct controller_channel *cc = user;
     if (cc->channel != channel) return;
     cc->channel = NULL;
@@ -475,9 +468,8 @@ struct channel *controller_connect(struct controller_channel *cc, const char *pu
                         FRAME_BYTES_MAX, handler);
 }
 
-void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t term)
+void controller_channel_on_leader(struct controller_channel *cc, int32_t leader_id, const char *host, uint16_t port, int64_t)
 {
-    (void)term;
     struct controller_rpc *all[] = ALL_RPCS(cc);
     for (size_t i = 0; i < ARRAY_COUNT(all); i++) all[i]->not_before_us = 0;
     bool is_same = cc->leader_id == leader_id && cc->port == port && leader_id >= 0 && strcmp(cc->host, host) == 0;
@@ -535,9 +527,8 @@ static void on_controller_pump(struct env_turn_end *turn_end, int64_t now_us)
     set_controller_timer(cc);
 }
 
-static void on_controller_timer(struct env_timer *timer, int64_t now_us)
+static void on_controller_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     controller_schedule(CONTAINER_OF(timer, struct controller_channel, timer));
 }
 

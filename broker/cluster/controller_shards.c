@@ -79,11 +79,10 @@ void controller_tell_followers(const struct controller_channel *cc, struct lease
 
 static void drop_shard_news(struct env_message *message) { mem_free(CONTAINER_OF(message, struct shard_news, message)); }
 
-static void on_shard_news(struct env_message *message, int64_t now_us)
+static void on_shard_news(struct env_message *message, int64_t)
 {
     struct shard_news *news = CONTAINER_OF(message, struct shard_news, message);
     struct follower_view *view = news->from;
-    (void)now_us;
     view->applied_index = news->applied_index;
     view->started_epoch = news->started_epoch;
     view->full = mem_realloc(view->full, news->full_count + 1, sizeof *view->full);

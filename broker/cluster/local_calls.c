@@ -36,7 +36,7 @@ static void abandon_local_call(struct local_call *local)
     stand_in_abandon(&local->stand_in);
 }
 
-static void ignore_local_progress(struct stand_in *stand_in) { (void)stand_in; }
+static void ignore_local_progress(struct stand_in *) {}
 
 static void on_local_call_served(struct stand_in *stand_in)
 {

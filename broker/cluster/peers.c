@@ -69,11 +69,7 @@ static void retire_peer_link(struct peer_link *link)
 }
 
 /* Only a link without calls hears this: the last call of another one has closed the channel. */
-static void on_peer_link_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    retire_peer_link(user);
-}
+static void on_peer_link_closed(void *user, struct channel *, enum err, int64_t) { retire_peer_link(user); }
 
 /* Later calls would wait behind one that is not answered, so that retires the link. */
 static void leave_peer_link(struct peer_call *call, bool is_link_usable)

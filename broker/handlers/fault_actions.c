@@ -43,10 +43,9 @@ static void end_action_call(struct action_call *call, enum kafka_error error, co
 
 /* ---- groups ---- */
 
-static void on_group_action_done(struct group_call *group, int64_t now_us)
+static void on_group_action_done(struct group_call *group, int64_t)
 {
     struct group_request *done = &group->request;
-    (void)now_us;
     end_action_call(CONTAINER_OF(group, struct action_call, group), done->out.forced.error,
                     arena_text(&done->arena, done->out.forced.member_id));
 }

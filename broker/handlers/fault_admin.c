@@ -63,11 +63,10 @@ static void remove_shard_rule(struct dispatch *shard, struct fault_rule *rule)
     fault_rule_unref(rule);
 }
 
-static void change_shard_rules(struct errand_leg *leg, int64_t now_us)
+static void change_shard_rules(struct errand_leg *leg, int64_t)
 {
     const struct rule_errand *e = rule_errand_of(leg->errand);
     struct dispatch *shard = CONTAINER_OF(leg, struct rule_leg, leg)->shard;
-    (void)now_us;
     if (e->change == SKIFF__FAULT_REQUEST__BODY_ADD) add_shard_rule(shard, e->rules[0]);
     for (size_t i = 0; e->change == SKIFF__FAULT_REQUEST__BODY_REMOVE && i < e->rule_count; i++) remove_shard_rule(shard, e->rules[i]);
     errand_return(leg);
@@ -75,13 +74,12 @@ static void change_shard_rules(struct errand_leg *leg, int64_t now_us)
 
 /* ---- at the first shard ---- */
 
-static void respond_with_rules(struct errand *errand, int64_t now_us)
+static void respond_with_rules(struct errand *errand, int64_t)
 {
     const struct rule_errand *e = rule_errand_of(errand);
     Skiff__FaultStatus *statuses = mem_calloc(e->rule_count, sizeof *statuses), *list[FAULT_RULES_MAX];
     Skiff__FaultResponse response;
     skiff__fault_response__init(&response);
-    (void)now_us;
     for (size_t i = 0; i < e->rule_count; i++) {
         list[i] = &statuses[i];
         skiff__fault_status__init(list[i]);

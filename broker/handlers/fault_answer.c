@@ -52,9 +52,8 @@ static void end_held_answer(struct request *request)
     mem_free(held);
 }
 
-static void on_held_answer_due(struct env_timer *timer, int64_t now_us)
+static void on_held_answer_due(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     end_held_answer(CONTAINER_OF(timer, struct held_answer, timer)->request);
 }
 

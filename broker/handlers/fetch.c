@@ -93,10 +93,9 @@ static void refuse_fetch_partition(struct fetch_call *f, int32_t partition, enum
     to->aborted_transactions_count = 0; /* as Kafka has it here */
 }
 
-static void on_fetch_records(void *context, struct slice token, const struct env_piece **pieces, size_t *count)
+static void on_fetch_records(void *, struct slice token, const struct env_piece **pieces, size_t *count)
 {
     const struct fetch_result *result = (const void *)token.p;
-    (void)context;
     *pieces = result->pieces;
     *count = result->piece_count;
 }
@@ -203,11 +202,10 @@ static void review_fetch_faults(struct fetch_call *f, struct fetch_response *res
     }
 }
 
-static void on_fetched(struct replica_fetch *fetch, int64_t now_us)
+static void on_fetched(struct replica_fetch *fetch, int64_t)
 {
     struct fetch_call *f = CONTAINER_OF(fetch, struct fetch_call, fetch);
     struct fetch_response response = {.error_code = (int16_t)fetch->error, .session_id = fetch->answer_session_id};
-    (void)now_us;
     end_wait(f);
     call_resume(f->call);
     if (!can_name_results(f)) response = (struct fetch_response){.error_code = KAFKA_FETCH_SESSION_ID_NOT_FOUND};

@@ -88,10 +88,9 @@ void respond_error(struct call *call, const void *message, enum kafka_error erro
 
 /* ---- forwarding -------------------------------------------------------------------------------------------------- */
 
-static void on_forwarded(struct forward *forward, enum kafka_error error, struct buf *frame, struct slice body, int64_t now_us)
+static void on_forwarded(struct forward *forward, enum kafka_error error, struct buf *frame, struct slice body, int64_t)
 {
     struct forward_call *f = CONTAINER_OF(forward, struct forward_call, forward);
-    (void)now_us;
     if (error)
         respond_error(f->call, f->message, error, error_text(error));
     else if (f->answer)
@@ -167,11 +166,10 @@ enum request_progress forward_part(struct call *call, const void *message, int64
     return REQUEST_BLOCKED;
 }
 
-static void answer_in_old_version(struct call *call, void *state, struct slice body)
+static void answer_in_old_version(struct call *call, void *, struct slice body)
 {
     const struct forward_call *f = call->state;
     const enum kmsg kmsg = api_response(call->api_key);
-    (void)state;
     call->arena.cap = SIZE_MAX; /* the changes are made, so the client must hear of them */
     void *response = arena_alloc(&call->arena, codec_struct_size(kmsg));
     if (codec_decode_exact(kmsg, version_for_controller(call), body, &call->arena, response) == ERR_OK)

@@ -50,12 +50,11 @@ static void on_order_carried_out(struct group_call *group, int64_t now_us)
 }
 
 /* A heartbeat does not wait for its order. */
-static void on_done(struct group_call *group, int64_t now_us)
+static void on_done(struct group_call *group, int64_t)
 {
     struct group_fan *fan = CONTAINER_OF(group, struct group_fan_item, group)->fan;
     struct dispatch *dispatch = fan->call->dispatch;
     bool is_awaited = group->request.order.count > 0 && group->request.type != GROUP_SHARE_HEARTBEAT;
-    (void)now_us;
     fan->is_too_much |= group->request.is_too_much;
     group->done = on_order_carried_out;
     if (group->request.order.count > 0) share_order_run(queues_states(dispatch->queues), dispatch->groups, group, is_awaited);

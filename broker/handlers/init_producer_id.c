@@ -17,10 +17,9 @@ static void answer_producer_id(struct call *call, enum kafka_error error, int64_
     call_respond(call, &response);
 }
 
-static void on_producer_id(struct producer_id_request *request, enum kafka_error error, int64_t producer_id, int64_t now_us)
+static void on_producer_id(struct producer_id_request *request, enum kafka_error error, int64_t producer_id, int64_t)
 {
     struct init_producer_id_call *i = CONTAINER_OF(request, struct init_producer_id_call, request);
-    (void)now_us;
     if (i->is_answered) *i->is_answered = true;
     answer_producer_id(i->call, error, producer_id);
 }

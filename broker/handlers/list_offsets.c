@@ -26,12 +26,11 @@ static void finish_one_list_offset(struct list_offsets_call *l)
 
 /* Version 0 answers with a descending list, which in Kafka has the end of the log and the starts of its segments. Here it has the offset
  * that was asked for, and then the start of the log. For a time after all records, that offset is the end of the log. */
-static void on_listed_old_style(struct replica_list_offset *request, int64_t now_us)
+static void on_listed_old_style(struct replica_list_offset *request, int64_t)
 {
     struct list_offsets_item *item = CONTAINER_OF(request, struct list_offsets_item, request);
     struct list_offsets_response_partitions *answer = item->answer;
     int32_t *count = &answer->old_style_offsets_count;
-    (void)now_us;
     answer->error_code = (int16_t)request->error;
     if (request->error)
         *count = 0;
@@ -45,10 +44,9 @@ static void on_listed_old_style(struct replica_list_offset *request, int64_t now
     replica_manager_list_offset(item->owner->call->dispatch->replicas, request);
 }
 
-static void on_listed(struct replica_list_offset *request, int64_t now_us)
+static void on_listed(struct replica_list_offset *request, int64_t)
 {
     struct list_offsets_item *item = CONTAINER_OF(request, struct list_offsets_item, request);
-    (void)now_us;
     item->answer->error_code = (int16_t)request->error;
     item->answer->timestamp = request->found_timestamp;
     item->answer->offset = request->offset;

@@ -21,10 +21,9 @@ static void finish_one_log_admin(struct delete_records_call *d)
     if (--d->pending == 0) call_respond(d->call, &d->response);
 }
 
-static void on_deleted(struct replica_delete_records *request, int64_t now_us)
+static void on_deleted(struct replica_delete_records *request, int64_t)
 {
     struct delete_records_item *item = CONTAINER_OF(request, struct delete_records_item, request);
-    (void)now_us;
     item->answer->error_code = (int16_t)request->error;
     item->answer->low_watermark = request->low_watermark;
     finish_one_log_admin(item->owner);

@@ -93,10 +93,9 @@ static void add_limit_facts(struct call *call, struct api_versions_response *res
 }
 
 /* A client without the right still learns the version, which every command may need. */
-enum request_progress handle_node_facts(struct call *call, const void *message)
+enum request_progress handle_node_facts(struct call *call, const void *)
 {
     struct api_versions_response response = api_versions_describe(call, true);
-    (void)message;
     if (access_would_allow_cluster(&call->access, call->handler->operation)) {
         add_process_facts(call, &response);
         add_replica_facts(call, &response);
@@ -109,11 +108,10 @@ enum request_progress handle_node_facts(struct call *call, const void *message)
 
 /* ---- ListConnections ---- */
 
-enum request_progress handle_list_connections(struct call *call, const void *message)
+enum request_progress handle_list_connections(struct call *call, const void *)
 {
     const struct server *server = call->dispatch->server;
     struct api_versions_response response = api_versions_describe(call, true);
-    (void)message;
     if (server) {
         response.skiff_connection_count = (int32_t)server->own_count;
         response.skiff_connections_count = server_list_connections(server, CONNECTIONS_LISTED_MAX / call->dispatch->shard_count,

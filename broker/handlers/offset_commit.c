@@ -183,12 +183,11 @@ static struct txn_offset_commit_response_topics txn_committed_topic(struct call 
     return to;
 }
 
-static void answer_txn_commit(struct group_call *group, int64_t now_us)
+static void answer_txn_commit(struct group_call *group, int64_t)
 {
     const struct txn_commit *commit = CONTAINER_OF(group, struct txn_commit, group);
     struct call *call = commit->call;
     struct txn_offset_commit_response response = {.topics_count = commit->plain.topics_count};
-    (void)now_us;
     response.topics = arena_calloc(&call->arena, (size_t)response.topics_count, sizeof *response.topics);
     for (int32_t i = 0; i < response.topics_count; i++)
         response.topics[i] = txn_committed_topic(

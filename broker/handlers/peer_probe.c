@@ -48,10 +48,8 @@ static void settle_peer(struct peer *peer, enum peer_sign sign, int64_t now_us)
 
 /* ---- the connection ------------------------------------------------------------------------------------------------ */
 
-static void on_probe_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_probe_answer(struct channel_call *call, enum err err, struct buf *, struct slice, int64_t now_us)
 {
-    (void)frame;
-    (void)body;
     if (err == ERR_OK) settle_peer(call->user, PEER_ALIVE, now_us);
     if (err == ERR_TIMEOUT) settle_peer(call->user, PEER_SILENT, now_us);
     /* After any other error on_probe_closed() follows. */

@@ -134,10 +134,9 @@ static void inject_errors_after_append(struct produce_call *p)
         if (!part->error) part->error = injected_produce_error(p->call, part);
 }
 
-static void on_produced(struct replica_produce *produce, int64_t now_us)
+static void on_produced(struct replica_produce *produce, int64_t)
 {
     struct produce_call *p = CONTAINER_OF(produce, struct produce_call, produce);
-    (void)now_us;
     if (p->call->watch) fault_watch_review(p->call, NULL);
     if (p->call->fault && p->call->fault->effect == EFFECT_ERROR_AFTER) inject_errors_after_append(p);
     for (size_t i = 0; i < produce->partition_count; i++) fill_answer(p, &produce->partitions[i], p->places[i].answer);

@@ -2,10 +2,9 @@
  * requests, until the broker has read the metadata with its users. */
 #include "broker/handlers/handler.h"
 
-enum request_progress handle_sasl(struct call *call, const void *message)
+enum request_progress handle_sasl(struct call *call, const void *)
 {
     struct request *request = call->request;
-    (void)message;
     call_end(call);
     return request_serve_sasl(request);
 }

@@ -47,16 +47,11 @@ static void end_shard_sessions(struct dispatch *home, const struct replica_fetch
 
 /* ---- at the shard with the partitions ---- */
 
-static void on_leg_fetched(struct replica_fetch *fetch, int64_t now_us)
-{
-    (void)now_us;
-    errand_return(&CONTAINER_OF(fetch, struct fetch_leg, fetch)->leg);
-}
+static void on_leg_fetched(struct replica_fetch *fetch, int64_t) { errand_return(&CONTAINER_OF(fetch, struct fetch_leg, fetch)->leg); }
 
-static void begin_fetch_leg(struct errand_leg *base, int64_t now_us)
+static void begin_fetch_leg(struct errand_leg *base, int64_t)
 {
     struct fetch_leg *leg = fetch_leg_of(base);
-    (void)now_us;
     replica_manager_fetch(leg->shard->replicas, &leg->fetch);
 }
 

@@ -43,34 +43,30 @@ static void on_leg_dequeued(struct replica_produce *produce)
     if (produce_errand_of(leg->leg.errand)->wants_dequeued) errand_note(&leg->leg, PRODUCE_DEQUEUED);
 }
 
-static void on_leg_produced(struct replica_produce *produce, int64_t now_us)
+static void on_leg_produced(struct replica_produce *produce, int64_t)
 {
-    (void)now_us;
     errand_return(&CONTAINER_OF(produce, struct produce_leg, produce)->leg);
 }
 
-static void begin_produce_leg(struct errand_leg *base, int64_t now_us)
+static void begin_produce_leg(struct errand_leg *base, int64_t)
 {
     struct produce_leg *leg = CONTAINER_OF(base, struct produce_leg, leg);
-    (void)now_us;
     if (leg->produce.has_transactional_id)
         (void)produce_in_txn(&leg->txn, leg->shard, produce_errand_of(base->errand)->transactional_id, &leg->produce);
     else
         replica_manager_produce(leg->shard->replicas, &leg->produce);
 }
 
-static void cancel_produce_leg(struct errand_leg *base, uint32_t signals)
+static void cancel_produce_leg(struct errand_leg *base, uint32_t)
 {
-    (void)signals;
     if (produce_txn_cancel(&CONTAINER_OF(base, struct produce_leg, leg)->txn)) errand_return(base);
 }
 
 /* ---- at home ---- */
 
-static void on_produce_note(struct errand_leg *leg, uint32_t notes)
+static void on_produce_note(struct errand_leg *leg, uint32_t)
 {
     struct produce_errand *e = produce_errand_of(leg->errand);
-    (void)notes;
     if (++e->dequeued_count == e->leg_count) e->whole->on_dequeued(e->whole);
 }
 

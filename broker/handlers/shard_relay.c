@@ -40,20 +40,15 @@ static void on_stand_in_finished(struct stand_in *stand_in)
     errand_return(&leg->leg);
 }
 
-static void begin_relay_leg(struct errand_leg *base, int64_t now_us)
+static void begin_relay_leg(struct errand_leg *base, int64_t)
 {
     struct relay_leg *leg = CONTAINER_OF(base, struct relay_leg, leg);
-    (void)now_us;
     list_push_back(&leg->shard->visitors, &leg->in_shard);
     enum request_progress progress = leg->shard->admit(leg->shard->admit_user, leg->stand_in.request);
     if (!base->has_returned && progress == REQUEST_PARKED) errand_note(base, RELAY_UNBLOCKED);
 }
 
-static void abandon_relay_leg(struct errand_leg *base, uint32_t signals)
-{
-    (void)signals;
-    stand_in_abandon(&CONTAINER_OF(base, struct relay_leg, leg)->stand_in);
-}
+static void abandon_relay_leg(struct errand_leg *base, uint32_t) { stand_in_abandon(&CONTAINER_OF(base, struct relay_leg, leg)->stand_in); }
 
 struct fault_rule *shard_relay_fault(const struct request *request)
 {
@@ -79,9 +74,8 @@ static void on_relay_note(struct errand_leg *base, uint32_t notes)
     if (news & RELAY_UNBLOCKED) request_unblock(relay->request);
 }
 
-static void on_relay_leg_back(struct errand_leg *leg, int64_t now_us)
+static void on_relay_leg_back(struct errand_leg *leg, int64_t)
 {
-    (void)now_us;
     if (leg->errand->pending > 1) on_relay_note(leg, RELAY_ALL_NOTES);
 }
 
@@ -106,11 +100,10 @@ static void merge_relayed_answers(struct relay *relay)
     call_respond(call, merged);
 }
 
-static void on_all_relayed(struct errand *errand, int64_t now_us)
+static void on_all_relayed(struct errand *errand, int64_t)
 {
     struct relay *relay = relay_of(errand);
     struct buf *answer = relay->legs[0].stand_in.answer;
-    (void)now_us;
     for (const struct relay_leg *leg = relay->legs; leg < relay->legs + relay->leg_count; leg++) {
         if (leg->stand_in.answer) continue;
         request_close(relay->request, "%s", leg->stand_in.refusal ? leg->stand_in.refusal : "a shard has not responded");

@@ -69,11 +69,7 @@ static shard_set route_link_query(const struct call *call, const void *message)
     return 1u << (uint32_t)request->skiff_shard % call->dispatch->shard_count;
 }
 
-static shard_set route_to_all(const struct call *call, const void *request)
-{
-    (void)request;
-    return shard_set_of_all(call->dispatch);
-}
+static shard_set route_to_all(const struct call *call, const void *) { return shard_set_of_all(call->dispatch); }
 
 static shard_set route_offset_fetch(const struct call *call, const void *message)
 {

@@ -38,10 +38,9 @@ struct disconnection {
 
 static void drop_disconnection(struct env_message *message) { mem_free(CONTAINER_OF(message, struct disconnection, message)); }
 
-static void on_disconnection(struct env_message *message, int64_t now_us)
+static void on_disconnection(struct env_message *message, int64_t)
 {
     struct disconnection *news = CONTAINER_OF(message, struct disconnection, message);
-    (void)now_us;
     queues_on_disconnect(news->shard->queues, news->tag);
     mem_free(news);
 }

@@ -76,10 +76,9 @@ static void fill_share_partition(struct share_exchange *x, const struct share_pa
     name_share_leader(x, part, &to->current_leader.leader_id, &to->current_leader.leader_epoch);
 }
 
-static void on_share_records(void *context, struct slice token, const struct env_piece **pieces, size_t *count)
+static void on_share_records(void *, struct slice token, const struct env_piece **pieces, size_t *count)
 {
     const struct share_part *part = (const void *)token.p;
-    (void)context;
     *pieces = part->pieces;
     *count = part->piece_count;
 }
@@ -114,12 +113,11 @@ static const struct share_part **share_parts_by_topic(struct share_exchange *x, 
     return sorted;
 }
 
-static void answer_share_fetch(struct share_call *share, int64_t now_us)
+static void answer_share_fetch(struct share_call *share, int64_t)
 {
     struct share_exchange *x = CONTAINER_OF(share, struct share_exchange, share);
     struct call *call = x->call;
     size_t count = 0;
-    (void)now_us;
     call_resume(call);
     const struct share_part **parts = share_parts_by_topic(x, &count);
     struct share_fetch_response response = {.acquisition_lock_timeout_ms = share_lock_ms(x),
@@ -141,12 +139,11 @@ static void answer_share_fetch(struct share_call *share, int64_t now_us)
     call_end(call);
 }
 
-static void answer_share_acknowledge(struct share_call *share, int64_t now_us)
+static void answer_share_acknowledge(struct share_call *share, int64_t)
 {
     struct share_exchange *x = CONTAINER_OF(share, struct share_exchange, share);
     struct call *call = x->call;
     size_t count = 0;
-    (void)now_us;
     const struct share_part **parts = share_parts_by_topic(x, &count);
     struct share_acknowledge_response response = {.acquisition_lock_timeout_ms = share_lock_ms(x),
                                                   .responses = arena_calloc(&call->arena, count, sizeof *response.responses)};

@@ -37,12 +37,11 @@ static void set_share_lag(struct offsets_exchange *x, size_t i, int64_t end)
 }
 
 /* A leader that does not answer leaves the lag unknown. */
-static void on_log_ends(struct peer_call *link, const void *message, int64_t now_us)
+static void on_log_ends(struct peer_call *link, const void *message, int64_t)
 {
     const struct end_question *question = CONTAINER_OF(link, struct end_question, link);
     const struct list_offsets_response *response = message;
     struct offsets_exchange *x = question->exchange;
-    (void)now_us;
     for (size_t k = 0; response && (size_t)response->topics_count == question->count && k < question->count; k++)
         if (response->topics[k].partitions_count == 1 && !response->topics[k].partitions->error_code)
             set_share_lag(x, question->asked[k], response->topics[k].partitions->offset);
@@ -94,11 +93,10 @@ static void on_log_ends_abandoned(struct request *request)
 }
 
 /* Until its first acknowledgement a group has no offset to show, as in Kafka. */
-static void on_share_summaries(struct state_batch *batch, int64_t now_us)
+static void on_share_summaries(struct state_batch *batch, int64_t)
 {
     struct offsets_exchange *x = CONTAINER_OF(batch, struct offsets_exchange, batch);
     struct request *request = x->call->request;
-    (void)now_us;
     for (size_t i = 0; i < batch->count; i++) {
         const struct state_request *state = &batch->requests[i];
         bool is_missing = state->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || state->error == KAFKA_INVALID_REQUEST;

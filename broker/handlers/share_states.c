@@ -35,12 +35,11 @@ static const struct state_request *next_state_answer(void *context)
     return request;
 }
 
-static void answer_state_exchange(struct state_batch *batch, int64_t now_us)
+static void answer_state_exchange(struct state_batch *batch, int64_t)
 {
     struct state_exchange *x = CONTAINER_OF(batch, struct state_exchange, batch);
     struct call *call = x->call;
     const void *response = state_wire_respond(call->api_key, x->message, next_state_answer, x, &call->arena);
-    (void)now_us;
     for (size_t i = 0; i < batch->count; i++) share_progress_deinit(&batch->requests[i].progress);
     call_respond(call, response);
 }

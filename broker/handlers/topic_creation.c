@@ -72,13 +72,12 @@ static void creation_destroy(struct topic_creation *creation)
     mem_free(creation);
 }
 
-static void on_created(struct forward *forward, enum kafka_error error, struct buf *frame, struct slice body, int64_t now_us)
+static void on_created(struct forward *forward, enum kafka_error error, struct buf *, struct slice body, int64_t now_us)
 {
     struct topic_creation *creation = forward->user;
     struct create_topics_response response;
     struct arena arena;
     struct slice reason = SLICE_NULL;
-    (void)frame;
     arena_init(&arena, codec_decode_budget(body.n));
     if (!error && !codec_decode_exact(KMSG_CREATE_TOPICS_RESPONSE, CREATE_TOPICS_VERSION, body, &arena, &response) &&
         response.topics_count == 1) {

@@ -20,9 +20,8 @@ struct requested_marker {
     struct write_txn_markers_response_partitions *answer;
 };
 
-static void on_requested_marker(struct replica_marker *marker, int64_t now_us)
+static void on_requested_marker(struct replica_marker *marker, int64_t)
 {
-    (void)now_us;
     struct markers_call *m = marker->user;
     CONTAINER_OF(marker, struct requested_marker, marker)->answer->error_code = (int16_t)marker->error;
     if (--m->pending > 0) return;

@@ -50,11 +50,7 @@ static void close_relayed_pair(struct relayed_pair *pair)
     forget_relayed_pair(pair);
 }
 
-static void on_relayed_stall(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    close_relayed_pair(CONTAINER_OF(timer, struct relayed_pair, stall));
-}
+static void on_relayed_stall(struct env_timer *timer, int64_t) { close_relayed_pair(CONTAINER_OF(timer, struct relayed_pair, stall)); }
 
 static void pause_relayed_stream(struct relayed_pair *pair, struct env_stream *stream)
 {
@@ -133,10 +129,9 @@ static bool make_room_in_relay(struct https_relay *relay)
     return true;
 }
 
-static void on_https_accepted(void *user, struct env_stream *stream, int64_t now_us)
+static void on_https_accepted(void *user, struct env_stream *stream, int64_t)
 {
     struct https_relay *relay = user;
-    (void)now_us;
     if (relay->pair_count >= relay->options.connections_max && !make_room_in_relay(relay)) return;
     struct relayed_pair *pair = mem_alloc(sizeof *pair);
     *pair = (struct relayed_pair){.relay = relay, .outer = stream};

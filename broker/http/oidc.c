@@ -57,10 +57,9 @@ struct issuer_call {
     char reason[TLS_REASON_MAX];
 };
 
-static void on_issuer_response(struct env_download *download, struct slice body, const char *reason, int64_t now_us)
+static void on_issuer_response(struct env_download *download, struct slice body, const char *reason, int64_t)
 {
     struct issuer_call *call = CONTAINER_OF(download, struct issuer_call, download);
-    (void)now_us;
     if (!slice_is_null(body)) call->response = jansson()->json_loadb((const char *)body.p, body.n, 0, NULL);
     (void)snprintf(call->reason, sizeof call->reason, "%s", slice_is_null(body) ? reason : "its response is no JSON");
     io_stop(call->io);

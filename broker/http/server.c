@@ -123,12 +123,11 @@ const char *http_connection_certificate(struct MHD_Connection *connection)
 
 /* ---- requests ---- */
 
-static enum MHD_Result on_http_access(void *user, struct MHD_Connection *connection, const char *path, const char *method,
-                                      const char *version, const char *upload, size_t *upload_size, void **request)
+static enum MHD_Result on_http_access(void *user, struct MHD_Connection *connection, const char *path, const char *method, const char *,
+                                      const char *upload, size_t *upload_size, void **request)
 {
     struct http_server *server = user;
     struct slice body = slice_make(upload, *upload_size);
-    (void)version;
     *upload_size = 0;
     touch_http_connection(server, connection);
     return server->on_request(server->user, connection, method, path, body, request);
@@ -144,11 +143,9 @@ struct joined_headers {
     struct writer *values;
 };
 
-static enum MHD_Result join_http_header(void *user, enum MHD_ValueKind kind, const char *name, size_t name_size, const char *value,
-                                        size_t value_size)
+static enum MHD_Result join_http_header(void *user, enum MHD_ValueKind, const char *name, size_t, const char *value, size_t value_size)
 {
     const struct joined_headers *joined = user;
-    (void)kind, (void)name_size;
     if (strcasecmp(name, joined->name) != 0) return MHD_YES;
     if (writer_size(joined->values) > 0) writer_u8(joined->values, ',');
     writer_bytes(joined->values, slice_make(value, value_size));

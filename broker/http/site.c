@@ -145,10 +145,9 @@ static void add_order_parameter(struct visit *visit, struct slice name, struct s
     writer_deinit(&w);
 }
 
-static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind kind, const char *name, size_t name_size, const char *value,
+static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind, const char *name, size_t name_size, const char *value,
                                           size_t value_size)
 {
-    (void)kind;
     if (name_size > 0) add_order_parameter(user, slice_make(name, name_size), slice_make(value ? value : "", value_size));
     return MHD_YES;
 }
@@ -412,10 +411,9 @@ enum MHD_Result site_continue(void *request, struct slice upload)
     return start_visit_thread(visit) ? MHD_YES : site_refuse(visit->connection, HTTP_UNAVAILABLE, BUSY);
 }
 
-void site_on_completed(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code)
+void site_on_completed(void *, struct MHD_Connection *, void **request, enum MHD_RequestTerminationCode)
 {
     struct visit *visit = *request;
-    (void)user, (void)connection, (void)code;
     if (!visit) return;
     if (visit->has_thread) pthread_join(visit->thread, NULL); /* it has resumed the connection, which is the last thing it does */
     record_visit(visit);

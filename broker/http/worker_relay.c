@@ -185,11 +185,10 @@ static void connect_to_registry(struct worker_relay *relay)
     if (relay->registry_login.tls) env_stream_start_tls(relay->registry, relay->registry_login.tls, host, false);
 }
 
-static void on_registry_named(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_registry_named(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct worker_relay *relay = CONTAINER_OF(call, struct worker_relay, request);
     const struct api_versions_response *versions = response;
-    (void)now_us;
     if (err || versions->skiff_registry_port == 0) {
         fail_call(relay, err ? err : ERR_NOT_FOUND, "");
         return;
@@ -223,10 +222,9 @@ static void go_on_as_visitor(struct worker_relay *relay)
     send_relay_request(relay, (struct typed_call){API_API_VERSIONS, VERSIONS_VERSION, .done = on_registry_named}, &request);
 }
 
-static void on_acting_for_user(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_acting_for_user(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct worker_relay *relay = CONTAINER_OF(call, struct worker_relay, request);
-    (void)now_us;
     if (err == ERR_RESET && !relay->target.is_own) {
         char reason[sizeof NOT_A_NODE + HOST_MAX + sizeof "65535"];
         (void)snprintf(reason, sizeof reason, NOT_A_NODE, relay->target.host, relay->target.port);
@@ -241,11 +239,10 @@ static void on_acting_for_user(struct typed_call *call, enum err err, const void
     go_on_as_visitor(relay);
 }
 
-static void on_node_connected(void *user, struct channel *channel, int64_t now_us)
+static void on_node_connected(void *user, struct channel *, int64_t)
 {
     struct worker_relay *relay = user;
     char principal[sizeof "User:" + PAGE_USER_MAX];
-    (void)channel, (void)now_us;
     if (!worker_dialer_acts_for_user(&relay->dialer)) {
         go_on_as_visitor(relay);
         return;
@@ -263,10 +260,9 @@ static void on_node_connected(void *user, struct channel *channel, int64_t now_u
         &request);
 }
 
-static void on_node_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_node_closed(void *user, struct channel *, enum err err, int64_t)
 {
     struct worker_relay *relay = user;
-    (void)channel, (void)now_us;
     relay->channel = NULL;
     fail_call(relay, err ? err : ERR_RESET, relay->dialer.dialers[relay->target.is_controller].failure);
 }
@@ -297,9 +293,8 @@ static void connect_to_node(struct worker_relay *relay)
 
 /* ---- calls ---- */
 
-static void on_call_timeout(struct env_timer *timer, int64_t now_us)
+static void on_call_timeout(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     fail_call(CONTAINER_OF(timer, struct worker_relay, timeout), ERR_TIMEOUT, "");
 }
 
@@ -326,11 +321,10 @@ static void begin_call(struct worker_relay *relay)
 }
 
 /* A worker that sends more than one call at a time is ended. */
-static void on_calls_event(void *user, struct env_stream *stream, const struct env_stream_event *event)
+static void on_calls_event(void *user, struct env_stream *, const struct env_stream_event *event)
 {
     struct worker_relay *relay = user;
     const struct page_call *call = &relay->call;
-    (void)stream;
     if (event->type == ENV_STREAM_CLOSED) relay->calls = NULL;
     if (event->type != ENV_STREAM_BYTES || event->bytes.n > sizeof *call - relay->call_bytes) {
         io_stop(relay->io);
@@ -347,11 +341,7 @@ static void on_calls_event(void *user, struct env_stream *stream, const struct e
 
 /* ---- life ---- */
 
-static void on_worker_deadline(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    io_stop(CONTAINER_OF(timer, struct worker_relay, deadline)->io);
-}
+static void on_worker_deadline(struct env_timer *timer, int64_t) { io_stop(CONTAINER_OF(timer, struct worker_relay, deadline)->io); }
 
 struct worker_relay *worker_relay_create(const struct site_node *node, const struct console_user *user, const char *address)
 {

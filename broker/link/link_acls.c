@@ -10,10 +10,9 @@
 #define ACLS_PER_REQUEST  1000
 #define WITHDRAWN_NOTE_US INT64_C(3600000000)
 
-static void on_acls_created(struct link_job *job, void *context, const void *message)
+static void on_acls_created(struct link_job *job, void *, const void *message)
 {
     const struct create_acls_response *response = message;
-    (void)context;
     CODEC_EACH (result, response, results) link_job_note_error(job, "an ACL is not copied", result->error_code, result->error_message);
 }
 
@@ -35,10 +34,9 @@ static void add_acls_for_good(struct link_job *job, const struct acl_scope *scop
     }
 }
 
-static void on_acls_synced(struct link_job *job, void *context, const void *message)
+static void on_acls_synced(struct link_job *job, void *, const void *message)
 {
     const struct update_features_response *response = message;
-    (void)context;
     link_job_note_error(job, "ACLs are not copied", response->error_code, response->error_message);
 }
 

@@ -15,10 +15,9 @@ void link_partition_cancel_read(struct link_partition *part)
     if (part->read) part->read->part = NULL;
 }
 
-static void on_last_batch_read(struct plog_disk_read *disk, enum err err, int64_t now_us)
+static void on_last_batch_read(struct plog_disk_read *disk, enum err, int64_t)
 {
     struct last_batch_read *read = CONTAINER_OF(disk, struct last_batch_read, disk);
-    (void)err, (void)now_us;
     if (read->part) read->part->read = NULL;
     mem_free(read);
 }

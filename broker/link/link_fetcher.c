@@ -332,11 +332,7 @@ static void pump_link_fetcher(struct link_fetcher *f)
     arena_deinit(&arena);
 }
 
-static void on_link_fetcher_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    pump_link_fetcher(CONTAINER_OF(timer, struct link_fetcher, timer));
-}
+static void on_link_fetcher_timer(struct env_timer *timer, int64_t) { pump_link_fetcher(CONTAINER_OF(timer, struct link_fetcher, timer)); }
 
 /* ---- members ---- */
 

@@ -112,10 +112,9 @@ static void on_job_source_response(struct source_call *source, struct buf *frame
     end_job_call(call, response);
 }
 
-static void on_job_own_response(struct peer_call *own, const void *response, int64_t now_us)
+static void on_job_own_response(struct peer_call *own, const void *response, int64_t)
 {
     struct link_job_call *call = CONTAINER_OF(own, struct link_job_call, own);
-    (void)now_us;
     if (!response) link_job_fail(call->job, "broker %d here does not answer %s", call->broker_id, api_name(own->api_key));
     end_job_call(call, response);
 }

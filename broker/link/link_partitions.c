@@ -183,10 +183,7 @@ static Skiff__LinkPartitionChange *report_link_partition(struct link_partition *
 }
 
 /* Reports are repeated until the metadata shows their effect. */
-static void ignore_report_response(struct peer_call *call, const void *response, int64_t now_us)
-{
-    (void)call, (void)response, (void)now_us;
-}
+static void ignore_report_response(struct peer_call *, const void *, int64_t) {}
 
 static void send_link_report(struct link *link, Skiff__LinkChange *change, struct arena *arena)
 {

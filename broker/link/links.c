@@ -202,10 +202,9 @@ struct relay_client {
     struct env_timer idle;
 };
 
-static void destroy_relay_client(struct env_timer *idle, int64_t now_us)
+static void destroy_relay_client(struct env_timer *idle, int64_t)
 {
     struct relay_client *relay = CONTAINER_OF(idle, struct relay_client, idle);
-    (void)now_us;
     env_timer_clear(relay->env, idle);
     source_client_destroy(relay->client);
     list_remove(&relay->node);

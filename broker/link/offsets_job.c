@@ -170,7 +170,7 @@ static void await_source_ends(struct link_job *job)
 /* ---- deletions ---- */
 
 /* A later round repeats what has failed. */
-static void ignore_deletion(struct link_job *job, void *context, const void *response) { (void)job, (void)context, (void)response; }
+static void ignore_deletion(struct link_job *, void *, const void *) {}
 
 static void follow_log_starts(struct link_job *job)
 {

@@ -13,10 +13,9 @@ int64_t offsets_moment_interval_us(const struct offsets_job *offsets)
     return max_i64(MOMENT_INTERVAL_US, (int64_t)size * 1000000 / MOMENT_BYTES_A_SECOND);
 }
 
-static void on_offsets_noted(struct link_job *job, void *context, const void *message)
+static void on_offsets_noted(struct link_job *job, void *, const void *message)
 {
     const struct update_features_response *response = message;
-    (void)context;
     (void)link_job_check(job, response->error_code, "the controller here", SLICE_NULL);
 }
 

@@ -73,15 +73,10 @@ static void take_source_offsets(struct link_job *job, const struct list_offsets_
     }
 }
 
-static void on_source_starts(struct link_job *job, void *context, const void *response)
-{
-    (void)context;
-    take_source_offsets(job, response, true);
-}
+static void on_source_starts(struct link_job *job, void *, const void *response) { take_source_offsets(job, response, true); }
 
-static void on_source_ends(struct link_job *job, void *context, const void *response)
+static void on_source_ends(struct link_job *job, void *, const void *response)
 {
-    (void)context;
     take_source_offsets(job, response, false);
     offsets_of(job)->taken->ended_us = link_now_us(job->link);
 }
@@ -355,20 +350,18 @@ static uint64_t hash_txn_coordinators(const struct source_view *view)
     return hash;
 }
 
-static void on_transaction_rights(struct link_job *job, void *context, const void *message)
+static void on_transaction_rights(struct link_job *job, void *, const void *message)
 {
     const struct describe_transactions_response *response = message;
-    (void)context;
     offsets_of(job)->rights_asked_us = link_now_us(job->link);
     CODEC_EACH (found, response, transaction_states)
         offsets_of(job)->transaction_rights =
             found->error_code == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? RIGHTS_MISSING : RIGHTS_GRANTED;
 }
 
-static void on_source_commits(struct link_job *job, void *context, const void *message)
+static void on_source_commits(struct link_job *job, void *, const void *message)
 {
     const struct list_transactions_response *response = message;
-    (void)context;
     if (response->error_code || response->transaction_states_count > 0 || response->unknown_state_filters_count > 0)
         offsets_of(job)->taken->has_all_markers = false;
 }
@@ -399,11 +392,10 @@ void offsets_list_ends(struct link_job *job) { link_job_list_offsets(job, is_lis
 
 /* ---- the second look ---- */
 
-static void on_source_groups_again(struct link_job *job, void *context, const void *message)
+static void on_source_groups_again(struct link_job *job, void *, const void *message)
 {
     const struct list_groups_response *response = message;
     struct offsets_job *offsets = offsets_of(job);
-    (void)context;
     if (response->error_code) offsets->taken->is_exact = false;
     CODEC_EACH (listed, response, groups)
         if (is_copied_group(job, listed->group_id) && !map_get(&offsets->groups, listed->group_id)) offsets->taken->is_exact = false;

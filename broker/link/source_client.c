@@ -91,10 +91,9 @@ static void fail_source_call(struct source_client *client, struct source_call *c
     env_timer_set(client->env, &client->timer, env_now_us(client->env));
 }
 
-static void on_source_failures(struct env_timer *timer, int64_t now_us)
+static void on_source_failures(struct env_timer *timer, int64_t)
 {
     struct source_client *client = CONTAINER_OF(timer, struct source_client, timer);
-    (void)now_us;
     for (struct list_node *node; (node = list_pop_front(&client->failed));) {
         struct source_call *call = CONTAINER_OF(node, struct source_call, node);
         call->done(call, NULL, SLICE_NULL);
@@ -110,13 +109,12 @@ static void close_source_connection(struct source_connection *connection)
     mem_free(connection);
 }
 
-static void on_source_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_source_closed(void *user, struct channel *, enum err err, int64_t now_us)
 {
     struct source_connection *connection = user;
     struct source_client *client = connection->client;
     bool may_need_login = !connection->is_admitted && !*client->link && !*client->config_path && err != ERR_REFUSED &&
                           err != ERR_UNRESOLVED && err != ERR_TIMEOUT;
-    (void)channel;
     if (err == ERR_TLS || err == ERR_LOGIN)
         (void)snprintf(client->problem, sizeof client->problem, "%.500s", client->dialer.failure);
     else if (err == ERR_WRONG_PEER)
@@ -261,11 +259,10 @@ static const char *take_source_login(struct source_client *client, struct source
     return NULL;
 }
 
-static void on_source_login(struct env_op *op, enum err err, int64_t now_us)
+static void on_source_login(struct env_op *op, enum err, int64_t now_us)
 {
     struct source_login *login = CONTAINER_OF(op, struct source_login, op);
     struct source_client *client = login->client;
-    (void)err;
     if (!client) {
         free_source_login(op);
         return;

@@ -112,10 +112,9 @@ static void publish_topic_notes(struct link_job *job)
 
 /* ---- topics ---- */
 
-static void on_topics_synced(struct link_job *job, void *context, const void *message)
+static void on_topics_synced(struct link_job *job, void *, const void *message)
 {
     const struct update_features_response *response = message;
-    (void)context;
     if (!response->error_code) return;
     struct slice why = response->error_message.n > 0 ? response->error_message : slice_str(kafka_error_name(response->error_code));
     if (CONTAINER_OF(job, struct topics_job, job)->new_partitions > 0)
@@ -270,10 +269,9 @@ static void sync_described_topics(struct link_job *job, const struct describe_co
         link_job_call_own(job, job->link->links->node_id, PRIVATE_API_CHANGE_LINK, 0, &request, on_topics_synced, NULL);
 }
 
-static void on_topics_described(struct link_job *job, void *context, const void *response)
+static void on_topics_described(struct link_job *job, void *, const void *response)
 {
     struct topics_job *topics = CONTAINER_OF(job, struct topics_job, job);
-    (void)context;
     *CODEC_ADD(&job->arena, topics, described, describe_configs_response) = *(const struct describe_configs_response *)response;
 }
 
@@ -312,10 +310,9 @@ static void describe_source_topics(struct link_job *job)
 
 static bool is_watched(const struct link_topic *topic) { return linked_is_all_own(topic->linked); }
 
-static void on_watched_ends(struct link_job *job, void *context, const void *message)
+static void on_watched_ends(struct link_job *job, void *, const void *message)
 {
     const struct list_offsets_response *response = message;
-    (void)context;
     CODEC_EACH (listed, response, topics) {
         const struct link_topic *topic = map_get(&job->link->topics, listed->name);
         CODEC_EACH (partition, listed, partitions) {

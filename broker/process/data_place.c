@@ -119,9 +119,8 @@ bool data_place_choose(struct data_place *place, int32_t node_id)
 
 /* ---- throwaway directories ----------------------------------------------------------------------------------------- */
 
-static int remove_throwaway_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
+static int remove_throwaway_entry(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void)status, (void)type, (void)walk;
     (void)remove(path);
     return 0;
 }

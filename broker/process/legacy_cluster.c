@@ -77,7 +77,7 @@ static bool read_meeting_addresses(const struct legacy_start *start, struct zook
     return true;
 }
 
-static void accept_nobody(void *user, struct env_stream *stream, int64_t now_us) { (void)user, (void)stream, (void)now_us; }
+static void accept_nobody(void *, struct env_stream *, int64_t) {}
 
 /* Returns the port, or 0 if it is not free. The system chooses one for port 0. */
 static uint16_t try_controller_port(struct env *env, const char *host, uint16_t port)

@@ -102,11 +102,10 @@ static void take_formatted_id(struct node_dirs *dirs, struct env *env, const str
 typedef enum err make_dir_fn(struct env *env, const char *path);
 
 /* Whether the directory could be made and written: the nearest part of the path that exists must be a writable directory. */
-static enum err pretend_mkdir(struct env *env, const char *path)
+static enum err pretend_mkdir(struct env *, const char *path)
 {
     char part[PATH_BYTES_MAX];
     struct stat status;
-    (void)env;
     (void)snprintf(part, sizeof part, "%s", path);
     while (stat(*part ? part : "/", &status) != 0) {
         char *slash = strrchr(part, '/');

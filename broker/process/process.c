@@ -395,10 +395,9 @@ static void check_what_clients_are_told(const struct process *process)
     }
 }
 
-static void on_process_active(void *user, int64_t now_us)
+static void on_process_active(void *user, int64_t)
 {
     struct process *process = user;
-    (void)now_us;
     size_t listener = process->listeners.inter_broker;
     if (process->is_broker)
         (void)local_brokers_announce(process->listeners.items[listener].host, broker_node_port(process->broker, listener));
@@ -458,11 +457,7 @@ static int start_broker(struct process *process)
 
 enum { MAIN_LOOP, CONTROLLER_LOOP, LOOP_COUNT };
 
-static void report_without_broker(void *user, struct report *report)
-{
-    (void)user;
-    report->is_ready = true;
-}
+static void report_without_broker(void *, struct report *report) { report->is_ready = true; }
 
 /* Whether clients can be served is the broker's answer, if there is one. Recovery is reported here, because it holds up the broker's loop.
  */
@@ -639,25 +634,22 @@ static void on_process_signal(void *user, int signal_number)
     stop_process(process, "a second signal exits at once");
 }
 
-static void on_parent_gone(void *user, int signal_number)
+static void on_parent_gone(void *user, int)
 {
     struct process *process = user;
-    (void)signal_number;
     if (!process->is_stopping) stop_process(process, "the parent process has exited (--exit-with-parent)");
 }
 
-static void on_halt_end(struct env_timer *timer, int64_t now_us)
+static void on_halt_end(struct env_timer *timer, int64_t)
 {
     struct process *process = CONTAINER_OF(timer, struct process, halt_end);
-    (void)now_us;
     if (!process->is_stopping) stop_process(process, "no SIGTERM has followed the SIGUSR1 that halted the controller");
 }
 
-static void on_halt_signal(void *user, int signal_number)
+static void on_halt_signal(void *user, int)
 {
     struct process *process = user;
     struct env *env = io_env(process->main_io);
-    (void)signal_number;
     if (process->is_stopping || process->is_halted) return;
     process->is_halted = true;
     io_stop(process->controller_io);

@@ -72,13 +72,12 @@ static void tell_deleting_policy(struct rest *rest)
 }
 
 /* What this image cannot apply, the broker's cannot either, and the broker ends the process. Until then no request is served. */
-static void on_rest_update(struct env_message *message, int64_t now_us)
+static void on_rest_update(struct env_message *message, int64_t)
 {
     struct metadata_update *update = metadata_update_of(message);
     struct rest *rest = update->receiver;
     struct slice bytes = update->bytes ? buf_slice(update->bytes) : slice_make("", 0);
     char why[REPLAY_ERROR_MAX];
-    (void)now_us;
     if (!rest->is_image_broken)
         rest->is_image_broken = (update->type == METADATA_UPDATE_SNAPSHOT ? snapshot_load : image_replay)(
                                     &rest->image, bytes, update->index, &rest->delta, why) != ERR_OK;
@@ -100,10 +99,9 @@ void rest_take_update(struct rest *rest, const struct metadata_update *update)
     env_post(rest->env, &copy->message);
 }
 
-static void on_rest_activation(struct env_message *message, int64_t now_us)
+static void on_rest_activation(struct env_message *message, int64_t)
 {
     struct rest *rest = CONTAINER_OF(message, struct rest, activation);
-    (void)now_us;
     rest->authorizer->is_loaded = true;
     /* Handshakes that are under way may have begun with the truststore of the config file. */
     if (node_security_has_new_truststore(rest->security, REST_LISTENER_NAME)) https_relay_close_connections(rest->relay);

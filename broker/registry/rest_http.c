@@ -207,11 +207,10 @@ static enum MHD_Result finish_visit(struct rest_visit *visit)
 }
 
 /* Called for the head, for each part of the body, for its end, and once more each time that the loop has given the visit back. */
-static enum MHD_Result on_rest_request(void *user, struct MHD_Connection *connection, const char *method, const char *path,
-                                       struct slice bytes, void **request)
+static enum MHD_Result on_rest_request(void *, struct MHD_Connection *, const char *method, const char *, struct slice bytes,
+                                       void **request)
 {
     struct rest_visit *visit = *request;
-    (void)user, (void)connection, (void)path;
     if (!visit->method) return begin_visit(visit, method);
     bool is_back_with_head = visit->is_head_only;
     visit->is_head_only = false;
@@ -228,10 +227,9 @@ static void *create_rest_visit(void *rest, const char *target, struct MHD_Connec
     return visit;
 }
 
-static void destroy_rest_visit(void *user, struct MHD_Connection *connection, void **request, enum MHD_RequestTerminationCode code)
+static void destroy_rest_visit(void *, struct MHD_Connection *, void **request, enum MHD_RequestTerminationCode)
 {
     struct rest_visit *visit = *request;
-    (void)user, (void)connection, (void)code;
     if (!visit) return;
     (void)charge_visit(visit, 0);
     registry_answer_deinit(&visit->answer);

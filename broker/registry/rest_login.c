@@ -50,11 +50,7 @@ void rest_on_tls_refused(void *rest, const char *peer, struct slice reason)
     note_refused_visitor(rest, peer, SLICE_NULL, text);
 }
 
-static void on_refusal_delay(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    rest_http_give_back(CONTAINER_OF(timer, struct rest_visit, delay));
-}
+static void on_refusal_delay(struct env_timer *timer, int64_t) { rest_http_give_back(CONTAINER_OF(timer, struct rest_visit, delay)); }
 
 /* The answer does not tell whether the user exists. */
 static void refuse_visitor(struct rest_visit *visit, struct slice user, const char *reason)
@@ -154,10 +150,9 @@ static void end_password_check(struct password_check *check)
     drop_password_check(&check->op);
 }
 
-static void on_password_checked(struct env_op *op, enum err err, int64_t now_us)
+static void on_password_checked(struct env_op *op, enum err, int64_t)
 {
     struct password_check *check = CONTAINER_OF(op, struct password_check, op);
-    (void)err, (void)now_us;
     put_checks_of_peer_last(check->visit->rest, check->visit->peer);
     salt_next_password(check->visit->rest);
     end_password_check(check);

@@ -151,11 +151,10 @@ static struct rest_visit *take_unpaused_visit(struct rest *rest, struct list *vi
 }
 
 /* A catalog that is being read again from the start is no base for a decision. */
-static void on_rest_turn(struct env_timer *timer, int64_t now_us)
+static void on_rest_turn(struct env_timer *timer, int64_t)
 {
     struct rest *rest = CONTAINER_OF(timer, struct rest, turn);
     int64_t end_ns = env_clock_ns(rest->env) + TURN_NS;
-    (void)now_us;
     while (rest->topic.synced_us > 0) {
         struct rest_visit *visit = rest->writing ? NULL : take_unpaused_visit(rest, &rest->changing);
         if (!visit && !(visit = take_unpaused_visit(rest, &rest->ready))) return;

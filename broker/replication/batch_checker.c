@@ -281,13 +281,12 @@ static void end_long_job(struct batch_checker *checker, struct check_job *job, s
     check->is_largest = check->needs_more = true;
 }
 
-static void on_job_done(struct env_op *op, enum err err, int64_t now_us)
+static void on_job_done(struct env_op *op, enum err err, int64_t)
 {
     struct check_job *job = CONTAINER_OF(op, struct check_job, op);
     struct batch_checker *checker = job->checker;
     struct list checked;
     ASSERT(err == ERR_OK && checker); /* a job is never cancelled */
-    (void)now_us;
     list_init(&checked);
     for (struct list_node *node; job->run_count > 0 && (node = list_pop_front(&job->checks)); job->run_count--)
         list_push_back(&checked, node);
@@ -337,9 +336,8 @@ void batch_checker_submit(struct batch_checker *checker, struct batch_check *che
 
 /* ---- on the loop ---- */
 
-static void on_checker_turn_end(struct env_turn_end *turn_end, int64_t now_us)
+static void on_checker_turn_end(struct env_turn_end *turn_end, int64_t)
 {
-    (void)now_us;
     CONTAINER_OF(turn_end, struct batch_checker, turn_end)->turn_ns = 0;
 }
 

@@ -98,9 +98,8 @@ static void ask_next_replica(struct agreement *agreement)
 }
 
 /* The other replica must be in the same partition epoch. In a later one it may have given old values to a replica that is unknown here. */
-static void on_round_answer(struct peer_call *call, const void *response, int64_t now_us)
+static void on_round_answer(struct peer_call *call, const void *response, int64_t)
 {
-    (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, round);
     const Skiff__CleanerResponse *answer = replica_cleaner_response(response);
     int32_t epoch = agreement->round_epoch;
@@ -131,9 +130,8 @@ static bool may_miss_tombstones(const struct agreement *agreement, int64_t purge
     return purged_end > max_i64(plog_end(log), max_i64(plog_purged_end(log), agreement->restarted_end));
 }
 
-static void on_gaps_answer(struct peer_call *call, const void *response, int64_t now_us)
+static void on_gaps_answer(struct peer_call *call, const void *response, int64_t)
 {
-    (void)now_us;
     struct agreement *agreement = CONTAINER_OF(call, struct agreement, gaps);
     const struct replica *replica = agreement->replica;
     const Skiff__CleanerResponse *answer = replica_cleaner_response(response);

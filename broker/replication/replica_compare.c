@@ -35,11 +35,7 @@ static void end_cache_fill(struct env_op *op)
     mem_free(fill);
 }
 
-static void on_cache_filled(struct env_op *op, enum err err, int64_t now_us)
-{
-    (void)err, (void)now_us;
-    end_cache_fill(op);
-}
+static void on_cache_filled(struct env_op *op, enum err, int64_t) { end_cache_fill(op); }
 
 static void fill_cache(struct env *env, const struct plog_want *want)
 {
@@ -90,12 +86,11 @@ void replica_answer_batch(const struct replica *replica, struct request *request
 
 /* Where the leader has a later epoch or no record, the next fetch truncates or starts over as usual. A batch that only one side has
  * compacted counts as different, which costs a copy and loses nothing. */
-static void on_leaders_batch(struct peer_call *call, const void *message, int64_t now_us)
+static void on_leaders_batch(struct peer_call *call, const void *message, int64_t)
 {
     struct comparison *comparison = CONTAINER_OF(call, struct comparison, call);
     const Skiff__ReplicaResponse *response = message;
     const struct record_batch *own = &comparison->own;
-    (void)now_us;
     if (!response || response->error != KAFKA_NONE || response->body_case != SKIFF__REPLICA_RESPONSE__BODY_BATCH) return;
     const Skiff__BatchResponse *other = response->batch;
     bool is_equal = other->base_offset == own->base_offset && other->last_offset_delta == own->last_offset_delta && other->crc == own->crc;

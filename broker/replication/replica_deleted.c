@@ -85,9 +85,8 @@ static void plan_look_at_delays(struct deleted_logs *logs, int64_t after_us)
     logs->is_planned = true;
 }
 
-static void on_look_at_delays(struct env_timer *timer, int64_t now_us)
+static void on_look_at_delays(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct deleted_logs *logs = CONTAINER_OF(timer, struct deleted_logs, timer);
     struct replica_manager *m = logs->manager;
     logs->is_planned = false;

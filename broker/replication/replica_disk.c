@@ -37,10 +37,9 @@ void replica_flush_cancel(const struct replica *replica)
 }
 
 /* If a flush is under way, this one does not begin. The end of that one plans it again. */
-static void on_flush_due(struct env_timer *timer, int64_t now_us)
+static void on_flush_due(struct env_timer *timer, int64_t)
 {
     const struct replica *replica = CONTAINER_OF(timer, struct planned_flush, timer)->replica;
-    (void)now_us;
     replica_flush_cancel(replica);
     if (partition_needs_flush(&replica->partition) && !replica->manager->is_closing) disk_log_flush(replica->disk);
 }

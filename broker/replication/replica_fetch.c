@@ -382,9 +382,8 @@ static void finish_fetch(struct replica_fetch *request)
     if (!m->fetches->is_running) replica_manager_schedule(m);
 }
 
-static void on_fetch_cold_read(struct plog_disk_read *disk_read, enum err err, int64_t now_us)
+static void on_fetch_cold_read(struct plog_disk_read *disk_read, enum err err, int64_t)
 {
-    (void)now_us;
     struct fetch_cold_read *cold = CONTAINER_OF(disk_read, struct fetch_cold_read, disk_read);
     struct replica_fetch *request = cold->request;
     /* The error must be reported here. The request reads again without waiting, and would only learn that the bytes are not in memory,
@@ -707,9 +706,8 @@ static void wake(struct replica_fetch *request)
     replica_manager_schedule(request->manager);
 }
 
-static void on_fetch_timeout(struct env_timer *timer, int64_t now_us)
+static void on_fetch_timeout(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct replica_fetch *request = CONTAINER_OF(timer, struct replica_fetch, timer);
     if (request->cold) request->cold->request = NULL;
     request->cold = NULL;
@@ -754,11 +752,7 @@ void replica_fetch_unwatch(const struct replica *replica)
 
 /* A newer request of the session has come. The parked one is answered without records: it had none, otherwise it would not wait. Whatever
  * has come since goes into the next answer. */
-static void on_overtaken(void *manager, void *parked)
-{
-    (void)manager;
-    finish_fetch(parked);
-}
+static void on_overtaken(void *, void *parked) { finish_fetch(parked); }
 
 static void on_session_ended(void *manager, struct fetch_session *session)
 {

@@ -734,11 +734,7 @@ static void on_fetcher_closed(void *user, struct channel *channel, enum err err,
     back_off(f, now_us);
 }
 
-static void on_fetcher_connected(void *user, struct channel *channel, int64_t now_us)
-{
-    (void)channel, (void)now_us;
-    name_again_after_session(user);
-}
+static void on_fetcher_connected(void *user, struct channel *, int64_t) { name_again_after_session(user); }
 
 static void connect_to_leader(struct replica_fetcher *f)
 {
@@ -798,11 +794,7 @@ static void on_fetcher_pump(struct env_turn_end *turn_end, int64_t now_us)
     set_fetcher_timer(f, now_us);
 }
 
-static void on_fetcher_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    schedule(CONTAINER_OF(timer, struct replica_fetcher, timer));
-}
+static void on_fetcher_timer(struct env_timer *timer, int64_t) { schedule(CONTAINER_OF(timer, struct replica_fetcher, timer)); }
 
 /* ---- who follows whom ---- */
 

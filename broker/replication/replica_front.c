@@ -48,9 +48,8 @@ static bool may_cut_replica(const struct replica *replica)
            replica_peers_may_ask(replica->manager);
 }
 
-static void on_front_cut(struct plog_cleaning *cleaning, enum err err, int64_t now_us)
+static void on_front_cut(struct plog_cleaning *cleaning, enum err err, int64_t)
 {
-    (void)now_us;
     struct front_cuts *cuts = CONTAINER_OF(cleaning, struct front_cuts, cleaning);
     const struct replica *replica = replica_in_turn(cuts);
     if (replica && err == ERR_OK) {
@@ -62,9 +61,8 @@ static void on_front_cut(struct plog_cleaning *cleaning, enum err err, int64_t n
     end_front_turn(cuts);
 }
 
-static void on_front_index_read(struct plog_disk_read *read, enum err err, int64_t now_us)
+static void on_front_index_read(struct plog_disk_read *read, enum err, int64_t)
 {
-    (void)err, (void)now_us;
     look_at_front_soon(CONTAINER_OF(read, struct front_cuts, index_read), 0);
 }
 
@@ -83,9 +81,8 @@ static void cut_when_durable(struct front_cuts *cuts, const struct replica *repl
     look_at_front_soon(cuts, LOOK_AGAIN_US);
 }
 
-static void on_front_timer(struct env_timer *timer, int64_t now_us)
+static void on_front_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct front_cuts *cuts = CONTAINER_OF(timer, struct front_cuts, timer);
     const struct replica *replica = replica_in_turn(cuts);
     struct plog_want want = {0};

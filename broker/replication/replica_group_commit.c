@@ -12,9 +12,8 @@ struct append_delay {
 
 static struct group_commit_part *group_commit_part(const struct replica *replica) { return REPLICA_PART(replica, group_commit); }
 
-static void on_append_deadline(struct env_timer *timer, int64_t now_us)
+static void on_append_deadline(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     const struct append_delay *delay = CONTAINER_OF(timer, struct append_delay, deadline);
     delay->resume(delay->replica);
 }

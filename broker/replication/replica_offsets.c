@@ -47,9 +47,8 @@ struct offset_cold_read {
     struct replica_list_offset *request;
 };
 
-static void on_list_offset_cold_read(struct plog_disk_read *disk_read, enum err err, int64_t now_us)
+static void on_list_offset_cold_read(struct plog_disk_read *disk_read, enum err err, int64_t)
 {
-    (void)now_us;
     struct offset_cold_read *cold = CONTAINER_OF(disk_read, struct offset_cold_read, disk_read);
     struct replica_list_offset *request = cold->request;
     if (err != ERR_OK) replica_on_read_error(cold->manager, cold->target, err);
@@ -106,9 +105,8 @@ static void wait_for_store(struct replica_list_offset *request)
         search_again_later(request);
 }
 
-static void on_ask_store_again(struct env_timer *timer, int64_t now_us)
+static void on_ask_store_again(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct offset_queue *queue = CONTAINER_OF(timer, struct offset_queue, again);
     struct list due;
     list_init(&due);

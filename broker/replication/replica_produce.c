@@ -675,9 +675,8 @@ static void append_some(const struct replica *replica, int64_t now_us)
     if (err != ERR_OK) disk_log_on_error(replica->disk, "an append", err);
 }
 
-static void on_appends_resumed(struct env_timer *timer, int64_t now_us)
+static void on_appends_resumed(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     replica_manager_schedule(CONTAINER_OF(timer, struct produce_queue, resume)->manager);
 }
 

@@ -193,9 +193,8 @@ static void warn_of_lost_tombstones(const struct repairs *r, const struct replic
              REPLICA_NAME(replica), r->peer_id);
 }
 
-static void on_flaw_patched(struct plog_care *care, enum err err, int64_t now_us)
+static void on_flaw_patched(struct plog_care *care, enum err err, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(care, struct repairs, care);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     continue_round_soon(r);
@@ -244,9 +243,8 @@ static void take_repair_answer(struct repairs *r, const struct replica *replica,
     if (err) on_flaw_patched(&r->care, err, env_now_us(r->manager->env));
 }
 
-static void on_repair_answer(struct peer_call *call, const void *message, int64_t now_us)
+static void on_repair_answer(struct peer_call *call, const void *message, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(call, struct repairs, fetch);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     const struct fetch_response *response = message;
@@ -279,9 +277,8 @@ static bool fetch_flaw_from_peer(struct repairs *r, const struct replica *replic
     return peer_send(r->peers, &r->fetch, r->peer_id, &request);
 }
 
-static void on_peer_cleaned_end(struct peer_call *call, const void *response, int64_t now_us)
+static void on_peer_cleaned_end(struct peer_call *call, const void *response, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(call, struct repairs, question);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     const Skiff__CleanerResponse *cleaner = replica_cleaner_response(response);
@@ -320,9 +317,8 @@ static bool ask_next_peer_for_flaw(struct repairs *r, const struct replica *repl
 /* ---- the steps of a round ---- */
 
 /* As with the scrubber, an unreadable sector leaves the directory online: the notes would lead each start to it again. */
-static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t now_us)
+static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(care, struct repairs, care);
     r->inspected_end = care->next_offset;
     continue_round_soon(r);
@@ -331,9 +327,8 @@ static void on_suspect_inspected(struct plog_care *care, enum err err, int64_t n
     if (err != ERR_IO || !replica_of_ticket(r, r->ticket)) replica_on_read_error(r->manager, r->ticket->target, err);
 }
 
-static void on_producers_remade(struct plog_care *care, enum err err, int64_t now_us)
+static void on_producers_remade(struct plog_care *care, enum err err, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(care, struct repairs, care);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     continue_round_soon(r);
@@ -353,9 +348,8 @@ static bool remake_doubted_producers(struct repairs *r, const struct replica *re
     return plog_remake_producers(replica_use_log(replica), &r->care) == ERR_OK;
 }
 
-static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t now_us)
+static void on_aborts_rebuilt(struct plog_care *care, enum err err, int64_t)
 {
-    (void)now_us;
     struct repairs *r = CONTAINER_OF(care, struct repairs, care);
     const struct replica *replica = replica_of_ticket(r, r->ticket);
     continue_round_soon(r);

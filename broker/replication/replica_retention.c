@@ -161,9 +161,8 @@ static void retain(const struct replica *replica)
 }
 
 /* After an error the next check tries again. */
-static void on_age_confirmed(struct plog_care *care, enum err err, int64_t now_us)
+static void on_age_confirmed(struct plog_care *care, enum err err, int64_t)
 {
-    (void)now_us;
     struct retention *r = CONTAINER_OF(care, struct retention, care);
     const struct replica *replica = replica_find(r->manager, r->confirming.topic_id, r->confirming.partition);
     if (replica && !err) retain(replica);
@@ -239,9 +238,8 @@ void replica_retain_cancel(const struct replica *replica)
     if (list_is_linked(&retention_part(replica)->to_retain)) list_remove(&retention_part(replica)->to_retain);
 }
 
-static void on_descriptors_timer(struct env_timer *timer, int64_t now_us)
+static void on_descriptors_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     replica_manager_schedule(CONTAINER_OF(timer, struct retention, descriptors)->manager);
 }
 

@@ -261,11 +261,7 @@ static void go_on_checking(struct tier_check *check)
 }
 
 /* Those who wait ask again, so a check ends when nobody needs it any more. */
-static void on_check_again(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    tell_check_result(CONTAINER_OF(timer, struct tier_check, again));
-}
+static void on_check_again(struct env_timer *timer, int64_t) { tell_check_result(CONTAINER_OF(timer, struct tier_check, again)); }
 
 int64_t replica_tier_found_end(const struct replica *replica)
 {

@@ -54,9 +54,8 @@ static void expect_orphans(struct tier_job *job)
     keeper->sweep_at_us = min_i64(keeper->sweep_at_us, env_now_us(tier_job_env(job)) + keeper->sweep_pause_us);
 }
 
-static void on_tier_call_again(struct env_timer *timer, int64_t now_us)
+static void on_tier_call_again(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct tier_job *job = CONTAINER_OF(timer, struct tier_job, again);
     store_begin(tier_of_job(job)->tiers->store, &job->call);
 }
@@ -70,10 +69,9 @@ bool tier_job_call_again(struct tier_job *job)
     return true;
 }
 
-static void on_tier_call_done(struct store_call *call, enum err err, int64_t now_us)
+static void on_tier_call_done(struct store_call *call, enum err err, int64_t)
 {
     struct tier_job *job = CONTAINER_OF(call, struct tier_job, call);
-    (void)now_us;
     if (!err) {
         job->then(job);
         return;
@@ -184,10 +182,9 @@ void tier_job_store_manifest(struct tier_job *job, int64_t end, Skiff__TierSegme
 /* ---- TIER_JOB_COPY ---- */
 
 /* A probe that fails is not repeated: that costs only a download, and the upload meets and reports what is wrong with the store. */
-static void on_store_probed(struct store_call *call, enum err err, int64_t now_us)
+static void on_store_probed(struct store_call *call, enum err err, int64_t)
 {
     struct tier_job *job = CONTAINER_OF(call, struct tier_job, call);
-    (void)now_us;
     job->is_verified = err == ERR_CORRUPT || MUTANT("tier_believes_any_store");
     if (!err || err == ERR_CORRUPT) tiers_note_trait(tier_of_job(job)->tiers, STORE_LACKS_CHECKSUMS, !err);
     job->then(job);
@@ -285,9 +282,8 @@ static void on_export_failed(struct tier_job *job, enum err err)
         tier_job_fail(job, reason);
 }
 
-static void on_exported(void *user, enum err err, int64_t now_us)
+static void on_exported(void *user, enum err err, int64_t)
 {
-    (void)now_us;
     struct tier_job *job = user;
     const struct plog_export *export = job->export;
     Skiff__TierSegment *segment = &job->segment;

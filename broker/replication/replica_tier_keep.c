@@ -51,11 +51,7 @@ static void send_tier_change(struct tier_keeper *keeper)
     env_timer_set(keeper_env(keeper), &keeper->resend, env_now_us(keeper_env(keeper)) + RESEND_US);
 }
 
-static void on_tier_resend(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    send_tier_change(CONTAINER_OF(timer, struct tier_keeper, resend));
-}
+static void on_tier_resend(struct env_timer *timer, int64_t) { send_tier_change(CONTAINER_OF(timer, struct tier_keeper, resend)); }
 
 static void propose_tier(struct tier_keeper *keeper, struct image_tier next)
 {

@@ -133,10 +133,9 @@ static void note_store_access(struct tier_owner *owner, enum store_access access
 
 /* ---- acting ---- */
 
-static void on_owner_written(struct store_call *call, enum err err, int64_t now_us)
+static void on_owner_written(struct store_call *call, enum err err, int64_t)
 {
     struct tier_owner *owner = CONTAINER_OF(call, struct tier_owner, call);
-    (void)now_us;
     if (!err) tiers_note_trait(owner->tiers, STORE_LACKS_CONDITIONS, call->facts.lacks_conditions);
     if (!err)
         read_owner_soon(owner);

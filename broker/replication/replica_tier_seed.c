@@ -68,9 +68,8 @@ static void load_seed(struct tier_seed *seed, const Skiff__TierManifest *manifes
     store_begin(seed->tier->tiers->store, &seed->call);
 }
 
-static void on_lead_again(struct env_timer *timer, int64_t now_us)
+static void on_lead_again(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     replica_apply_assignment(CONTAINER_OF(timer, struct tier_seed, lead)->tier->replica);
 }
 

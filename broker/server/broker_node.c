@@ -19,7 +19,7 @@ static const struct logger *broker_logger_of(const struct broker_node *node) { r
 
 /* ---- listeners ----------------------------------------------------------------------------------------------------- */
 
-static void on_probe_accepted(void *user, struct env_stream *stream, int64_t now_us) { (void)user, (void)stream, (void)now_us; }
+static void on_probe_accepted(void *, struct env_stream *, int64_t) {}
 
 /* Checks that the ports are free, and notes their numbers where the system chooses them. Closes them again: a controller that wants to know
  * whether this broker's earlier process still runs tries to connect, and must find the port closed. */
@@ -167,9 +167,8 @@ static void take_refusal(struct broker_shard *shard, struct shard_turn *turn)
     shard_turn_end(turn, true);
 }
 
-static void end_after_refusal(struct broker_node *node, bool has_succeeded)
+static void end_after_refusal(struct broker_node *node, bool)
 {
-    (void)has_succeeded;
     bool is_unsupported = node->refusal_error == KAFKA_UNSUPPORTED_VERSION;
     if (is_unsupported && node->options.on_unsupported && node->options.on_unsupported(node->options.user)) return;
     node->options.on_failed(node->options.user, node->refusal);
@@ -260,10 +259,9 @@ enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LI
  *   2. None takes requests any more. Those that one has sent to another arrive before the next round.
  *   3. All end their coordinators and partitions. */
 
-static void on_last_turn(struct env_timer *timer, int64_t now_us)
+static void on_last_turn(struct env_timer *timer, int64_t)
 {
     struct broker_node *node = CONTAINER_OF(timer, struct broker_node, stop.last_turn);
-    (void)now_us;
     node->stop.done(node->stop.user, node->stop.is_clean);
 }
 
@@ -285,11 +283,7 @@ static void stop_shard(struct broker_shard *shard, struct shard_turn *turn)
     replica_manager_stop(shard->replicas, on_replicas_stopped, turn);
 }
 
-static void on_requests_refused(struct broker_node *node, bool has_succeeded)
-{
-    (void)has_succeeded;
-    shard_round(node, stop_shard, on_shards_stopped);
-}
+static void on_requests_refused(struct broker_node *node, bool) { shard_round(node, stop_shard, on_shards_stopped); }
 
 static void refuse_requests(struct broker_shard *shard, struct shard_turn *turn)
 {
@@ -308,9 +302,8 @@ static void on_moved(void *user, bool is_moved)
     shard_round(node, refuse_requests, on_requests_refused);
 }
 
-static void on_shards_leaving(struct broker_node *node, bool has_succeeded)
+static void on_shards_leaving(struct broker_node *node, bool)
 {
-    (void)has_succeeded;
     if (node->stop.timeout_ms > 0)
         controller_channel_shut_down(first_shard(node)->controller, node->stop.timeout_ms, on_moved, node);
     else

@@ -41,10 +41,9 @@ struct shard_failure {
 
 static void drop_shard_failure(struct env_message *message) { mem_free(CONTAINER_OF(message, struct shard_failure, message)); }
 
-static void on_shard_failure(struct env_message *message, int64_t now_us)
+static void on_shard_failure(struct env_message *message, int64_t)
 {
     struct shard_failure *failure = CONTAINER_OF(message, struct shard_failure, message);
-    (void)now_us;
     broker_shard_fail(failure->first, failure->reason);
     mem_free(failure);
 }
@@ -165,12 +164,7 @@ static void take_connection_limits(struct broker_shard *shard)
 }
 
 /* A change of thousands of partitions needs megabytes for its records, frames and answers. Gives them back to the system. */
-static void on_calm(struct env_timer *timer, int64_t now_us)
-{
-    (void)timer;
-    (void)now_us;
-    mem_give_back();
-}
+static void on_calm(struct env_timer *, int64_t) { mem_give_back(); }
 
 /* Only where transactions are in use, and not for the history that a start replays. */
 static void note_late_brokers(struct broker_shard *shard, int64_t now_us)

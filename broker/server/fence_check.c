@@ -26,9 +26,8 @@ static bool lacks_this_broker(const struct fence_check *check, const struct meta
     return slice_equal_str(response->cluster_id, check->image->cluster_id);
 }
 
-static void on_peer_brokers(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_peer_brokers(struct typed_call *call, enum err err, const void *response, int64_t)
 {
-    (void)now_us;
     struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
     if (err || !lacks_this_broker(check, response) || check->peer_index <= check->image->index) return;
     check->needed_index = check->peer_index;
@@ -40,9 +39,8 @@ static void on_peer_brokers(struct typed_call *call, enum err err, const void *r
     check->on_outdated(check);
 }
 
-static void on_peer_index(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_peer_index(struct typed_call *call, enum err err, const void *response, int64_t)
 {
-    (void)now_us;
     struct fence_check *check = CONTAINER_OF(call, struct fence_check, call);
     if (err) return;
     check->peer_index = ((const struct api_versions_response *)response)->finalized_features_epoch;

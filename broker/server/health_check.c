@@ -126,10 +126,9 @@ static void close_ping_link(struct ping_link *link)
     link->retry_us = INT64_MIN;
 }
 
-static void on_ping_link_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_ping_link_closed(void *user, struct channel *, enum err err, int64_t now_us)
 {
     struct ping_link *link = user;
-    (void)channel;
     link->channel = NULL;
     if (err == ERR_REFUSED) neighbour_on_refused(link->neighbour, now_us);
     if (err == ERR_TLS || err == ERR_LOGIN) link->retry_us = now_us + PING_LOGIN_RETRY_US;
@@ -220,10 +219,9 @@ static void check_shard_health(struct broker_shard *shard, struct shard_turn *tu
     shard_turn_end(turn, true);
 }
 
-static void on_shards_checked(struct broker_node *node, bool has_succeeded)
+static void on_shards_checked(struct broker_node *node, bool)
 {
     struct health_check *check = node->health;
-    (void)has_succeeded;
     check->errand = NULL;
     check->flush_wait_us = 0;
     for (uint32_t i = 0; i < node->layout.count; i++) check->flush_wait_us = max_i64(check->flush_wait_us, check->round.flush_waits_us[i]);

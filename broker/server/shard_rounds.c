@@ -23,10 +23,9 @@ struct shard_round {
 
 static struct shard_round *shard_round_of(struct errand *errand) { return CONTAINER_OF(errand, struct shard_round, errand); }
 
-static void begin_shard_turn(struct errand_leg *leg, int64_t now_us)
+static void begin_shard_turn(struct errand_leg *leg, int64_t)
 {
     struct shard_turn *turn = CONTAINER_OF(leg, struct shard_turn, leg);
-    (void)now_us;
     shard_round_of(leg->errand)->step(turn->shard, turn);
 }
 
@@ -36,11 +35,10 @@ void shard_turn_end(struct shard_turn *turn, bool has_succeeded)
     errand_return(&turn->leg);
 }
 
-static void end_shard_round(struct errand *errand, int64_t now_us)
+static void end_shard_round(struct errand *errand, int64_t)
 {
     struct shard_round *round = shard_round_of(errand);
     bool has_succeeded = true;
-    (void)now_us;
     for (uint32_t i = 0; i < round->node->layout.count; i++) has_succeeded &= round->turns[i].has_succeeded;
     round->then(round->node, has_succeeded);
 }
@@ -110,11 +108,10 @@ static void copy_shard_claims(struct broker_shard *shard, struct shard_turn *tur
 }
 
 /* To the controller, the folder of each shard is a log directory of its own. */
-static void merge_shard_claims(struct broker_node *node, bool has_succeeded)
+static void merge_shard_claims(struct broker_node *node, bool)
 {
     struct node_disks *disks = node->disks;
     struct disk_claims *all = &disks->claims;
-    (void)has_succeeded;
     empty_arena(&disks->arena);
     *all = disks->parts[0].claims;
     all->has_shards = true;
@@ -141,11 +138,7 @@ static void gather_node_claims(void *user, void (*done)(void *done_user), void *
 
 static struct disk_claims claims_of_node(const void *disks) { return ((const struct node_disks *)disks)->claims; }
 
-static void on_shard_epoch_written(void *turn, enum err err, int64_t now_us)
-{
-    (void)now_us;
-    shard_turn_end(turn, err == ERR_OK);
-}
+static void on_shard_epoch_written(void *turn, enum err err, int64_t) { shard_turn_end(turn, err == ERR_OK); }
 
 static void write_shard_epoch(struct broker_shard *shard, struct shard_turn *turn)
 {

@@ -69,12 +69,11 @@ static void take_table_offsets(struct watched_table *table, const struct image_t
     if (status.condition != TABLE_UNKNOWN) table->status = status;
 }
 
-static void on_table_offsets(struct peer_call *call, const void *message, int64_t now_us)
+static void on_table_offsets(struct peer_call *call, const void *message, int64_t)
 {
     struct watched_table *table = CONTAINER_OF(call, struct watched_table, call);
     const struct offset_fetch_response *response = message;
     const struct image_topic *topic = image_topic_by_id(table->watch->image, table->topic_id);
-    (void)now_us;
     if (!topic || !response || response->groups_count != 1) return;
     const struct offset_fetch_response_groups *group = response->groups;
     if (group->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED && !table->was_denied) {

@@ -47,11 +47,10 @@ static struct schema_match find_watched_schema(void *user, const char *subject, 
     return watch_match(user, schemas->find(schemas->user, subject, frame));
 }
 
-static struct schema_match find_watched_format(void *user, const char *subject, bool is_needed)
+static struct schema_match find_watched_format(void *user, const char *subject, bool)
 {
     const struct row_writer *writer = user;
     const struct schema_supplier *schemas = &writer->round->world->schemas;
-    (void)is_needed;
     if (writer->older_format) return (struct schema_match){.relation = RELATION_OWN, .schema = writer->older_format};
     return watch_match(user, schemas->latest(schemas->user, subject, true));
 }

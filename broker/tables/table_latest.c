@@ -96,10 +96,9 @@ static enum take_result note_last_offset(struct log_scan *scan, int32_t partitio
 }
 
 /* The cleaner may have removed these offsets for a record beyond the end, whose key would then be missing. */
-static void extend_first_pass(struct log_scan *scan, int32_t partition, int64_t first, int64_t end)
+static void extend_first_pass(struct log_scan *scan, int32_t partition, int64_t, int64_t)
 {
     struct scan_cursor *cursor = &scan->cursors[partition];
-    (void)first, (void)end;
     if (MUTANT("table_keeps_end_despite_cleaning")) return;
     scan->round->topic.partitions[partition].end = cursor->end = max_i64(cursor->end, cursor->stable_end);
 }

@@ -50,10 +50,9 @@ static void return_direct_buffer(struct direct_buffers *buffers, void *mapping)
     if (mapping) (void)munmap(mapping, MAPPING_BYTES);
 }
 
-static void free_direct_buffers(struct env_timer *timer, int64_t now_us)
+static void free_direct_buffers(struct env_timer *timer, int64_t)
 {
     struct direct_buffers *buffers = CONTAINER_OF(timer, struct direct_buffers, idle);
-    (void)now_us;
     for (size_t i = 0; i < KEPT_BUFFERS; i++) {
         void *mapping = atomic_exchange(&buffers->unused[i], NULL);
         if (mapping) (void)munmap(mapping, MAPPING_BYTES);

@@ -58,10 +58,9 @@ static bool has_ended_with_connection(const struct download_job *job, CURLcode r
 }
 
 /* A node that stops does not wait for a slow server. */
-static int is_download_unwanted(void *user, curl_off_t total, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+static int is_download_unwanted(void *user, curl_off_t, curl_off_t, curl_off_t, curl_off_t)
 {
     struct lane *lane = user;
-    (void)total, (void)got, (void)to_send, (void)sent;
     uv_mutex_lock(&lane->mutex);
     bool is_stopping = lane->is_stopping;
     uv_mutex_unlock(&lane->mutex);

@@ -40,9 +40,8 @@ static bool is_in_last_share(int fd, rlim_t share)
 
 bool io_is_reserved_descriptor(int fd) { return is_in_last_share(fd, CONNECTIONS_RESERVE_SHARE); }
 
-enum err io_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
+enum err io_file_open(struct env *, const char *path, unsigned flags, struct env_file **out)
 {
-    (void)env;
     *out = NULL;
     int mode = flags & ENV_OPEN_WRITE ? (flags & ENV_OPEN_READ ? O_RDWR : O_WRONLY) : O_RDONLY;
     if (flags & ENV_OPEN_CREATE) mode |= O_CREAT;
@@ -103,9 +102,8 @@ static enum err write_some(int fd, const struct iovec *parts, int count, int64_t
     return result == 0 ? ERR_NO_SPACE : ERR_OK;
 }
 
-enum err io_file_pwritev(struct env *env, struct env_file *file, const struct slice *slices, size_t count, int64_t position)
+enum err io_file_pwritev(struct env *, struct env_file *file, const struct slice *slices, size_t count, int64_t position)
 {
-    (void)env;
     size_t skip = 0; /* bytes of slices[0] that are written */
     while (count > 0) {
         struct iovec parts[SLICES_PER_CALL] NOT_ZEROED;
@@ -126,15 +124,13 @@ enum err io_file_pwritev(struct env *env, struct env_file *file, const struct sl
     return ERR_OK;
 }
 
-enum err io_file_truncate(struct env *env, struct env_file *file, int64_t size)
+enum err io_file_truncate(struct env *, struct env_file *file, int64_t size)
 {
-    (void)env;
     return OS_RETRY(ftruncate(io_fd(file), size)) == 0 ? ERR_OK : err_of_errno(errno);
 }
 
-enum err io_file_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size)
+enum err io_file_allocate(struct env *, struct env_file *file, int64_t position, int64_t size)
 {
-    (void)env;
     if (io_skips_flushes()) return ERR_OK; /* a file without blocks is also removed without the disk */
     /* Btrfs does not compress what is written into reserved space. So a file that grows gets none, unlike one that is reserved whole. */
     if (position > 0 && os_file_system_of(io_fd(file)) == OS_FS_BTRFS) return ERR_OK;
@@ -204,29 +200,13 @@ enum err io_file_pread_wait(struct env *env, struct env_file *handle, void *into
 
 /* ---- names --------------------------------------------------------------------------------------------------------- */
 
-enum err io_file_rename(struct env *env, const char *from, const char *to)
-{
-    (void)env;
-    return rename(from, to) == 0 ? ERR_OK : err_of_errno(errno);
-}
+enum err io_file_rename(struct env *, const char *from, const char *to) { return rename(from, to) == 0 ? ERR_OK : err_of_errno(errno); }
 
-enum err io_file_link(struct env *env, const char *from, const char *to)
-{
-    (void)env;
-    return link(from, to) == 0 ? ERR_OK : err_of_errno(errno);
-}
+enum err io_file_link(struct env *, const char *from, const char *to) { return link(from, to) == 0 ? ERR_OK : err_of_errno(errno); }
 
-enum err io_file_unlink(struct env *env, const char *path)
-{
-    (void)env;
-    return unlink(path) == 0 ? ERR_OK : err_of_errno(errno);
-}
+enum err io_file_unlink(struct env *, const char *path) { return unlink(path) == 0 ? ERR_OK : err_of_errno(errno); }
 
-enum err io_file_rmdir(struct env *env, const char *path)
-{
-    (void)env;
-    return rmdir(path) == 0 ? ERR_OK : err_of_errno(errno);
-}
+enum err io_file_rmdir(struct env *, const char *path) { return rmdir(path) == 0 ? ERR_OK : err_of_errno(errno); }
 
 static enum err make_one(const char *path)
 {
@@ -236,9 +216,8 @@ static enum err make_one(const char *path)
     return stat(path, &status) == 0 && S_ISDIR(status.st_mode) ? ERR_OK : ERR_EXISTS;
 }
 
-enum err io_file_mkdir(struct env *env, const char *path)
+enum err io_file_mkdir(struct env *, const char *path)
 {
-    (void)env;
     char part[PATH_BYTES_MAX];
     size_t length = strlen(path);
     if (length == 0 || length >= sizeof part) return ERR_INVALID;
@@ -264,9 +243,8 @@ static bool entry_is_directory(const char *path, const struct dirent *entry)
     return length > 0 && (size_t)length < sizeof full && stat(full, &status) == 0 && S_ISDIR(status.st_mode);
 }
 
-enum err io_file_list(struct env *env, const char *path, void (*each)(void *, const char *, bool), void *context)
+enum err io_file_list(struct env *, const char *path, void (*each)(void *, const char *, bool), void *context)
 {
-    (void)env;
     struct dirent **entries = NULL;
     int count = scandir(path, &entries, NULL, compare_entries);
     if (count < 0) return err_of_errno(errno);
@@ -279,9 +257,8 @@ enum err io_file_list(struct env *env, const char *path, void (*each)(void *, co
     return ERR_OK;
 }
 
-enum err io_file_space(struct env *env, const char *path, int64_t *free_bytes, int64_t *total_bytes)
+enum err io_file_space(struct env *, const char *path, int64_t *free_bytes, int64_t *total_bytes)
 {
-    (void)env;
     struct statvfs status;
     if (statvfs(path, &status) != 0) return err_of_errno(errno);
     *free_bytes = (int64_t)(status.f_bavail * status.f_frsize);
@@ -333,9 +310,8 @@ static int64_t folio_bytes_max(void)
     return page * (page / (int64_t)sizeof(uint64_t));
 }
 
-enum err io_file_drop_cache(struct env *env, struct env_file *file, int64_t position)
+enum err io_file_drop_cache(struct env *, struct env_file *file, int64_t position)
 {
-    (void)env;
     enum err err = io_sync_file(io_fd(file)); /* first, because dirty pages cannot be dropped */
     if (err == ERR_OK) os_drop_cache(io_fd(file), position - position % folio_bytes_max());
     return err;

@@ -71,7 +71,7 @@ static void begin_idle_time(struct io *io)
 
 int32_t io_busy_percent(struct env *env) { return io_of(env)->load.busy_percent; }
 
-static void on_idle(uv_idle_t *idle) { (void)idle; }
+static void on_idle(uv_idle_t *) {}
 
 static bool has_turn_work(const struct io *io)
 {
@@ -121,11 +121,10 @@ static void on_io_timer(uv_timer_t *timer)
     mem_cache_flush();
 }
 
-static void on_fine_timer(uv_poll_t *poll, int status, int events)
+static void on_fine_timer(uv_poll_t *poll, int, int)
 {
     struct io *io = CONTAINER_OF(poll, struct io, fine_timer);
     uint64_t expirations = 0;
-    (void)status, (void)events;
     if (read(io->fine_timer_fd, &expirations, sizeof expirations) > 0) on_io_timer(&io->timer);
 }
 
@@ -237,27 +236,24 @@ void io_finish_job(struct io *io, struct lane_job *job) { push_to_mailbox(io, &i
 
 /* ---- clock and randomness ------------------------------------------------------------------------------------------ */
 
-static int64_t wall_ms(struct env *env)
+static int64_t wall_ms(struct env *)
 {
     struct timespec now;
-    (void)env;
     clock_gettime(CLOCK_REALTIME, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static int64_t clock_ns(struct env *env)
+static int64_t clock_ns(struct env *)
 {
     struct timespec now;
-    (void)env;
     clock_gettime(CLOCK_MONOTONIC, &now);
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-static uint64_t random64(struct env *env)
+static uint64_t random64(struct env *)
 {
     static _Thread_local uint64_t words[32];
     static _Thread_local size_t left;
-    (void)env;
     if (left == 0) {
         int failed = getentropy(words, sizeof words);
         ASSERT(!failed);
@@ -267,11 +263,7 @@ static uint64_t random64(struct env *env)
 }
 
 /* Does nothing: only the simulator counts rare states. */
-static void mark(struct env *env, const char *name)
-{
-    (void)env;
-    (void)name;
-}
+static void mark(struct env *, const char *) {}
 
 static const struct env_ops ops = {
     .wall_ms = wall_ms,
@@ -448,9 +440,8 @@ void io_start_thread(struct io *io, const char *name)
 
 void io_join_thread(struct io *io) { uv_thread_join(&io->thread); }
 
-static void close_handle(uv_handle_t *handle, void *context)
+static void close_handle(uv_handle_t *handle, void *)
 {
-    (void)context;
     if (!uv_is_closing(handle)) uv_close(handle, NULL);
 }
 

@@ -158,11 +158,10 @@ static void on_first_step_dropped(struct env_op *op)
     if (!exchange->done) destroy_exchange(exchange);
 }
 
-static void on_first_step(struct env_op *op, enum err err, int64_t now_us)
+static void on_first_step(struct env_op *op, enum err, int64_t)
 {
     struct kerberos_exchange *exchange = CONTAINER_OF(op, struct kerberos_exchange, op);
     kerberos_step_fn *done = exchange->done;
-    (void)err, (void)now_us;
     exchange->is_working = false;
     if (done)
         done(exchange->user, &exchange->step);

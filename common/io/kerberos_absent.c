@@ -4,9 +4,8 @@
 #include <stdio.h>
 
 #ifdef SKIFF_STATIC
-static bool refuse_kerberos(const struct kerberos_options *options, char reason[static KERBEROS_REASON_MAX])
+static bool refuse_kerberos(const struct kerberos_options *, char reason[static KERBEROS_REASON_MAX])
 {
-    (void)options;
     (void)snprintf(reason, KERBEROS_REASON_MAX,
                    "this static build of Skiff has no Kerberos (GSSAPI): use another SASL mechanism, or the build of `make` or `make deb`");
     return false;

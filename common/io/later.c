@@ -204,7 +204,7 @@ static void add_job_for_many_directories(struct commit *commit, const char *cons
     lane_submit(&commit->io->commit_lane, &part->job);
 }
 
-static void run_nothing(void *arg) { (void)arg; }
+static void run_nothing(void *) {}
 
 void io_later_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
                      size_t directory_count)

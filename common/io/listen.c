@@ -69,12 +69,10 @@ static void on_accepted(struct io_listener *listener, int fd, const struct socka
     if (!stream->stream.handler) io_stream_release(stream);
 }
 
-static void on_acceptable(uv_poll_t *poll, int status, int events)
+static void on_acceptable(uv_poll_t *poll, int, int)
 {
     struct io_listener *listener = poll->data;
     int listening_fd = listener->sockets.fds[poll - listener->polls];
-    (void)status;
-    (void)events;
     io_enter(listener->io);
     for (int i = 0; i < ACCEPTS_PER_TURN && !listener->is_closed && !listener->is_paused; i++) {
         struct sockaddr_storage peer = {0};
@@ -196,11 +194,7 @@ static void close_listener(struct io_listener *listener)
     listen_sockets_close(&listener->sockets);
 }
 
-void io_listener_close(struct env *env, struct env_listener *listener)
-{
-    (void)env;
-    close_listener(listener_of(listener));
-}
+void io_listener_close(struct env *, struct env_listener *listener) { close_listener(listener_of(listener)); }
 
 void io_listeners_close_all(struct io *io)
 {

@@ -5,9 +5,8 @@
 #include <time.h>
 #include <unistd.h>
 
-static void write_line(void *context, enum log_level level, const char *component, const char *text)
+static void write_line(void *, enum log_level level, const char *component, const char *text)
 {
-    (void)context;
     struct timespec now;
     struct tm parts;
     char stamp[32], line[LOG_LINE_MAX + 128];

@@ -52,10 +52,9 @@ struct waited_commit {
     _Atomic enum err err;
 };
 
-static void flush_next_parts(void *arg, size_t number)
+static void flush_next_parts(void *arg, size_t)
 {
     struct waited_commit *commit = arg;
-    (void)number;
     for (size_t i = commit->next++; i < commit->count && (commit->tries_all || commit->err == ERR_OK); i = commit->next++) {
         enum err err =
             i < commit->file_count ? io_sync_file(io_fd(commit->files[i])) : io_sync_directory(commit->directories[i - commit->file_count]);
@@ -86,12 +85,11 @@ enum err io_sync_directories_at_once(const char *const *directories, size_t coun
 
 /* syncfs() writes many small files in a few large requests. It only saves time: older kernels report no errors from it, and some file
  * systems ignore it. The flushes that follow make the promise, and the kernel merges those that wait at the same time. */
-enum err io_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
+enum err io_commit_wait(struct env *, struct env_file *const *files, size_t file_count, const char *const *directories,
                         size_t directory_count)
 {
     struct waited_commit commit = {
         .files = files, .directories = directories, .file_count = file_count, .count = file_count + directory_count};
-    (void)env;
     if (io_skips_flushes()) return ERR_OK;
     if (file_count >= MANY_FLUSHES) (void)os_sync_file_system(io_fd(files[0]));
     io_parallel(commit.count >= MANY_FLUSHES ? FLUSH_THREADS : 1, flush_next_parts, &commit);

@@ -21,10 +21,9 @@
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void on_stream_deadline(struct env_timer *timer, int64_t now_us)
+static void on_stream_deadline(struct env_timer *timer, int64_t)
 {
     struct io_stream *stream = CONTAINER_OF(timer, struct io_stream, timer);
-    (void)now_us;
     if (stream->is_finishing)
         io_stream_release(stream);
     else
@@ -482,10 +481,9 @@ static void grow_stream(struct io_stream *stream)
     stream->capacity = capacity;
 }
 
-void io_stream_write(struct env *env, struct env_stream *handle, const struct env_piece *pieces, size_t count)
+void io_stream_write(struct env *, struct env_stream *handle, const struct env_piece *pieces, size_t count)
 {
     struct io_stream *stream = io_stream_of(handle);
-    (void)env;
     for (size_t i = 0; i < count; i++) {
         ASSERT(pieces[i].length >= 0 && pieces[i].position >= 0 && (pieces[i].buf != NULL) != (pieces[i].file != NULL));
         if (stream->is_closed || stream->is_finishing || pieces[i].length == 0) {
@@ -507,10 +505,9 @@ int64_t io_stream_queued(const struct env_stream *stream)
 }
 const char *io_stream_peer(const struct env_stream *stream) { return io_stream_of(stream)->peer; }
 
-void io_stream_pause(struct env *env, struct env_stream *handle, bool paused)
+void io_stream_pause(struct env *, struct env_stream *handle, bool paused)
 {
     struct io_stream *stream = io_stream_of(handle);
-    (void)env;
     stream->is_paused = paused;
     if (!paused && tls_has_unread(stream)) mark_unsent(stream);
     io_stream_watch(stream);

@@ -156,11 +156,9 @@ static bool use_trusted_store(SSL_CTX *context, const struct tls_options *option
 
 /* A resumed session shows no certificate. So its ticket must not outlive the certificate. It is not renewed either, so that the whole chain
  * is checked again when the ticket has expired. */
-static SSL_TICKET_RETURN judge_session_ticket(SSL *connection, SSL_SESSION *session, const unsigned char *key_name, size_t key_name_size,
-                                              SSL_TICKET_STATUS status, void *user)
+static SSL_TICKET_RETURN judge_session_ticket(SSL *, SSL_SESSION *session, const unsigned char *, size_t, SSL_TICKET_STATUS status, void *)
 {
     const struct openssl *ssl = openssl();
-    (void)connection, (void)key_name, (void)key_name_size, (void)user;
     if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) return SSL_TICKET_RETURN_IGNORE_RENEW;
     const X509 *peer = ssl->SSL_SESSION_get0_peer(session);
     if (!peer) return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
@@ -411,11 +409,10 @@ static void finish_files_look(struct lane_job *job, bool tells)
     tls_unref(tls);
 }
 
-static void on_files_timer(struct env_timer *timer, int64_t now_us)
+static void on_files_timer(struct env_timer *timer, int64_t)
 {
     struct env_tls *tls = CONTAINER_OF(timer, struct env_tls, look_timer);
     struct files_look *look = mem_alloc(sizeof *look);
-    (void)now_us;
     look->job = (struct lane_job){.run = run_files_look, .finish = finish_files_look};
     look->tls = tls;
     look->stamp = tls->files_stamp;

@@ -72,10 +72,9 @@ static bool refuse_lacked_algorithm(const struct store_reading *reading)
                       reading->where, reading->lacked_algorithm);
 }
 
-static int give_key_password(char *into, int size, int is_writing, void *user)
+static int give_key_password(char *into, int size, int, void *user)
 {
     const struct store_reading *reading = user;
-    (void)is_writing;
     if (!reading->key_password || strlen(reading->key_password) > (size_t)size) return -1;
     memcpy(into, reading->key_password, strlen(reading->key_password));
     return (int)strlen(reading->key_password);

@@ -74,10 +74,9 @@ static int give_received(BIO *bio, char *into, int size)
     return (int)given;
 }
 
-static long control_link_bio(BIO *bio, int command, long number, void *pointer)
+static long control_link_bio(BIO *bio, int command, long, void *)
 {
     const struct tls_link *link = openssl()->BIO_get_data(bio);
-    (void)number, (void)pointer;
     return command == BIO_CTRL_FLUSH || (command == BIO_CTRL_EOF && link->has_ended);
 }
 
@@ -104,10 +103,9 @@ static BIO *create_link_bio(struct tls_link *link, int flags)
 
 /* SSL_read() does not return while key updates or requests to renegotiate keep coming, so a peer could hold up the loop with them. The mark
  * of a shutdown makes it return at the next record. */
-static void count_control_message(int is_sent, int version, int type, const void *bytes, size_t size, SSL *ssl, void *user)
+static void count_control_message(int, int, int type, const void *, size_t, SSL *ssl, void *user)
 {
     struct tls_link *link = user;
-    (void)is_sent, (void)version, (void)bytes, (void)size;
     if (type != SSL3_RT_HANDSHAKE && type != SSL3_RT_ALERT) return;
     int64_t open_s = (env_now_us(io_env(link->tls->io)) - link->opened_us) / 1000000;
     if (++link->control_count > CONTROL_MESSAGES_MAX + open_s) openssl()->SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);

@@ -83,11 +83,10 @@ static void allow_library_folder(int rules, const char *path, size_t size)
 }
 
 /* Packages that bring their own libraries have all of them in one folder. */
-static int allow_folder_of_library(struct dl_phdr_info *library, size_t size, void *rules)
+static int allow_folder_of_library(struct dl_phdr_info *library, size_t, void *rules)
 {
     const char *name = library->dlpi_name;
     const char *slash = name && strstr(name, ".so") ? strrchr(name, '/') : NULL;
-    (void)size;
     if (slash) allow_library_folder(*(int *)rules, name, (size_t)(slash - name));
     return 0;
 }
@@ -223,7 +222,7 @@ static void confine_calls(bool is_client, bool is_writer)
     (void)prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){filter.count, filter.at});
 }
 #else
-static void confine_calls(bool is_client, bool is_writer) { (void)is_client, (void)is_writer; }
+static void confine_calls(bool, bool) {}
 #endif
 
 void os_confine(void)

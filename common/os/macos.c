@@ -24,11 +24,7 @@ static int fail_as_unsupported(void)
 
 /* ---- files ---- */
 
-enum os_file_system os_file_system_of(int fd)
-{
-    (void)fd;
-    return OS_FS_OTHER;
-}
+enum os_file_system os_file_system_of(int) { return OS_FS_OTHER; }
 
 int os_anonymous_file(const char *name)
 {
@@ -72,13 +68,9 @@ int os_write_back(int fd) { return fsync(fd); }
 void os_set_direct(int fd, bool is_direct) { (void)fcntl(fd, F_NOCACHE, is_direct); }
 
 /* F_NOCACHE still reads the pages that are cached, so it would prove nothing about the disk. */
-int os_reopen_direct(int fd, int mode)
-{
-    (void)fd, (void)mode;
-    return fail_as_unsupported();
-}
+int os_reopen_direct(int, int) { return fail_as_unsupported(); }
 
-void os_drop_cache(int fd, int64_t position) { (void)fd, (void)position; }
+void os_drop_cache(int, int64_t) {}
 
 /* ---- sockets and pipes ---- */
 
@@ -115,8 +107,8 @@ ssize_t os_sendfile(int socket_fd, int file_fd, int64_t position, size_t size)
 }
 
 void os_prefer_cubic(int socket_fd) { (void)socket_fd; /* it is the default */ }
-void os_acknowledge_now(int socket_fd) { (void)socket_fd; }
-void os_defer_port(int socket_fd) { (void)socket_fd; }
+void os_acknowledge_now(int) {}
+void os_defer_port(int) {}
 
 /* SO_REUSEADDR does not let two sockets have one address, so an unbound socket replaces this one. */
 int os_share_port(int socket_fd)
@@ -132,11 +124,7 @@ int os_share_port(int socket_fd)
 
 int os_create_timer(void) { return fail_as_unsupported(); }
 
-int os_set_timer(int fd, int64_t after_us)
-{
-    (void)fd, (void)after_us;
-    return fail_as_unsupported();
-}
+int os_set_timer(int, int64_t) { return fail_as_unsupported(); }
 
 /* ---- processes ---- */
 
@@ -175,15 +163,11 @@ void os_raise_file_limit(void)
     (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-int os_limit_file_size(pid_t pid, const struct rlimit *limit)
-{
-    (void)pid, (void)limit;
-    return fail_as_unsupported();
-}
+int os_limit_file_size(pid_t, const struct rlimit *) { return fail_as_unsupported(); }
 
 void os_confine(void) {}
-void os_confine_client(const char *const *readable, const char *writable) { (void)readable, (void)writable; }
-bool os_lacks_landlock(bool writes) { return (void)writes, false; }
+void os_confine_client(const char *const *, const char *) {}
+bool os_lacks_landlock(bool) { return false; }
 int64_t os_core_count(void) { return sysconf(_SC_NPROCESSORS_ONLN); }
-void os_prefer_huge_pages(void *mapping, size_t size) { (void)mapping, (void)size; }
+void os_prefer_huge_pages(void *, size_t) {}
 #endif

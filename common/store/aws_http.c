@@ -127,10 +127,9 @@ static int rewind_aws_body(void *user, curl_off_t position, int origin)
     return CURL_SEEKFUNC_OK;
 }
 
-static int is_exchange_unwanted(void *user, curl_off_t total, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+static int is_exchange_unwanted(void *user, curl_off_t, curl_off_t, curl_off_t, curl_off_t)
 {
     struct store_task *task = user;
-    (void)total, (void)got, (void)to_send, (void)sent;
     return atomic_load(&task->is_cancelled);
 }
 

@@ -418,11 +418,10 @@ static enum err run_verb_on_files(const struct visit *visit)
     return ERR_INVALID;
 }
 
-static enum err run_in_directory(struct store_backend *backend, struct store_task *task, void **session)
+static enum err run_in_directory(struct store_backend *backend, struct store_task *task, void **)
 {
     struct directory_store *store = CONTAINER_OF(backend, struct directory_store, backend);
     struct visit visit = {.store = store, .task = task, .root = open(store->path, OPEN_DIRECTORY)};
-    (void)session;
     if (visit.root < 0) return fail_without_root(&visit);
     enum err err = run_verb_on_files(&visit);
     close(visit.root);

@@ -97,9 +97,8 @@ static void visit_surveyed_logs(struct surveying *s, const struct survey *survey
     }
 }
 
-static void take_partition_size(struct surveying *s, const struct surveyed_log *log)
+static void take_partition_size(struct surveying *, const struct surveyed_log *log)
 {
-    (void)s;
     log->partition->bytes = max_i64(log->partition->bytes, log->bytes);
 }
 

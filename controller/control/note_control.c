@@ -47,9 +47,8 @@ void offline_notes_on_failed(struct control *control, const struct image_broker 
     offline_notes_edit(control->image, control->records, broker->id, note_told_failure, &(struct told_failure){control->offline, broker});
 }
 
-static void clear_offline_note(void *keeps_away, const struct image_topic *topic, int32_t partition, struct offline_note *note)
+static void clear_offline_note(void *keeps_away, const struct image_topic *, int32_t, struct offline_note *note)
 {
-    (void)topic, (void)partition;
     if (note->state == OFFLINE_BACK || !*(bool *)keeps_away) note->state = OFFLINE_NOT;
 }
 

@@ -56,9 +56,8 @@ static void decide_deletion_time(struct operation *operation)
 static const struct operation_kind COUNT_DELETION_TIME = {"count the time of deleted topics", operation_lock_all_brokers,
                                                           decide_deletion_time, NULL, false};
 
-static void on_deletion_timer(struct env_timer *timer, int64_t now_us)
+static void on_deletion_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     operation_submit(operation_create(CONTAINER_OF(timer, struct deletion_clock, timer)->controller, &COUNT_DELETION_TIME, NULL, SIZE_MAX));
 }
 

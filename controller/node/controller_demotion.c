@@ -58,9 +58,8 @@ static void decide_demotion(struct operation *operation)
     records_cut(control.records);
 }
 
-static void demotion_committed(struct operation *operation, int64_t now_us)
+static void demotion_committed(struct operation *operation, int64_t)
 {
-    (void)now_us;
     log_demotion(operation->controller, (int32_t)operation->broker_id, operation->message);
     operation_submit(operation_create(operation->controller, &DEMOTION_MOVES, NULL, SIZE_MAX));
 }

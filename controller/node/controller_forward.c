@@ -403,7 +403,7 @@ static void decide_alter_quotas(struct operation *operation)
 
 /* ---- DescribeQuorum -------------------------------------------------------------------------------------------------- */
 
-static void lock_nothing(struct operation *operation) { (void)operation; }
+static void lock_nothing(struct operation *) {}
 
 static void decide_describe_quorum(struct operation *operation)
 {
@@ -417,9 +417,8 @@ static void decide_describe_quorum(struct operation *operation)
 /* ---- dispatch -------------------------------------------------------------------------------------------------------- */
 
 /* Called only for operations that wrote records. A request for a check alone, or for nothing new, has changed nothing. */
-static void tell_change(struct operation *operation, int64_t now_us)
+static void tell_change(struct operation *operation, int64_t)
 {
-    (void)now_us;
     const struct forwarded *forwarded = operation->message;
     const struct change_text *change = &operation->change;
     const struct change_part whole = {.text = change->summary};

@@ -81,11 +81,10 @@ static const struct operation_kind MOVE_STEP = {"move replicas", operation_lock_
 
 static void submit_move_step(void *user) { operation_submit(operation_create(user, &MOVE_STEP, NULL, SIZE_MAX)); }
 
-static void on_mover_timer(struct env_timer *timer, int64_t now_us)
+static void on_mover_timer(struct env_timer *timer, int64_t)
 {
     struct mover *mover = CONTAINER_OF(timer, struct mover, timer);
     struct controller_node *node = mover->controller;
-    (void)now_us;
     mover->is_busy = move_has_work(&node->image, node->config.settings.file);
     if (mover->is_busy) submit_move_step(node);
 }

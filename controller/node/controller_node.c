@@ -179,9 +179,8 @@ static void leave_controller_office(struct controller_node *node)
     news_end_office(node);
 }
 
-static void on_election_overdue(struct env_timer *timer, int64_t now_us)
+static void on_election_overdue(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct controller_node *node = CONTAINER_OF(timer, struct controller_node, election_timer);
     node->awaits_election = false;
     if (node->leader.id == RAFT_NOBODY) controller_retry_held(node);
@@ -207,10 +206,9 @@ static void on_leader(void *user, const struct raft_node_leader *leader, int64_t
     publish_leader(node);
 }
 
-static void on_cluster(void *user, struct uuid cluster_id, struct uuid directory_id, int64_t now_us)
+static void on_cluster(void *user, struct uuid cluster_id, struct uuid, int64_t)
 {
     struct controller_node *node = user;
-    (void)directory_id, (void)now_us;
     node->cluster_id = cluster_id;
 }
 
@@ -246,11 +244,7 @@ static bool listen_at_place(void *user, const struct raft_node_voter *place)
     return true;
 }
 
-static void on_raft_failed(void *user, enum err err, const char *reason, int64_t now_us)
-{
-    (void)err, (void)now_us;
-    controller_fail(user, reason);
-}
+static void on_raft_failed(void *user, enum err, const char *reason, int64_t) { controller_fail(user, reason); }
 
 /* ---- life ------------------------------------------------------------------------------------------------------------ */
 

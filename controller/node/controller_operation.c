@@ -208,10 +208,9 @@ static void decide_in_next_turn(struct operation *operation, int64_t now_us)
     env_timer_set(operation->controller->env, &operation->controller->retry_timer, now_us + 1);
 }
 
-void operations_on_retry(struct env_timer *timer, int64_t now_us)
+void operations_on_retry(struct env_timer *timer, int64_t)
 {
     struct controller_node *node = CONTAINER_OF(timer, struct controller_node, retry_timer);
-    (void)now_us;
     LIST_FOR_EACH (&node->proposed, each) {
         struct operation *operation = CONTAINER_OF(each, struct operation, node);
         if (operation->index > 0) continue;

@@ -223,10 +223,9 @@ void sessions_balance_soon(struct controller_node *node, int64_t now_us)
     env_timer_set(node->env, &node->balance_timer, now_us + (interval_us > 0 ? min_i64(interval_us, BALANCE_DELAY_US) : BALANCE_DELAY_US));
 }
 
-void sessions_on_balance(struct env_timer *timer, int64_t now_us)
+void sessions_on_balance(struct env_timer *timer, int64_t)
 {
     struct controller_node *node = CONTAINER_OF(timer, struct controller_node, balance_timer);
-    (void)now_us;
     node->is_balance_due = false;
     log_reports_expire(&node->log_reports, &node->image);
     operation_submit(operation_create(node, &BALANCE, NULL, SIZE_MAX));
@@ -240,11 +239,7 @@ static void decide_set_aside(struct operation *operation)
     replication_set_aside(&control, &operation->controller->heartbeats);
 }
 
-static void set_aside_committed(struct operation *operation, int64_t now_us)
-{
-    (void)now_us;
-    operation->controller->set_aside_index = operation->index;
-}
+static void set_aside_committed(struct operation *operation, int64_t) { operation->controller->set_aside_index = operation->index; }
 
 static const struct operation_kind SET_ASIDE = {"set replicas aside", operation_lock_all_brokers, decide_set_aside, set_aside_committed,
                                                 false};
@@ -314,11 +309,10 @@ static void decide_step_out(struct operation *operation)
 
 static const struct operation_kind RETURN = {"unfence a broker that was cut off", operation_lock_all_brokers, decide_return, NULL, false};
 
-static void step_out_committed(struct operation *operation, int64_t now_us)
+static void step_out_committed(struct operation *operation, int64_t)
 {
     struct controller_node *node = operation->controller;
     struct operation *back = operation_create(node, &RETURN, NULL, SIZE_MAX);
-    (void)now_us;
     reach_on_returned(&node->reach, (int32_t)operation->broker_id);
     back->broker_id = operation->broker_id;
     operation_submit(back);

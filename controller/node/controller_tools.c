@@ -209,10 +209,9 @@ static void serve_api_versions(struct tool_call *call, const void *message)
 }
 
 /* A controller has only its version and the findings about its settings to report. */
-static void serve_node_facts(struct tool_call *call, const void *message)
+static void serve_node_facts(struct tool_call *call, const void *)
 {
     struct api_versions_response response = describe_tool_apis(call, true);
-    (void)message;
     if (call->node->config.settings.file && access_would_allow_cluster(&call->access, ACL_DESCRIBE_CONFIGS))
         config_describe_findings(call->node->config.settings.file, &call->node->image, &call->arena, &response);
     answer_tool(call, &response);

@@ -272,12 +272,11 @@ static void on_asked_probe(void *user, enum kernel_sign sign, int64_t began_us, 
     watch_schedule(probe->controller);
 }
 
-static void on_watch_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_watch_answer(struct channel_call *call, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
     struct controller_node *node = call->user;
     struct watch *watch = node->watch;
     struct arena arena;
-    (void)frame;
     if (err != ERR_OK) {
         watch->next_us = now_us + RETRY_US;
         watch_schedule(node);
@@ -298,11 +297,10 @@ static void on_watch_answer(struct channel_call *call, enum err err, struct buf 
     watch_schedule(node);
 }
 
-static void on_watch_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_watch_closed(void *user, struct channel *, enum err err, int64_t now_us)
 {
     struct controller_node *node = user;
     struct watch *watch = node->watch;
-    (void)channel;
     watch->channel = NULL;
     bool is_refused = err == ERR_RESET && !watch->has_answered;
     watch->next_us = now_us + (is_refused ? backoff_after(REFUSAL_PAUSE_US, watch->refusals++) : RETRY_US);

@@ -28,10 +28,9 @@ struct log_survey {
     void *user;
 };
 
-static void on_survey_end(struct env_timer *timer, int64_t now_us)
+static void on_survey_end(struct env_timer *timer, int64_t)
 {
     struct log_survey *survey = CONTAINER_OF(timer, struct log_survey, end);
-    (void)now_us;
     survey->done(survey->user);
 }
 

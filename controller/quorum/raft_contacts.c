@@ -219,16 +219,11 @@ static void end_question(struct contact *contact)
     contact->channel = NULL;
 }
 
-static void on_question_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    ((struct contact *)user)->channel = NULL;
-}
+static void on_question_closed(void *user, struct channel *, enum err, int64_t) { ((struct contact *)user)->channel = NULL; }
 
-static void on_question_answered(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_question_answered(struct channel_call *call, enum err err, struct buf *, struct slice body, int64_t)
 {
     struct contact *contact = CONTAINER_OF(call, struct contact, call);
-    (void)frame, (void)now_us;
     if (err != ERR_OK && err != ERR_TIMEOUT) return; /* on_question_closed() follows */
     if (err == ERR_OK && contact->is_closing && lists_produce(body)) {
         contact->takes_clients = true;

@@ -283,19 +283,17 @@ static void on_raft_turn_end(struct env_turn_end *turn_end, int64_t now_us)
     }
 }
 
-static void on_raft_timer(struct env_timer *timer, int64_t now_us)
+static void on_raft_timer(struct env_timer *timer, int64_t)
 {
     struct raft_node *node = CONTAINER_OF(timer, struct raft_node, timer);
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_TICK);
     raft_node_process(node, &event);
     raft_voters_tend(node);
 }
 
-static void on_durable(void *user, uint64_t write, int64_t now_us)
+static void on_durable(void *user, uint64_t write, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     if (node->last_write && write >= node->last_write)
         fail_raft(node, ERR_CLOSED, "its quorum was replaced by `skiff recover`: start it again, and it joins the new one");
     if (node->has_failed) return;
@@ -305,49 +303,41 @@ static void on_durable(void *user, uint64_t write, int64_t now_us)
     raft_node_process(node, &event);
 }
 
-static void on_snapshot_taken(void *user, int64_t index, int64_t size, int64_t now_us)
+static void on_snapshot_taken(void *user, int64_t index, int64_t size, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_TAKEN);
     event.snapshot_taken.index = index;
     event.snapshot_taken.size = size;
     raft_node_process(node, &event);
 }
 
-static void on_snapshot_installed(void *user, int64_t index, int64_t now_us)
+static void on_snapshot_installed(void *user, int64_t index, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_INSTALLED);
     event.snapshot_installed.index = index;
     raft_node_process(node, &event);
 }
 
-static void on_snapshot_refused(void *user, int64_t index, int64_t now_us)
+static void on_snapshot_refused(void *user, int64_t index, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_SNAPSHOT_INSTALLED);
     event.snapshot_installed.index = index;
     event.snapshot_installed.is_failed = true;
     raft_node_process(node, &event);
 }
 
-static void on_disk_full(void *user, bool is_full, int64_t now_us)
+static void on_disk_full(void *user, bool is_full, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_DISK_FULL);
     event.is_full = is_full;
     raft_node_process(node, &event);
 }
 
-static void on_store_failed(void *user, enum err err, const char *what, int64_t now_us)
-{
-    (void)now_us;
-    fail_raft(user, err, what);
-}
+static void on_store_failed(void *user, enum err err, const char *what, int64_t) { fail_raft(user, err, what); }
 
 /* ---- from the network ------------------------------------------------------------------------------------------------ */
 
@@ -452,27 +442,24 @@ static bool receive_message(struct raft_node *node, struct slice body, uint64_t 
     return is_sound;
 }
 
-static void on_raft_answered(void *user, int32_t node_id, struct slice body, int64_t now_us)
+static void on_raft_answered(void *user, int32_t node_id, struct slice body, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     if (!receive_message(node, body, 0, 0, node_id))
         log_line(env_logger(node->env), LOG_WARN, "raft", "cannot read the response of node %d: it is not a Raft message", node_id);
 }
 
-static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t now_us)
+static void on_send_failed(void *user, int32_t node_id, enum err err, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     raft_contacts_failed(node->contacts, node_id, err);
     if (node->config.meeting) raft_meeting_on_failure(node, node_id, err);
     tell_send_failed(node, node_id);
 }
 
-static void on_broken(void *user, int32_t node_id, int64_t now_us)
+static void on_broken(void *user, int32_t node_id, int64_t)
 {
     struct raft_node *node = user;
-    (void)now_us;
     struct raft_event event = raft_node_event(node, RAFT_CONNECTION_BROKEN);
     event.node_id = node_id;
     raft_node_process(node, &event);

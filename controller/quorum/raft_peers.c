@@ -72,12 +72,11 @@ static void on_raft_closed(void *user, struct channel *channel, enum err err, in
     if (err == ERR_RESET || err == ERR_REFUSED) peers->handler.broken(peers->handler.user, node_id, now_us);
 }
 
-static void on_raft_answer(struct channel_call *channel_call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_raft_answer(struct channel_call *channel_call, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
     struct peer_call *call = CONTAINER_OF(channel_call, struct peer_call, call);
     struct peer *peer = call->lane->peer;
     struct raft_peers *peers = peer->peers;
-    (void)frame;
     free_peer_call(call);
     if (err == ERR_OK) {
         peers->handler.answered(peers->handler.user, peer->address.id, body, now_us);
@@ -98,10 +97,9 @@ static void open_lane(struct peer_lane *lane)
                                  CONNECT_TIMEOUT_US, RAFT_FRAME_BYTES_MAX, &handler);
 }
 
-static void on_redial(struct env_timer *timer, int64_t now_us)
+static void on_redial(struct env_timer *timer, int64_t)
 {
     struct peer *peer = CONTAINER_OF(timer, struct peer, redial);
-    (void)now_us;
     if (peer->peers->watched != peer->address.id) return;
     if (!peer->lanes[RAFT_LANE_CONTROL].channel) open_lane(&peer->lanes[RAFT_LANE_CONTROL]);
 }

@@ -135,10 +135,9 @@ static void wait_and_retry(struct raft_store *store, enum err err, int64_t now_u
     store->callbacks.full(store->callbacks.user, true, now_us);
 }
 
-static void on_retry(struct env_timer *timer, int64_t now_us)
+static void on_retry(struct env_timer *timer, int64_t)
 {
     struct raft_store *store = CONTAINER_OF(timer, struct raft_store, retry);
-    (void)now_us;
     store->is_waiting = false;
     raft_store_flush(store);
 }

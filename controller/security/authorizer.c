@@ -66,10 +66,7 @@ struct access authorizer_access(struct authorizer *authorizer, const char *princ
                            .user = authorizer};
 }
 
-static void ignore_decision(const struct access *access, const struct acl_question *question, bool is_allowed)
-{
-    (void)access, (void)question, (void)is_allowed;
-}
+static void ignore_decision(const struct access *, const struct acl_question *, bool) {}
 
 /* A request that was held may have lost its connection. Its principal is then empty, which is nobody's name. */
 struct access authorizer_access_of_request(struct authorizer *authorizer, const struct request *request)

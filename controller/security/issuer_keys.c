@@ -8,10 +8,9 @@
 #define PAUSE_MS_MIN   10
 #define PAUSE_MS_MAX   ((int64_t)1 << 40)
 
-static void on_issuer_timer(struct env_timer *timer, int64_t now_us)
+static void on_issuer_timer(struct env_timer *timer, int64_t)
 {
     struct issuer_keys *keys = CONTAINER_OF(timer, struct issuer_keys, timer);
-    (void)now_us;
     keys->is_fetching = true;
     env_download(keys->env, &keys->download);
 }

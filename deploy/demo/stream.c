@@ -29,10 +29,9 @@ static void note_ack(struct stream *s, int64_t sequence, int32_t partition, int6
     gap->last_ack_us = now_us;
 }
 
-static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *opaque)
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *opaque)
 {
     struct stream *s = opaque;
-    (void)client;
     s->unanswered[message->partition]--;
     (void)pthread_mutex_lock(&s->lock);
     int64_t sequence = (int64_t)(uintptr_t)message->_private;

@@ -13,11 +13,7 @@ void __cxa_guard_release(_Atomic bool *is_initialized);
 
 void *_Znwm(size_t size) { return mem_realloc(NULL, 1, size); }
 
-void _ZdlPvm(void *pointer, size_t size)
-{
-    (void)size;
-    mem_free(pointer);
-}
+void _ZdlPvm(void *pointer, size_t) { mem_free(pointer); }
 
 void __cxa_pure_virtual(void) { abort(); }
 

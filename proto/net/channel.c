@@ -96,9 +96,9 @@ void channel_close(struct channel *channel)
     if (!channel->is_busy) channel_free(channel);
 }
 
-void channel_clear_pointer(void *user, struct channel *channel, enum err err, int64_t now_us)
+void channel_clear_pointer(void *user, struct channel *channel, enum err, int64_t)
 {
-    (void)channel, (void)err, (void)now_us;
+    (void)channel;
     *(struct channel **)user = NULL;
 }
 
@@ -487,9 +487,8 @@ static enum err decode_typed_response(const struct typed_call *call, struct slic
     return codec_decode_exact(kmsg, call->api_version, body, arena, *response);
 }
 
-static void on_typed_response(struct channel_call *raw, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_typed_response(struct channel_call *raw, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
-    (void)frame;
     struct typed_call *call = CONTAINER_OF(raw, struct typed_call, call);
     struct arena scratch;
     arena_init(&scratch, SIZE_MAX);

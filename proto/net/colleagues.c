@@ -42,10 +42,9 @@ void seat_give_back(struct seat *seat) { env_post(seat->listener->server->env, &
 
 /* ---- at the server that listens ---- */
 
-static void on_seat_released(struct env_message *message, int64_t now_us)
+static void on_seat_released(struct env_message *message, int64_t)
 {
     struct seat *seat = CONTAINER_OF(message, struct seat, release);
-    (void)now_us;
     seat->colleague->connection_count--;
     admission_uncount(seat->listener, seat->address);
     mem_free(seat);

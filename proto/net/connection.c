@@ -538,10 +538,9 @@ static void on_connection_event(void *user, struct env_stream *stream, const str
     }
 }
 
-static void on_unmute(struct env_timer *timer, int64_t now_us)
+static void on_unmute(struct env_timer *timer, int64_t)
 {
     struct connection *connection = CONTAINER_OF(timer, struct connection, unmute);
-    (void)now_us;
     connection->muted_until_us = 0;
     after_finish(connection);
 }

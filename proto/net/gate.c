@@ -152,12 +152,11 @@ static void note_refused_login(struct passage *passage, struct slice user, const
     if (passage->gate->on_refused) passage->gate->on_refused(passage->gate, connection, user, reason);
 }
 
-static void on_passage_timer(struct env_timer *timer, int64_t now_us)
+static void on_passage_timer(struct env_timer *timer, int64_t)
 {
     struct passage *passage = CONTAINER_OF(timer, struct passage, timer);
     struct request *refused = passage->refused;
     struct buf *refusal = passage->refusal;
-    (void)now_us;
     passage->refused = NULL;
     passage->refusal = NULL;
     if (refused)

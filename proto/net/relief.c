@@ -179,10 +179,9 @@ static struct connection *find_most_pending(struct server *server)
 }
 
 /* Does not wait to see who reads: in a second the loop can make a gigabyte of answers. */
-static void on_pending_relief(struct env_timer *timer, int64_t now_us)
+static void on_pending_relief(struct env_timer *timer, int64_t)
 {
     struct server *server = CONTAINER_OF(timer, struct server, pending_timer);
-    (void)now_us;
     for (struct connection *most; (most = find_most_pending(server)) && server->pending_bytes > server->limits.pending_bytes_max;) {
         if (all_pending_of(most) > server->pending_bytes / 8 * 7) return; /* one request has its own limits */
         budget_reached(

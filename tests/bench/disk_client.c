@@ -93,10 +93,9 @@ static void time_operation(struct disk_client *c, int64_t due_us)
 
 /* ---- operations ---- */
 
-static void on_delivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, void *client)
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *client)
 {
     struct disk_client *c = client;
-    (void)kafka;
     expect_code(message->err, "a record");
     c->acked++;
     if (c->times_records) time_operation(c, (intptr_t)message->_private);

@@ -108,13 +108,12 @@ static bool try_create(const char *address, const char *topic, int16_t replicas)
     return error == 0 || error == TOPIC_EXISTS;
 }
 
-static int first_ack(char **arguments, int count)
+static int first_ack(char **arguments, int)
 {
     const char *address = arguments[0], *topic = arguments[1];
     int16_t replicas = (int16_t)load_number(arguments[2]);
     double since_s = strtod(arguments[3], NULL);
     struct timespec now;
-    (void)count;
     struct buf *frame = raw_produce_frame(topic, -1, 1, 100);
     int64_t deadline_us = raw_now_us() + PATIENCE_US;
     bool created = false;
@@ -141,12 +140,11 @@ bool load_take_ack(struct wire *w)
     return is_answered && !error;
 }
 
-static int produce(char **arguments, int count)
+static int produce(char **arguments, int)
 {
     const char *topic = arguments[1];
     int64_t megabytes = load_number(arguments[3]);
     struct wire w;
-    (void)count;
     if (!raw_open_leader(arguments[0], topic, 0, &w)) return load_fail("no leader");
     struct buf *frame = raw_produce_frame(topic, (int16_t)load_number(arguments[2]), RECORDS_A_BATCH, RECORD_SIZE);
     int64_t total = megabytes * 1000000 / (int64_t)frame->size, sent = 0, acked = 0, began_us = raw_now_us();
@@ -237,12 +235,11 @@ static int consume(char **arguments, int count)
 
 /* ---- latency ---- */
 
-static int latency(char **arguments, int count)
+static int latency(char **arguments, int)
 {
     struct open_loop loop;
     int64_t rate = load_number(arguments[2]);
     bool ok = true;
-    (void)count;
     open_loop_init(&loop, rate, load_number(arguments[3]), raw_produce_error);
     for (int i = 0; i < OPEN_LOOP_LANES; i++) {
         loop.lanes[i].frame = raw_produce_frame(arguments[1], -1, 1, 100);
@@ -265,12 +262,11 @@ bool load_all_serve(const char *address, const char *topic, int32_t partitions)
     return serving == partitions;
 }
 
-static int create(char **arguments, int count)
+static int create(char **arguments, int)
 {
     const char *address = arguments[0], *topic = arguments[1];
     int32_t partitions = (int32_t)load_number(arguments[2]);
     int16_t replicas = (int16_t)load_number(arguments[3]);
-    (void)count;
     struct raw_topic about;
     bool known = raw_describe(address, topic, &about);
     int64_t began_us = raw_now_us();

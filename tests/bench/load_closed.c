@@ -75,11 +75,10 @@ static bool run_closed(struct closed_loop *loop, int64_t seconds)
     return true;
 }
 
-int load_closed(char **arguments, int count)
+int load_closed(char **arguments, int)
 {
     const char *topic = arguments[1];
     int64_t producers = load_number(arguments[2]), records = load_number(arguments[3]);
-    (void)count;
     if (producers < 1 || producers > PRODUCERS_MAX || records < 1) return load_fail("1 to 1,000 producers, and at least one record");
     struct closed_loop *loop = mem_alloc(sizeof *loop);
     struct raw_topic about;
@@ -125,13 +124,12 @@ static bool deliver_to_all(struct wire *producer, const struct buf *record, stru
     return ok;
 }
 
-int load_fanout(char **arguments, int count)
+int load_fanout(char **arguments, int)
 {
     const char *topic = arguments[1];
     int64_t consumers = load_number(arguments[2]), records = load_number(arguments[3]), opened = 0;
     struct wire *wires = mem_calloc((size_t)consumers + 1, sizeof *wires); /* the last is the producer's */
     struct buf *record = raw_produce_frame(topic, -1, 1, 100);
-    (void)count;
     while (opened <= consumers && raw_open_leader(arguments[0], topic, 0, &wires[opened])) opened++;
     bool ok = opened > consumers;
     for (int64_t offset = 0; ok && offset < records; offset++)

@@ -86,12 +86,11 @@ static bool commit_at_last(struct wire *w, const struct buf *frame)
     return true;
 }
 
-int load_commit(char **arguments, int count)
+int load_commit(char **arguments, int)
 {
     struct open_loop loop;
     int64_t rate = load_number(arguments[2]);
     bool ok = true;
-    (void)count;
     open_loop_init(&loop, rate, load_number(arguments[3]), commit_error);
     for (int i = 0; i < OPEN_LOOP_LANES; i++) {
         char group[GROUP_NAME_MAX];
@@ -117,14 +116,13 @@ static bool commit_all(const char *address, const char *topic, int32_t partition
     return ok;
 }
 
-int load_commit_many(char **arguments, int count)
+int load_commit_many(char **arguments, int)
 {
     struct raw_topic about;
     int groups = (int)load_number(arguments[2]);
     bool ok = raw_describe(arguments[0], arguments[1], &about) && about.partitions > 0;
     int32_t partitions = about.partitions;
     raw_topic_deinit(&about);
-    (void)count;
     for (int i = 0; ok && i < groups; i++) ok = commit_all(arguments[0], arguments[1], partitions, i);
     if (!ok) return load_fail("a commit was refused");
     (void)printf("%lld\n", (long long)groups * partitions);
@@ -161,13 +159,12 @@ static int64_t fetch_offset(const char *coordinator, const char *group, const ch
     return is_whole ? offset : -1;
 }
 
-int load_await_offset(char **arguments, int count)
+int load_await_offset(char **arguments, int)
 {
     struct timespec now;
     char coordinator[RAW_ADDRESS_MAX];
     double since_s = strtod(arguments[3], NULL);
     int64_t deadline_us = raw_now_us() + PATIENCE_US;
-    (void)count;
     while (!raw_await_coordinator(arguments[0], RAW_GROUP, arguments[1], coordinator) ||
            fetch_offset(coordinator, arguments[1], arguments[2]) < 0) {
         if (raw_now_us() > deadline_us) return load_fail("no offset");

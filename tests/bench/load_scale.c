@@ -23,13 +23,12 @@ static bool ask_metadata(struct wire *w, const struct buf *frame)
     return is_answered;
 }
 
-int load_metadata(char **arguments, int count)
+int load_metadata(char **arguments, int)
 {
     struct wire w;
     struct writer body;
     int64_t requests = load_number(arguments[1]), done = 0;
     int64_t *us = mem_calloc((size_t)requests, sizeof *us);
-    (void)count;
     writer_init(&body, 64);
     writer_i32(&body, -1); /* all topics */
     writer_i8(&body, 0);   /* create none */
@@ -80,12 +79,11 @@ static double settled_rss_kb(const char *pid)
     return kb;
 }
 
-int load_hold(char **arguments, int count)
+int load_hold(char **arguments, int)
 {
     int connections = (int)load_number(arguments[1]);
     struct wire *wires = mem_calloc((size_t)connections, sizeof *wires);
     double before_kb = settled_rss_kb(arguments[2]);
-    (void)count;
     bool ok = open_all_idle(arguments[0], wires, connections);
     if (ok) (void)printf("%.0f %.0f\n", before_kb, settled_rss_kb(arguments[2]));
     for (int i = 0; i < connections && wires[i].timeout_ms > 0; i++) wire_close(&wires[i]);

@@ -31,10 +31,9 @@ static bool fill_at_broker(const struct raw_topic *about, int32_t broker, const 
     return ok;
 }
 
-int load_share_fill(char **arguments, int count)
+int load_share_fill(char **arguments, int)
 {
     struct raw_topic about;
-    (void)count;
     bool ok = raw_describe(arguments[0], arguments[1], &about) && about.partitions > 0 && about.leaderless == 0;
     for (int32_t i = 0; ok && i < about.brokers; i++)
         ok = fill_at_broker(&about, i, arguments[1], load_number(arguments[2]) / SHARER_RECORDS);
@@ -216,7 +215,7 @@ static bool finish_checked_run(struct checked_run *run)
     return true;
 }
 
-int load_share_check(char **arguments, int count)
+int load_share_check(char **arguments, int)
 {
     struct checked_run run = {.group = {.addresses = arguments[0],
                                         .topic = arguments[1],
@@ -224,7 +223,6 @@ int load_share_check(char **arguments, int count)
                                         .count = (int32_t)load_number(arguments[3]),
                                         .is_exact = true,
                                         .released_every = RELEASED_EVERY}};
-    (void)count;
     bool ok = sharers_open(&run.group);
     run.feeders = mem_calloc((size_t)run.group.partitions, sizeof *run.feeders);
     for (int32_t p = 0; p < run.group.partitions; p++)

@@ -81,11 +81,10 @@ static void write_sparse_segment(const char *directory, struct writer *batch, in
     store_writer(directory, base, ".timeindex", &times);
 }
 
-int load_sparse(char **arguments, int count)
+int load_sparse(char **arguments, int)
 {
     int32_t batches = (int32_t)load_number(arguments[1]);
     struct writer w;
-    (void)count;
     make_batch_of_zeros(&w);
     for (int32_t base = 0; base < batches; base += SPARSE_BATCHES_A_SEGMENT)
         write_sparse_segment(arguments[0], &w, base, min_i32(SPARSE_BATCHES_A_SEGMENT, batches - base));

@@ -65,13 +65,12 @@ static bool send_keyed_batch(struct wire *wire, const char *topic, int32_t parti
     return ok;
 }
 
-int load_fill(char **arguments, int count)
+int load_fill(char **arguments, int)
 {
     int64_t partitions = load_number(arguments[2]), records = load_number(arguments[3]) * 1000000 / FILL_RECORD_BYTES;
     int64_t batches = records / FILL_RECORDS;
     struct wire w;
     bool ok = wire_open(&w, arguments[0], RAW_TIMEOUT_MS);
-    (void)count;
     for (int64_t i = 0; ok && i < batches + FILL_IN_FLIGHT; i++) {
         int64_t time_ms = LOAD_FIRST_MS + i / partitions * FILL_RECORDS;
         if (i >= FILL_IN_FLIGHT) ok = load_take_ack(&w);
@@ -82,23 +81,21 @@ int load_fill(char **arguments, int count)
 }
 
 /* The last batch of the closed segment has one key, so compaction leaves one of its records. */
-int load_seal(char **arguments, int count)
+int load_seal(char **arguments, int)
 {
     struct wire w;
     bool ok = wire_open(&w, arguments[0], RAW_TIMEOUT_MS);
-    (void)count;
     for (int32_t i = 0; ok && i < 2 * load_number(arguments[2]); i++)
         ok = send_keyed_batch(&w, arguments[1], i / 2, LOAD_FIRST_MS + i % 2 * AFTER_SEGMENT_MS, 1) && load_take_ack(&w);
     wire_close(&w);
     return ok ? 0 : load_fail("a request was refused");
 }
 
-int load_touch(char **arguments, int count)
+int load_touch(char **arguments, int)
 {
     int32_t partitions = (int32_t)load_number(arguments[2]);
     struct wire w;
     bool ok = wire_open(&w, arguments[0], RAW_TIMEOUT_MS);
-    (void)count;
     for (int32_t first = 0; ok && first < partitions; first += TOUCH_PARTITIONS) {
         int32_t some = partitions - first < TOUCH_PARTITIONS ? partitions - first : TOUCH_PARTITIONS;
         struct buf *frame = raw_spread_frame(arguments[1], -1, first, some, 5, 1000);
@@ -156,7 +153,7 @@ static int compare_durations(const void *a, const void *b)
 }
 
 /* The places are spread evenly over the first three quarters of the offsets, and taken from the back: reading ahead helps none. */
-int load_seek(char **arguments, int count)
+int load_seek(char **arguments, int)
 {
     const char *topic = arguments[1];
     int64_t partitions = load_number(arguments[2]), seeks = load_number(arguments[3]);
@@ -164,7 +161,6 @@ int load_seek(char **arguments, int count)
     struct wire w;
     int64_t end = wire_open(&w, arguments[0], RAW_TIMEOUT_MS) ? offset_at_time(&w, topic, 0, LATEST) : -1;
     bool ok = end > 0;
-    (void)count;
     for (int64_t i = 0; ok && i < seeks; i++) {
         int32_t partition = (int32_t)(i % partitions);
         int64_t offset = end * 3 * (seeks - i) / (4 * seeks), began_us = raw_now_us();
@@ -218,14 +214,13 @@ static bool ask_for_compaction(struct wire *w, const char *topic)
     return ok;
 }
 
-int load_compact(char **arguments, int count)
+int load_compact(char **arguments, int)
 {
     const char *topic = arguments[1];
     struct wire w;
     int64_t end = wire_open(&w, arguments[0], RAW_TIMEOUT_MS) ? offset_at_time(&w, topic, 0, LATEST) : -1;
     bool ok = end > 0 && ask_for_compaction(&w, topic);
     int64_t began_us = raw_now_us();
-    (void)count;
     for (size_t bytes = SIZE_MAX; ok && bytes > (size_t)2 * FILL_RECORD_BYTES;) {
         (void)usleep(LOOK_AGAIN_US);
         bytes = fetch_some(&w, topic, 0, end - FILL_RECORDS - 1, 1);

@@ -138,11 +138,10 @@ static void close_stream(struct stream *s)
     mem_free(s->delays_us);
 }
 
-int load_stream(char **arguments, int count)
+int load_stream(char **arguments, int)
 {
     struct stream s = {.topic = arguments[1], .rate = load_number(arguments[2])};
     int64_t seconds = load_number(arguments[3]);
-    (void)count;
     if (s.rate < 1 || seconds < 1 || seconds > RECORDS_MAX / s.rate) return load_fail("RATE times SECONDS must be 1 to 50 million records");
     s.total = s.rate * seconds;
     mem_keep_freed();

@@ -130,12 +130,11 @@ static bool time_transaction(struct transactor *t, int64_t *us[SPANS], size_t sa
 }
 
 /* The producers take turns, so that the result does not depend on which nodes serve one of them. */
-int load_txn_latency(char **arguments, int count)
+int load_txn_latency(char **arguments, int)
 {
     struct txn_team team;
     int64_t *us[SPANS], duration_us = load_number(arguments[2]) * 1000000;
     size_t samples = 0;
-    (void)count;
     if (duration_us <= 0) return load_fail("at least one second");
     size_t most = (size_t)(duration_us / PAUSE_US);
     for (int i = 0; i < SPANS; i++) us[i] = mem_calloc(most, sizeof *us[i]);
@@ -186,11 +185,10 @@ static void *fill_until_count(void *context)
     return NULL;
 }
 
-int load_txn_fill(char **arguments, int count)
+int load_txn_fill(char **arguments, int)
 {
     struct txn_team team;
     int64_t each = load_number(arguments[2]) * 1000000 / FILL_RECORDS / FILL_RECORD / PRODUCERS;
-    (void)count;
     bool ok = team_open(&team, arguments[0], arguments[1], PRODUCERS) && team_run(&team, fill_until_count, each);
     return team_close(&team, ok);
 }

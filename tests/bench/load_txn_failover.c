@@ -149,11 +149,10 @@ static int kill_and_commit(struct txn_failover *f, pid_t pid, int64_t ids)
     return 0;
 }
 
-int load_txn_failover(char **arguments, int count)
+int load_txn_failover(char **arguments, int)
 {
     struct txn_failover f = {0};
     int64_t ids = load_number(arguments[2]), pid = load_number(arguments[4]);
-    (void)count;
     if (ids < 1 || pid < 2 || pid > INT32_MAX) return load_fail("at least one id, and the pid of a node");
     bool is_ready = locate_victim(&f, arguments[0], load_number(arguments[3])) && register_at_victim(&f, ids) &&
                     begin_probe_transactions(&f, arguments[1]);

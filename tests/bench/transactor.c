@@ -65,9 +65,8 @@ static int read_batch_offset(struct transactor *t, struct reader *r)
     return error;
 }
 
-static int read_offset_sent(struct transactor *t, struct reader *r)
+static int read_offset_sent(struct transactor *, struct reader *r)
 {
-    (void)t;
     (void)reader_i32(r); /* throttle */
     return read_only_partition_error(r);
 }

@@ -165,10 +165,9 @@ static void write_recovered(struct job *job)
     close_clean(job);
 }
 
-static void on_truncated(struct plog_op *op, enum err err, int64_t now_us)
+static void on_truncated(struct plog_op *op, enum err err, int64_t)
 {
     struct job *job = CONTAINER_OF(op, struct job, op);
-    (void)now_us;
     job->err = err;
     io_stop(job->io);
 }

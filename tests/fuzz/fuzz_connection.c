@@ -119,10 +119,9 @@ static void check_answers(struct fuzz_peer *peer)
 
 /* ---- a peer -------------------------------------------------------------------------------------------------------- */
 
-static void on_event(void *user, struct env_stream *stream, const struct env_stream_event *event)
+static void on_event(void *user, struct env_stream *, const struct env_stream_event *event)
 {
     struct fuzz_peer *peer = user;
-    (void)stream;
     if (event->type == ENV_STREAM_BYTES) {
         writer_bytes(&peer->came, event->bytes);
         check_answers(peer);

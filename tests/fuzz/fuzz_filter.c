@@ -11,15 +11,13 @@
 
 static const struct filter_clock CLOCK = {units_parse_time, INT64_C(1800000000000), 0};
 
-static struct schema_match find_no_format(void *user, const char *subject, bool is_needed)
+static struct schema_match find_no_format(void *, const char *, bool)
 {
-    (void)user, (void)subject, (void)is_needed;
     return (struct schema_match){RELATION_MISSING, .reason = "missing"};
 }
 
-static struct schema_match find_no_schema(void *user, const char *subject, const struct value_frame *frame)
+static struct schema_match find_no_schema(void *user, const char *subject, const struct value_frame *)
 {
-    (void)frame;
     return find_no_format(user, subject, true);
 }
 

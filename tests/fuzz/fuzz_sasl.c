@@ -11,12 +11,11 @@ static const uint8_t RANDOM[SCRAM_RANDOM_BYTES] = {0};
 
 static bool renew_no_keys(void *user) { return user != NULL; }
 
-static enum sasl_verdict find_fuzzed_account(void *user, enum scram_mechanism mechanism, struct slice name, bool is_token,
+static enum sasl_verdict find_fuzzed_account(void *, enum scram_mechanism mechanism, struct slice name, bool is_token,
                                              struct scram_account *account)
 {
     static const uint8_t key[64] = {1};
     struct slice sized = slice_make(key, digest_size(scram_digest(mechanism)));
-    (void)user;
     if (!slice_equal_str(name, "u")) return SASL_REFUSED;
     *account = (struct scram_account){SCRAM_ITERATIONS_MIN, SLICE_LITERAL("salt"), sized, sized, is_token ? "User:owner" : NULL, INT64_MAX};
     return SASL_ACCEPTED;

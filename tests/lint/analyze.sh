@@ -7,7 +7,7 @@
 set -u -o pipefail
 file=$1 stamp=$2 bad=0
 folder=${file%/*}
-flags=(-std=c2x -D_GNU_SOURCE "-Ibuild/inc/${folder//\//.}" -Ibuild/gen)
+flags=(-std=c23 -D_GNU_SOURCE "-Ibuild/inc/${folder//\//.}" -Ibuild/gen)
 cache=${XDG_CACHE_HOME:-~/.cache}/skiff/analyzed
 
 gcc "${flags[@]}" -O1 -M -MP -MT "$stamp" -MF "$stamp.d" "$file" || exit 1

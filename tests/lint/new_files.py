@@ -96,7 +96,7 @@ def include_flags(path: str) -> list[str]:
 
 def run_clang_tidy(tool: str, files: list[str]) -> str:
     """A new header is checked as a file of its own, so no header needs to be reported where it is included."""
-    flags = ["-xc", "-std=c2x", "-D_GNU_SOURCE", "-Ibuild/gen"]
+    flags = ["-xc", "-std=c23", "-D_GNU_SOURCE", "-Ibuild/gen"]
     flags += ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]  # the full depth, as in `make lint`, takes 5 s a file
     checks = ["--checks=-clang-analyzer-*"] if os.environ.get("LINT_QUICK") else []
 

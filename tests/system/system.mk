@@ -79,7 +79,7 @@ DEPLOY_NEEDS += $(STORE_PROGRAMS)
 CHECK_NEEDS += $(B)/disk-fault.so
 $(B)/disk-fault.so: tests/system/disks/disk_fault.c
 	$(BEGIN_CC)
-	$(Q)$(CC) -std=c2x -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
+	$(Q)$(CC) -std=c23 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
 released-build:
 	@tests/system/released/build.sh
 

@@ -340,11 +340,10 @@ static bool needs_restore_flag(const Skiff__BackupTopic *topic)
 }
 
 /* Brokers that tell their version know the field IsRestore of Produce: both came with 0.2.0. */
-static enum attempt step_check_brokers(struct job *job, void *context)
+static enum attempt step_check_brokers(struct job *job, void *)
 {
     size_t count = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
-    (void)context;
     for (size_t i = 0; i < count; i++) {
         struct api_versions_response *answer;
         int16_t error = admin_api_versions(job->client, nodes[i].id, &answer);

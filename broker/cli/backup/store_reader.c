@@ -25,11 +25,7 @@ struct store_reader {
     bool has_worked; /* a call has succeeded */
 };
 
-static void on_reader_alarm(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    io_stop(CONTAINER_OF(timer, struct store_reader, alarm)->io);
-}
+static void on_reader_alarm(struct env_timer *timer, int64_t) { io_stop(CONTAINER_OF(timer, struct store_reader, alarm)->io); }
 
 struct store_reader *store_reader_open(struct job *job)
 {
@@ -81,10 +77,9 @@ static bool are_read_bytes_intact(const struct store_read *read)
     return reader_u32(&r) == crc32c(sealed) && reader_done(&r);
 }
 
-static void on_store_read_done(struct store_call *call, enum err err, int64_t now_us)
+static void on_store_read_done(struct store_call *call, enum err err, int64_t)
 {
     struct store_read *read = CONTAINER_OF(call, struct store_read, call);
-    (void)now_us;
     read->err = err;
     read->reader->has_worked |= !err;
     if (!err && call->verb == STORE_GET && !are_read_bytes_intact(read)) {
@@ -223,11 +218,7 @@ bool store_each_folder(struct store_reader *reader, const char *prefix, store_ke
     return list_store(reader, (struct store_listing){.prefix = prefix, .is_of_folders = true, .each = each, .context = context});
 }
 
-static bool note_any_key(void *has_keys, struct slice name)
-{
-    (void)name;
-    return *(bool *)has_keys = true;
-}
+static bool note_any_key(void *has_keys, struct slice) { return *(bool *)has_keys = true; }
 
 bool store_has_folder(struct store_reader *reader, const char *prefix, bool *has_keys)
 {

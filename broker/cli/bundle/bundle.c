@@ -112,10 +112,9 @@ struct metrics_download {
     const char *name;
 };
 
-static void on_metrics_downloaded(struct env_download *download, struct slice body, const char *reason, int64_t now_us)
+static void on_metrics_downloaded(struct env_download *download, struct slice body, const char *reason, int64_t)
 {
     struct metrics_download *job = CONTAINER_OF(download, struct metrics_download, download);
-    (void)now_us;
     add_bundle_file(job->bundle, job->name, download->url, slice_is_null(body) ? SLICE_LITERAL("") : body,
                     slice_is_null(body) ? reason : NULL);
     io_stop(job->io);

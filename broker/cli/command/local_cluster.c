@@ -28,9 +28,8 @@ static const char *explain_errno(struct local_cluster *cluster, const char *acti
 
 /* ---- the directory ---- */
 
-static int remove_visited_path(const char *path, const struct stat *status, int type, struct FTW *walk)
+static int remove_visited_path(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void)status, (void)type, (void)walk;
     (void)remove(path);
     return 0;
 }

@@ -18,11 +18,7 @@ struct record_room {
 
 static size_t measured_bytes;
 
-static void measure_json(struct slice bytes, bool flushes)
-{
-    (void)flushes;
-    measured_bytes += bytes.n;
-}
+static void measure_json(struct slice bytes, bool) { measured_bytes += bytes.n; }
 
 /* Control characters count as binary: a number in four bytes is often valid UTF-8. */
 static bool is_record_text(struct slice bytes)

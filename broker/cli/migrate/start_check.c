@@ -15,14 +15,10 @@
 #define START_ERROR_PREFIX "skiff: "
 #define START_ERROR_MAX    4096
 
-static void note_start_line(void *context, enum log_level level, const char *component, const char *text)
-{
-    (void)level, (void)component;
-    findings_remark(context, "%s", text);
-}
+static void note_start_line(void *context, enum log_level, const char *, const char *text) { findings_remark(context, "%s", text); }
 
 /* The command has shown these when it read the file. */
-static void skip_config_warning(void *user, const char *line) { (void)user, (void)line; }
+static void skip_config_warning(void *, const char *) {}
 
 /* The server refuses directories that are still Kafka's, so it is shown only the folder that its metadata will get. It then also takes the
  * node for a new one, which may have no setting that is not obeyed. */

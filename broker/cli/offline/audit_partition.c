@@ -66,26 +66,23 @@ static const char *fault_of_epochs(struct audit_partition *partition, struct sli
                : "it is no list of rising epochs; a start reads the batches instead";
 }
 
-static const char *fault_of_topic_id(struct audit_partition *partition, struct slice bytes)
+static const char *fault_of_topic_id(struct audit_partition *, struct slice bytes)
 {
     struct uuid id;
-    (void)partition;
     return partition_metadata_parse(bytes, &id) ? NULL : "it has no topic id; copy it from another partition or replica of the topic";
 }
 
-static const char *fault_of_snapshot(struct audit_partition *partition, struct slice bytes)
+static const char *fault_of_snapshot(struct audit_partition *, struct slice bytes)
 {
     struct producer_state producers;
-    (void)partition;
     producer_state_init(&producers, 0);
     bool is_good = producer_snapshot_parse(&producers, bytes, 0);
     producer_state_deinit(&producers);
     return is_good ? NULL : "its CRC or an entry is wrong; a start uses an older snapshot or the batches instead";
 }
 
-static const char *fault_of_transactions(struct audit_partition *partition, struct slice bytes)
+static const char *fault_of_transactions(struct audit_partition *, struct slice bytes)
 {
-    (void)partition;
     return bytes.n % DUMP_ABORTED_ENTRY_BYTES == 0 ? NULL : "it ends in the middle of an entry";
 }
 

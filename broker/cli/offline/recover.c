@@ -49,11 +49,7 @@ struct recover_run {
 
 /* ---- reading --------------------------------------------------------------------------------------------------------- */
 
-static void show_config_line(void *user, const char *line)
-{
-    (void)user;
-    (void)fprintf(stderr, "skiff recover: %s\n", line);
-}
+static void show_config_line(void *, const char *line) { (void)fprintf(stderr, "skiff recover: %s\n", line); }
 
 static int find_metadata_to_recover(struct recover_run *run, struct env *env, const char *file)
 {

@@ -178,10 +178,9 @@ static void on_console_error(rd_kafka_t *handle, int err, const char *reason, vo
         console_warn(console, reason);
 }
 
-static int on_console_statistics(rd_kafka_t *handle, char *json, size_t size, void *user)
+static int on_console_statistics(rd_kafka_t *, char *json, size_t size, void *user)
 {
     struct console *console = user;
-    (void)handle;
     if (console->wants_metrics) (void)printf("%.*s\n", (int)size, json);
     console->wants_metrics = false;
     return 0;

@@ -38,14 +38,13 @@ static bool is_in_truststore(const struct console *console, struct slice der)
 /* librdkafka trusts only roots, and Java every certificate of the truststore. OpenSSL calls this on the connection's thread, for each fault
  * and then for each certificate, the broker's own (depth 0) last. */
 /* NOLINTNEXTLINE(readability-function-size): the parameters are librdkafka's */
-static int judge_certificate(rd_kafka_t *handle, const char *broker, int32_t id, int *error, int depth, const char *der, size_t size,
-                             char *why, size_t why_size, void *console)
+static int judge_certificate(rd_kafka_t *, const char *, int32_t, int *error, int depth, const char *der, size_t size, char *why,
+                             size_t why_size, void *console)
 {
     static _Thread_local bool lacks_authority; /* then only the broker's own certificate can be trusted */
     bool is_trusted = is_in_truststore(console, slice_make(der, size));
     bool is_rootless = *error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || *error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
                        *error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
-    (void)handle, (void)broker, (void)id;
     lacks_authority |= is_rootless;
     if (is_rootless || (is_trusted && (*error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT || *error == X509_V_ERR_CERT_HAS_EXPIRED)))
         *error = X509_V_OK;
@@ -64,12 +63,11 @@ static void trust_as_java(struct console *console, rd_kafka_conf_t *conf, const 
         if (*pem != '\n') *end++ = *pem;
 }
 
-void java_login_give_token(rd_kafka_t *handle, const char *config, void *user)
+void java_login_give_token(rd_kafka_t *handle, const char *, void *user)
 {
     const struct console *console = user;
     const struct credentials *credentials = credentials_get();
     char why[CONSOLE_ERROR_MAX];
-    (void)config;
     if (!credentials || credentials->login.mechanism != SASL_OAUTHBEARER) return;
     const char *wrong = credentials_renew();
     if (wrong || console->rd.oauthbearer_set_token(handle, credentials->login.password, credentials->token_expiry_s * 1000,
@@ -116,9 +114,8 @@ bool java_login_apply(struct console *console, rd_kafka_conf_t *conf, const stru
 
 /* ---- SCRAM with a librdkafka that sends its nonce twice ---- */
 
-static void on_trial_error(rd_kafka_t *handle, int err, const char *reason, void *console)
+static void on_trial_error(rd_kafka_t *, int err, const char *reason, void *console)
 {
-    (void)handle;
     ((struct console *)console)->is_login_refused |= err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, "invalid credentials");
 }
 

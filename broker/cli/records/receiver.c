@@ -315,18 +315,16 @@ static void on_member_rebalance(rd_kafka_t *member, rd_kafka_resp_err_t event, r
 }
 
 /* Only its log says that librdkafka has reset an offset which the partition no longer has. */
-static void on_member_log(const rd_kafka_t *member, int level, const char *facility, const char *text)
+static void on_member_log(const rd_kafka_t *, int, const char *facility, const char *text)
 {
-    (void)member, (void)level;
     if (strcmp(facility, "OFFSET") == 0 && strstr(text, "offset reset") && !strstr(text, "failed to query logical offset"))
         (void)fprintf(stderr, "skiff consume: the group's offset is outside the log, so records may be missing: %s\n", text);
 }
 
 /* librdkafka's close succeeds even if its commit is refused. */
-static void on_member_commit(rd_kafka_t *member, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *offsets, void *user)
+static void on_member_commit(rd_kafka_t *, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *, void *user)
 {
     struct receiver *receiver = ((struct console *)user)->owner;
-    (void)member, (void)offsets;
     if (err != RD_KAFKA_RESP_ERR__NO_OFFSET) receiver->commit_error = err;
 }
 
@@ -483,11 +481,11 @@ bool receiver_may_go_on(const struct receiver *receiver)
 
 /* ---- the end ---- */
 
-static void on_close_overdue(int number)
+static void on_close_overdue(int)
 {
     static const char TEXT[] = "skiff: the group's coordinator does not answer; the last offsets may not be committed\n";
     ssize_t written = write(STDERR_FILENO, TEXT, sizeof TEXT - 1);
-    (void)number, (void)written;
+    (void)written;
     _exit(CLI_FAILED);
 }
 

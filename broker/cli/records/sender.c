@@ -102,10 +102,9 @@ static void settle_record(struct sender *sender, const rd_kafka_message_t *messa
     mem_free(ticket);
 }
 
-static void on_record_outcome(rd_kafka_t *handle, const rd_kafka_message_t *message, void *user)
+static void on_record_outcome(rd_kafka_t *, const rd_kafka_message_t *message, void *user)
 {
     const struct console *console = user;
-    (void)handle;
     settle_record(console->owner, message, console->rd.message_status(message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED);
 }
 

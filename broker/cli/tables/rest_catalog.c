@@ -293,9 +293,8 @@ const struct vended_access *rest_catalog_access(struct rest_catalog *rest, const
     return &rest->access;
 }
 
-static bool note_used_folder(void *has_key, struct slice key)
+static bool note_used_folder(void *has_key, struct slice)
 {
-    (void)key;
     *(bool *)has_key = true;
     return false;
 }
@@ -334,10 +333,9 @@ static enum err create_in_rest(struct table_catalog *catalog, const char *topic,
     return err && err != ERR_STALE ? err : finish_rest_call(ask_catalog(rest, tables_url(rest, NULL), request));
 }
 
-static enum err commit_in_rest(struct table_catalog *catalog, const char *topic, const struct loaded_table *base, json_t *request)
+static enum err commit_in_rest(struct table_catalog *catalog, const char *topic, const struct loaded_table *, json_t *request)
 {
     struct rest_catalog *rest = rest_of(catalog);
-    (void)base;
     if (!begin_rest_call(rest)) return ERR_IO;
     doc_put(request, "identifier",
             table_json_make("{s:[s],s:s}", "namespace", rest_setting(rest, CONFIG_ICEBERG_NAMESPACE), "name",

@@ -23,11 +23,7 @@ static const char *own_setting(const struct warehouse *warehouse, enum config_ke
     return warehouse_setting(warehouse->settings, key);
 }
 
-static int64_t read_wall_clock(struct table_world *world)
-{
-    (void)world;
-    return units_clock_us(CLOCK_REALTIME) / 1000;
-}
+static int64_t read_wall_clock(struct table_world *) { return units_clock_us(CLOCK_REALTIME) / 1000; }
 
 static uint64_t draw_random(struct table_world *world) { return env_random64(io_env(warehouse_of(world)->io)); }
 
@@ -124,10 +120,9 @@ struct awaited_call {
     enum err err;
 };
 
-static void on_store_call_done(struct store_call *call, enum err err, int64_t now_us)
+static void on_store_call_done(struct store_call *call, enum err err, int64_t)
 {
     struct awaited_call *awaited = CONTAINER_OF(call, struct awaited_call, call);
-    (void)now_us;
     awaited->err = err;
     io_stop(awaited->io);
 }

@@ -106,9 +106,8 @@ static rd_kafka_t *open_reader(struct verifier *v, enum judge_pass pass, bool re
     return consumer;
 }
 
-void workload_read_output(struct verifier *v, int32_t index)
+void workload_read_output(struct verifier *v, int32_t)
 {
-    (void)index;
     for (bool resumes = false; v->phase != VERIFY_ENDED; resumes = true) {
         rd_kafka_t *consumer = open_reader(v, JUDGE_TAIL, resumes);
         int64_t opened_ms = verifier_now_ms();
@@ -179,9 +178,8 @@ static void read_history_once(struct verifier *v)
     mem_give_back(); /* the reader's buffers, which malloc would keep */
 }
 
-void workload_read_history(struct verifier *v, int32_t index)
+void workload_read_history(struct verifier *v, int32_t)
 {
-    (void)index;
     if (v->phase == VERIFY_RUNNING) verifier_sleep(v, HISTORY_REST_MS);
     if (v->phase == VERIFY_RUNNING) read_history_once(v);
     if (v->phase == VERIFY_DRAINING) read_finally(v);

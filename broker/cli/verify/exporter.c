@@ -6,13 +6,11 @@
 #define SCRAPERS_MAX      32
 #define METRICS_BYTES_MAX 8192
 
-static enum MHD_Result on_scrape(void *user, struct MHD_Connection *connection, const char *method, const char *path, struct slice body,
-                                 void **request)
+static enum MHD_Result on_scrape(void *user, struct MHD_Connection *connection, const char *method, const char *path, struct slice, void **)
 {
     char text[METRICS_BYTES_MAX] = "";
     const char *headers[][2] = {{"Content-Type", "text/plain; version=0.0.4"}, {NULL, NULL}};
     bool is_found = strcmp(path, "/metrics") == 0 && (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
-    (void)body, (void)request;
     FILE *out = fmemopen(text, sizeof text - 1, "w");
     if (!out) return MHD_NO;
     if (is_found)

@@ -133,7 +133,7 @@ static void run_transactions(struct pipeline *pipeline)
     v->aborted_transactions += fill_transaction(pipeline, true);
 }
 
-void workload_pipeline(struct verifier *v, int32_t index)
+void workload_pipeline(struct verifier *v, int32_t)
 {
     /* The flush sends the batches: see take_due_records() for why there should be few.
      * After three failed lookups of the group coordinator, send_offsets_to_transaction() ignores its timeout and waits until any connection
@@ -141,7 +141,6 @@ void workload_pipeline(struct verifier *v, int32_t index)
     const char *const settings[] = {
         "transactional.id", v->pipeline, "transaction.timeout.ms", "60000", "linger.ms", "600", "connections.max.idle.ms", "15000", NULL};
     struct pipeline pipeline = {.v = v};
-    (void)index;
     while (v->phase != VERIFY_ENDED) {
         if (!pipeline.consumer || verifier_is_stalled(v, JUDGE_PIPELINE, pipeline.consumer_opened_ms)) {
             if (pipeline.consumer) {

@@ -22,11 +22,10 @@ struct input_producer {
     int64_t scheduled[VERIFY_PARTITIONS_MAX]; /* records that were due so far */
 };
 
-static void on_input_delivery(rd_kafka_t *handle, const rd_kafka_message_t *message, void *console)
+static void on_input_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *console)
 {
     struct verifier *v = ((struct console *)console)->owner;
     int64_t sequence = (int64_t)(uintptr_t)message->_private;
-    (void)handle;
     if (verifier_check(v, "produce", message->err, NULL))
         judge_acked(verifier_lock(v), message->partition, sequence, message->offset);
     else

@@ -79,9 +79,8 @@ bool verifier_check(struct verifier *v, const char *action, rd_kafka_resp_err_t 
 
 /* ---- clients ---- */
 
-static void on_verifier_error(rd_kafka_t *handle, int error, const char *reason, void *console)
+static void on_verifier_error(rd_kafka_t *, int error, const char *reason, void *console)
 {
-    (void)handle;
     (void)verifier_check(((struct console *)console)->owner, "client", error, reason);
 }
 

@@ -218,10 +218,9 @@ static void store_send(struct shell_store *store)
     replica_manager_produce(store->office->shell->replicas, &store->produce);
 }
 
-static void on_shell_turn_end(struct env_turn_end *turn_end, int64_t now_us)
+static void on_shell_turn_end(struct env_turn_end *turn_end, int64_t)
 {
     struct coordinator_shell *shell = CONTAINER_OF(turn_end, struct coordinator_shell, turn_end);
-    (void)now_us;
     for (struct list_node *node; (node = list_pop_front(&shell->to_store));) {
         struct office *office = CONTAINER_OF(node, struct office, to_store);
         for (struct shell_store *store; (store = store_of(list_pop_front(&office->unsent)));) store_send(store);

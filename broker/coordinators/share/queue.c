@@ -244,11 +244,7 @@ static void save_queue(struct queue *queue)
 
 /* ---- life ---- */
 
-static void on_queue_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    queue_wake(CONTAINER_OF(timer, struct queue, timer));
-}
+static void on_queue_timer(struct env_timer *timer, int64_t) { queue_wake(CONTAINER_OF(timer, struct queue, timer)); }
 
 struct queue *queue_find(struct queues *queues, struct slice group, struct share_target target, bool must_exist)
 {

@@ -101,7 +101,7 @@ static void add_copied_letters(const struct queue *queue, struct record_batch_bu
 
 /* ---- the way to the topic ---- */
 
-static void on_letters_produced(struct peer_call *call, const void *message, int64_t now_us)
+static void on_letters_produced(struct peer_call *call, const void *message, int64_t)
 {
     struct queue *queue = CONTAINER_OF(call, struct queue, letters.produce);
     struct queue_letters *letters = &queue->letters;
@@ -109,7 +109,6 @@ static void on_letters_produced(struct peer_call *call, const void *message, int
     bool has_answer = response && response->responses_count == 1 && response->responses->partition_responses_count == 1;
     int16_t error = (int16_t)(has_answer ? response->responses->partition_responses->error_code : KAFKA_REQUEST_TIMED_OUT);
     bool is_too_large = error == KAFKA_MESSAGE_TOO_LARGE || error == KAFKA_RECORD_LIST_TOO_LARGE;
-    (void)now_us;
     queue_wake(queue);
     if (!error || MUTANT("share_letter_not_awaited")) {
         queue->queues->letter_count += (uint64_t)(letters->span.last - letters->span.first + 1);

@@ -22,34 +22,30 @@ struct queue_read {
 
 /* ---- at the shard with the partition ---- */
 
-static void on_queue_fetched(struct replica_fetch *fetch, int64_t now_us)
+static void on_queue_fetched(struct replica_fetch *fetch, int64_t)
 {
     struct queue_read *read = CONTAINER_OF(fetch, struct queue_read, fetch);
-    (void)now_us;
     read->has_results = true;
     errand_return(&read->leg);
 }
 
-static void on_queue_looked_up(struct replica_list_offset *lookup, int64_t now_us)
+static void on_queue_looked_up(struct replica_list_offset *lookup, int64_t)
 {
-    (void)now_us;
     errand_return(&CONTAINER_OF(lookup, struct queue_read, lookup)->leg);
 }
 
-static void begin_queue_read(struct errand_leg *leg, int64_t now_us)
+static void begin_queue_read(struct errand_leg *leg, int64_t)
 {
     struct queue_read *read = CONTAINER_OF(leg, struct queue_read, leg);
-    (void)now_us;
     if (read->wish.is_lookup)
         replica_manager_list_offset(read->replicas, &read->lookup);
     else
         replica_manager_fetch(read->replicas, &read->fetch);
 }
 
-static void abandon_queue_read(struct errand_leg *leg, uint32_t signals)
+static void abandon_queue_read(struct errand_leg *leg, uint32_t)
 {
     struct queue_read *read = CONTAINER_OF(leg, struct queue_read, leg);
-    (void)signals;
     if (read->wish.is_lookup)
         replica_manager_abandon_list_offset(&read->lookup);
     else
@@ -70,13 +66,12 @@ static struct buf *join_fetched_pieces(const struct fetch_result *result, struct
     return buf;
 }
 
-static void on_queue_read_back(struct errand *errand, int64_t now_us)
+static void on_queue_read_back(struct errand *errand, int64_t)
 {
     struct queue_read *read = CONTAINER_OF(errand, struct queue_read, errand);
     const struct fetch_result *result = read->fetch.result_count > 0 ? read->fetch.results : NULL;
     struct read_outcome outcome = {
         .error = read->wish.is_lookup ? read->lookup.error : read->fetch.error, .offset = read->lookup.offset, .log_start = -1};
-    (void)now_us;
     if (result) {
         outcome.error = result->error;
         outcome.log_start = result->log_start_offset;

@@ -78,10 +78,9 @@ void share_calls_answer(struct queues *queues, int64_t now_us)
     for (struct list_node *node; (node = list_pop_front(&lingering));) list_push_back(&queues->due, node);
 }
 
-static void on_share_wait_over(struct env_timer *timer, int64_t now_us)
+static void on_share_wait_over(struct env_timer *timer, int64_t)
 {
     struct share_call *call = CONTAINER_OF(timer, struct share_call, timer);
-    (void)now_us;
     call->has_waited = true;
     look_at_share_call(call);
 }

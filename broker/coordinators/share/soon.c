@@ -14,11 +14,7 @@ static void on_soon_turn_end(struct env_turn_end *turn_end, int64_t now_us)
         soon->run(soon, now_us);
 }
 
-static void on_soon_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    soon_ask(CONTAINER_OF(timer, struct soon, timer));
-}
+static void on_soon_timer(struct env_timer *timer, int64_t) { soon_ask(CONTAINER_OF(timer, struct soon, timer)); }
 
 void soon_init(struct soon *soon, struct env *env, void (*run)(struct soon *soon, int64_t now_us))
 {

@@ -80,10 +80,9 @@ static void on_state_answered_here(struct state_visit *visit)
     on_state_try_over(CONTAINER_OF(visit, struct state_call, here), visit->request->error);
 }
 
-static void on_state_answered_elsewhere(struct peer_call *link_call, const void *response, int64_t now_us)
+static void on_state_answered_elsewhere(struct peer_call *link_call, const void *response, int64_t)
 {
     struct state_call *call = CONTAINER_OF(link_call, struct state_call, route.remote);
-    (void)now_us;
     if (response) state_wire_take(response, &call->request);
     on_state_try_over(call, response ? call->request.error : KAFKA_COORDINATOR_NOT_AVAILABLE);
 }

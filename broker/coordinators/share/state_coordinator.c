@@ -153,11 +153,10 @@ static void add_state_job(struct office *office, const struct state_key *key, en
     if (is_first) advance_state_line(office, line);
 }
 
-static void on_state_appended(struct office *office, uint64_t token, enum kafka_error error, int64_t now_us)
+static void on_state_appended(struct office *office, uint64_t token, enum kafka_error error, int64_t)
 {
     struct state_core *core = states_in(office);
     struct state_line *line = map_get(&core->by_token, MAP_KEY(&token));
-    (void)now_us;
     ASSERT(line != NULL);
     bool is_sound = error || state_table_apply(&core->table, writer_slice(&line->record_key), state_record_value(line));
     ASSERT(is_sound);
@@ -183,11 +182,10 @@ static bool rewrite_next_states(struct office *office)
     return count > 0;
 }
 
-static void on_state_log_grown(struct office *office, int64_t bytes, int64_t end, int64_t now_us)
+static void on_state_log_grown(struct office *office, int64_t bytes, int64_t end, int64_t)
 {
     struct state_core *core = states_in(office);
     bool is_understood = !office->has_skipped_records && office->unreadable_count == 0;
-    (void)now_us;
     snapshot_policy_grown(&core->snapshot, bytes, end);
     if (is_understood && end != NO_OFFSET && snapshot_policy_is_due(&core->snapshot, core->table.bytes, 0)) {
         snapshot_policy_begin(&core->snapshot);
@@ -227,15 +225,13 @@ static void open_states(struct office *office)
     map_init(&core->by_token, seed);
 }
 
-static void replay_state_record(struct office *office, const struct record_batch *batch, const struct record *record, int64_t now_us)
+static void replay_state_record(struct office *office, const struct record_batch *, const struct record *record, int64_t)
 {
-    (void)batch, (void)now_us;
     if (!state_table_apply(&states_in(office)->table, record->key, record->value)) office->has_skipped_records = true;
 }
 
-static void on_states_loaded(struct office *office, int64_t now_us)
+static void on_states_loaded(struct office *office, int64_t)
 {
-    (void)now_us;
     const struct state_coordinator *c = CONTAINER_OF(office->shell, struct state_coordinator, shell);
     states_in(office)->snapshot =
         (struct snapshot_policy){.bytes_min = c->rewrite_bytes_min, .applied_end = office->end_offset, .grown_bytes = office->log_bytes};
@@ -247,10 +243,9 @@ static void on_states_loaded(struct office *office, int64_t now_us)
     rewrite_states_after_losses(office);
 }
 
-static void close_states(struct office *office, int64_t now_us)
+static void close_states(struct office *office, int64_t)
 {
     struct state_core *core = states_in(office);
-    (void)now_us;
     MAP_FOR_EACH (&core->lines, struct state_line, line) {
         forget_state_record(core, line);
         for (struct state_job *job; (job = first_state_job(line));) end_state_job(core, job, KAFKA_NOT_COORDINATOR);

@@ -119,10 +119,9 @@ static void declare_late(struct suspect *suspect, enum producer_finding finding,
 /* ---- the abort ---- */
 
 /* After an error the next round tries again, with a new proof. */
-static void on_suspect_aborted(struct replica_marker *marker, int64_t now_us)
+static void on_suspect_aborted(struct replica_marker *marker, int64_t)
 {
     struct suspect *suspect = marker->user;
-    (void)now_us;
     if (marker->error) {
         mem_free(marker);
         suspect->abort = NULL;

@@ -113,10 +113,9 @@ static void open_txn_office(struct office *office)
     txn_shard_init(&desk->shard, &txn_coordinator_of(office)->config, env_random64(office->shell->env));
 }
 
-static void replay_txn_record(struct office *office, const struct record_batch *batch, const struct record *record, int64_t now_us)
+static void replay_txn_record(struct office *office, const struct record_batch *, const struct record *record, int64_t)
 {
     struct txn_actions none;
-    (void)batch, (void)now_us;
     txn_shard_step(txn_shard_of(office), &(struct txn_event){.type = TXN_EVENT_RECORD, .record = {record->key, record->value}}, &none);
 }
 

@@ -123,10 +123,9 @@ static enum kafka_error answer_for_marker(const struct write_txn_markers_respons
     return row->partition_index == part->to->partition ? (enum kafka_error)row->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
 }
 
-static void on_markers_answered(struct peer_call *call, const void *response, int64_t now_us)
+static void on_markers_answered(struct peer_call *call, const void *response, int64_t)
 {
     struct marker_flight *flight = CONTAINER_OF(call, struct marker_flight, call);
-    (void)now_us;
     if (!response) {
         give_up_marker_flight(flight);
         return;
@@ -136,9 +135,8 @@ static void on_markers_answered(struct peer_call *call, const void *response, in
     end_marker_flight(flight, KAFKA_NONE);
 }
 
-static void on_own_marker_written(struct replica_marker *append, int64_t now_us)
+static void on_own_marker_written(struct replica_marker *append, int64_t)
 {
-    (void)now_us;
     end_marker_flight(CONTAINER_OF(append, struct marker_flight, append), append->error);
 }
 
@@ -321,10 +319,9 @@ void txn_markers_send(struct txn_markers *m, struct office *office, struct txn_e
 
 /* ---- repeating ---- */
 
-static void on_markers_retry(struct env_timer *timer, int64_t now_us)
+static void on_markers_retry(struct env_timer *timer, int64_t)
 {
     struct txn_markers *m = CONTAINER_OF(timer, struct txn_markers, retry);
-    (void)now_us;
     for (struct list_node *node; (node = list_pop_front(&m->delayed));) list_push_back(&m->ready, node);
     env_at_turn_end(m->shell->env, &m->turn_end);
 }

@@ -235,10 +235,9 @@ void record_check_run(struct record_check *check, const struct record_batch *bat
     check->state = conclude_check_run(&run, steps, allowance->steps == 0);
 }
 
-static void on_missing_looked_up(struct schema_lookup *lookup, int64_t now_us)
+static void on_missing_looked_up(struct schema_lookup *lookup, int64_t)
 {
     struct record_check *check = lookup->user;
-    (void)now_us;
     schema_cache_take(check->cache, check->rules.topic, lookup, &check->schemas);
     check->state = RECORD_CHECK_NEEDS_MORE;
     for (const struct schema_query *query = lookup->queries; query < lookup->queries + lookup->query_count; query++) {

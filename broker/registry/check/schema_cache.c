@@ -140,10 +140,9 @@ static void plan_cache_refresh(struct schema_cache *cache)
         env_timer_set(cache->env, &cache->refresh, env_now_us(cache->env) + SCHEMA_REFRESH_US);
 }
 
-static void on_cache_refreshed(struct schema_lookup *lookup, int64_t now_us)
+static void on_cache_refreshed(struct schema_lookup *lookup, int64_t)
 {
     struct schema_cache *cache = lookup->user;
-    (void)now_us;
     MAP_FOR_EACH (&cache->topics, struct cached_topic, topic) {
         if (topic->query_count > 0) update_schema_set(&topic->set, lookup->queries + topic->first_query, topic->query_count, true);
         if (topic->set->count == 0) forget_cached_topic(cache, topic);
@@ -152,11 +151,10 @@ static void on_cache_refreshed(struct schema_lookup *lookup, int64_t now_us)
     plan_cache_refresh(cache);
 }
 
-static void on_cache_refresh_due(struct env_timer *timer, int64_t now_us)
+static void on_cache_refresh_due(struct env_timer *timer, int64_t)
 {
     struct schema_cache *cache = CONTAINER_OF(timer, struct schema_cache, refresh);
     struct schema_lookup *lookup = schema_lookup_create();
-    (void)now_us;
     MAP_FOR_EACH (&cache->topics, struct cached_topic, topic) {
         topic->first_query = lookup->query_count;
         topic->query_count = topic->set->count;

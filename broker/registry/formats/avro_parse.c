@@ -404,9 +404,8 @@ void *avro_parse(struct work *work, const struct schema_source *source)
     return schema;
 }
 
-struct items avro_fields(struct work *work, const void *schema)
+struct items avro_fields(struct work *, const void *schema)
 {
-    (void)work;
     const struct avro_type *root = ((const struct avro_schema *)schema)->root;
     return root->kind == AVRO_RECORD ? root->members : (struct items){0};
 }

@@ -91,9 +91,8 @@ static bool avro_put_example(struct value_codec *codec, const struct avro_type *
     return true;
 }
 
-bool avro_write_example(struct value_codec *codec, struct slice message)
+bool avro_write_example(struct value_codec *codec, struct slice)
 {
-    (void)message;
     return avro_put_example(codec, ((const struct avro_schema *)codec->parsed)->root, NULL) ||
            value_refuse(codec, "the schema has no value: a record must hold itself, or an enum or a union is empty");
 }

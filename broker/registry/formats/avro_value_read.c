@@ -324,8 +324,7 @@ bool avro_read_value(struct value_codec *codec, const struct value_frame *frame)
     return avro_read_datum(codec, &in, root) && (in.left == 0 || value_refuse(codec, "%zu bytes follow the end of the value", in.left));
 }
 
-struct slice avro_type_name(struct value_codec *codec, const struct value_frame *frame)
+struct slice avro_type_name(struct value_codec *codec, const struct value_frame *)
 {
-    (void)frame;
     return ((const struct avro_schema *)codec->parsed)->root->name;
 }

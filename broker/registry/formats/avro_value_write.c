@@ -249,8 +249,7 @@ static bool avro_write_datum(struct avro_writer w, const struct avro_type *type,
     return avro_write_nested(w, type, json);
 }
 
-bool avro_write_value(struct value_codec *codec, struct slice message, const struct tree *json)
+bool avro_write_value(struct value_codec *codec, struct slice, const struct tree *json)
 {
-    (void)message;
     return avro_write_datum((struct avro_writer){.codec = codec}, ((const struct avro_schema *)codec->parsed)->root, json);
 }

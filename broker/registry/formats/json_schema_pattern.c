@@ -246,11 +246,7 @@ static void *allocate_for_pcre2(size_t size, void *user)
     return work_has_room(work, size) ? work_alloc(work, size) : NULL;
 }
 
-static void free_with_work(void *memory, void *user)
-{
-    (void)memory;
-    (void)user;
-}
+static void free_with_work(void *, void *) {}
 
 const char *js_pattern_compile(struct js_pattern *pattern)
 {

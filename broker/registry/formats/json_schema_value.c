@@ -455,9 +455,8 @@ void js_print_value(struct value_codec *codec, const struct tree *value)
     value_put_word(codec, value->kind == TREE_OBJECT ? "}" : "]");
 }
 
-bool json_schema_write_value(struct value_codec *codec, struct slice message, const struct tree *json)
+bool json_schema_write_value(struct value_codec *codec, struct slice, const struct tree *json)
 {
-    (void)message;
     bool fits = value_pay_for_plans(codec) && js_check(codec, js_rule_of(codec, ((const struct js_node *)codec->parsed)->json), json, NULL);
     if (fits && codec->prints) js_print_value(codec, json);
     return fits;
@@ -472,9 +471,8 @@ const struct tree *js_read_tree(struct value_codec *codec, const struct value_fr
 
 bool json_schema_read_value(struct value_codec *codec, const struct value_frame *frame) { return js_read_tree(codec, frame) != NULL; }
 
-struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *frame)
+struct slice json_schema_type_name(struct value_codec *codec, const struct value_frame *)
 {
-    (void)frame;
     struct slice title = tree_get_string(&codec->work, ((const struct js_node *)codec->parsed)->json, "title");
     if (title.n == 0) (void)value_refuse(codec, "the schema has no title to name its subject after");
     return title.n ? title : SLICE_NULL;

@@ -282,9 +282,8 @@ static struct js_search js_search_value(struct value_codec *codec, const struct 
     return s;
 }
 
-bool json_schema_write_example(struct value_codec *codec, struct slice message)
+bool json_schema_write_example(struct value_codec *codec, struct slice)
 {
-    (void)message;
     void *root = js_rule_of(codec, ((const struct js_node *)codec->parsed)->json);
     const struct tree *value = js_search_value(codec, NULL, (struct items){&root, 1, 0}).value;
     if (!value) return value_refuse(codec, "the schema allows no type of value");

@@ -88,11 +88,10 @@ static void close_topic_link(struct topic_link *link)
     link->channel = NULL;
 }
 
-static void on_topic_link_answer(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_topic_link_answer(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct topic_link *link = CONTAINER_OF(call, struct topic_link, request);
     const struct dialer *dialer = link->topic->dialer;
-    (void)now_us;
     if (err) {
         note_topic_trouble(link->topic, "broker %d does not answer: %.300s", link->broker_id,
                            dialer && (err == ERR_TLS || err == ERR_LOGIN) ? dialer->failure : err_text(err));

@@ -138,9 +138,8 @@ static void note_written_checkpoint(struct log_dir_checkpoint *checkpoint)
     if (checkpoint == &checkpoint->dir->checkpoints[CHECKPOINT_OF_LOGS]) checkpoint->dir->is_inventory_due = false;
 }
 
-static void on_checkpoint_written(struct file_replace *replace, enum err err, int64_t now_us)
+static void on_checkpoint_written(struct file_replace *replace, enum err err, int64_t)
 {
-    (void)now_us;
     struct log_dir_checkpoint *checkpoint = CONTAINER_OF(replace, struct log_dir_checkpoint, replace);
     checkpoint->is_under_way = false;
     struct log_dir *dir = checkpoint->dir;
@@ -275,9 +274,8 @@ void log_dir_want_inventory(const struct log_dir *dir)
     env_timer_set(dir->env, timer, env_now_us(dir->env) + INVENTORY_WAIT_US + (int64_t)dir->log_count * INVENTORY_WAIT_PER_LOG_US);
 }
 
-void disks_on_inventory_timer(struct env_timer *timer, int64_t now_us)
+void disks_on_inventory_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct disks *disks = CONTAINER_OF(timer, struct disks, inventory);
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *dir = disks->dirs[i];
@@ -310,9 +308,8 @@ static void take_checkpoint(struct log_dir *dir)
     mem_free(used.logs);
 }
 
-void disks_on_checkpoint_timer(struct env_timer *timer, int64_t now_us)
+void disks_on_checkpoint_timer(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct disks *disks = CONTAINER_OF(timer, struct disks, checkpoint);
     for (size_t i = 0; i < disks->dir_count; i++) take_checkpoint(disks->dirs[i]);
     look_at_claims(disks);

@@ -255,9 +255,8 @@ bool disk_log_has_free_turn(const struct disk_log *log) { return log->dir->trunc
 
 /* ---- deletion ---- */
 
-static void on_log_deleted(struct plog_op *op, enum err err, int64_t now_us)
+static void on_log_deleted(struct plog_op *op, enum err err, int64_t)
 {
-    (void)now_us;
     struct disk_log *log = CONTAINER_OF(op, struct disk_log, deletion);
     struct log_dir *dir = log->dir;
     log->is_deleting = false;

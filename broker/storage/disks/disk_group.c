@@ -14,11 +14,7 @@ void flush_group_add(struct commit_group *commit, const struct log_dir *dir, uin
     if (disk_speed_is_slow(&dir->journal.speed)) group_commit_on_append(commit, batches, env_now_us(dir->env));
 }
 
-void disks_on_group_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    disks_schedule(CONTAINER_OF(timer, struct disks, group_timer));
-}
+void disks_on_group_timer(struct env_timer *timer, int64_t) { disks_schedule(CONTAINER_OF(timer, struct disks, group_timer)); }
 
 static void end_group_wait_at(struct log_dir *dir, int64_t at_us)
 {

@@ -9,10 +9,9 @@ static bool lacks_history(const struct log_dir *dir)
     return dir->is_online && dir->history.index < dir->disks->history.index && !MUTANT("log_dirs_forget_metadata");
 }
 
-static void on_history_written(struct file_replace *replace, enum err err, int64_t now_us)
+static void on_history_written(struct file_replace *replace, enum err err, int64_t)
 {
     struct log_dir *dir = CONTAINER_OF(replace, struct log_dir, history.replace);
-    (void)now_us;
     dir->history.is_under_way = false;
     if (err != ERR_OK) return; /* the next checkpoint tries again */
     dir->history.index = dir->history.writing_index;

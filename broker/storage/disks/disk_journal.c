@@ -57,10 +57,9 @@ static void end_journal_write(struct log_dir *dir, enum err err)
     flush_watch_end(&dir->journal.watch, err == ERR_OK || err == ERR_NO_SPACE);
 }
 
-static void on_blocks_prepared(struct env_op *op, enum err err, int64_t now_us)
+static void on_blocks_prepared(struct env_op *op, enum err err, int64_t)
 {
     struct log_dir *dir = CONTAINER_OF(op, struct log_dir, journal.write);
-    (void)now_us;
     end_journal_write(dir, err);
     journal_prepared(dir->journal.ring, err);
     if (err != ERR_OK && err != ERR_NO_SPACE) log_dir_fail(dir, "a write to the journal", err);

@@ -180,10 +180,9 @@ static bool end_if_offline(struct disk_move *move)
     return true;
 }
 
-static void on_move_stall(struct patience *patience, int64_t now_us)
+static void on_move_stall(struct patience *patience, int64_t)
 {
     struct disk_move *move = CONTAINER_OF(patience, struct disk_move, stall);
-    (void)now_us;
     if (!is_move_switching(move)) give_up_move(move, "the disks have not finished it within log.flush.stall.ms");
 }
 

@@ -150,10 +150,9 @@ static enum err copy_if_there(struct env *env, const char *file, const char *fro
 
 /* ---- what a directory has ---- */
 
-static enum err stop_at_log(void *context, const char *path, const char *name)
+static enum err stop_at_log(void *, const char *, const char *name)
 {
     int32_t partition = 0;
-    (void)context, (void)path;
     return parse_log_entry(name, &partition) ? ERR_EXISTS : ERR_OK;
 }
 

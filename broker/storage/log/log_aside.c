@@ -66,10 +66,9 @@ void plog_aside_cancel(struct plog_aside *aside)
     if (!aside->op.done) free_aside(aside);
 }
 
-static void end_aside(struct env_op *op, enum err err, int64_t now_us)
+static void end_aside(struct env_op *op, enum err err, int64_t)
 {
     struct plog_aside *aside = CONTAINER_OF(op, struct plog_aside, op);
-    (void)now_us;
     close_aside_files(aside);
     if (err && plog_remove_directory(removal_without_loss(aside->env), aside->log_dir, aside->unfinished_name) == ERR_IO) err = ERR_IO;
     if (aside->done) aside->done(aside->user, err, aside->path);

@@ -103,17 +103,15 @@ static void resume_cleaning(struct cleaning_job *job)
         job->then(job);
 }
 
-static void on_cleaning_op(struct env_op *op, enum err err, int64_t now_us)
+static void on_cleaning_op(struct env_op *op, enum err err, int64_t)
 {
-    (void)now_us;
     struct cleaning_job *job = CONTAINER_OF(op, struct cleaning_job, op);
     if (err) plog_fail(job->log, err);
     resume_cleaning(job);
 }
 
-static void on_cleaning_pause(struct env_timer *timer, int64_t now_us)
+static void on_cleaning_pause(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct cleaning_job *job = CONTAINER_OF(timer, struct cleaning_job, pause);
     job->is_pausing = false;
     resume_cleaning(job);

@@ -190,9 +190,8 @@ void care_job_end(struct care_job *job, enum err err)
 
 static bool takes_care(const struct plog *log) { return !log->is_failed && !log->is_deleted && !plog_is_busy(log); }
 
-static void on_care_op(struct env_op *op, enum err err, int64_t now_us)
+static void on_care_op(struct env_op *op, enum err err, int64_t)
 {
-    (void)now_us;
     struct care_job *job = CONTAINER_OF(op, struct care_job, op);
     if (err || !job->care || !job->segment || !takes_care(job->log))
         care_job_end(job, err ? err : ERR_AGAIN);

@@ -65,9 +65,8 @@ enum err plog_remove_oldest_delayed(struct plog *log)
     return err;
 }
 
-static void on_delay_over(struct env_timer *timer, int64_t now_us)
+static void on_delay_over(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     struct plog *log = CONTAINER_OF(timer, struct delayed_segments, timer)->log;
     if (log->is_failed || log->is_deleted) return;
     enum err err = plog_remove_oldest_delayed(log);

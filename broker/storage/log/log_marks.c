@@ -148,9 +148,8 @@ enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end)
     return err ? err : env_commit_wait(log->shared->env, NULL, 0, &directory, 1);
 }
 
-static void on_gaps_committed(struct env_op *op, enum err err, int64_t now_us)
+static void on_gaps_committed(struct env_op *op, enum err err, int64_t)
 {
-    (void)now_us;
     struct log_marks *marks = CONTAINER_OF(op, struct log_marks, op);
     if (err)
         plog_fail(marks->log, err);

@@ -129,10 +129,7 @@ START_TEST(full_replicas_are_told_in_each_heartbeat_until_they_have_space)
 }
 END_TEST
 
-static void on_producer_id(struct producer_id_request *request, enum kafka_error error, int64_t producer_id, int64_t now_us)
-{
-    (void)request, (void)error, (void)producer_id, (void)now_us;
-}
+static void on_producer_id(struct producer_id_request *, enum kafka_error, int64_t, int64_t) {}
 
 /* UnregisterBroker: the broker asks to be registered again, and what it has to say meanwhile must wait without keeping its loop busy. */
 START_TEST(a_broker_that_registers_anew_waits_without_haste)

@@ -256,17 +256,9 @@ END_TEST
 
 static bool is_round_begun, is_round_over;
 
-static void note_round_begun(struct schemas_topic *topic)
-{
-    (void)topic;
-    is_round_begun = true;
-}
+static void note_round_begun(struct schemas_topic *) { is_round_begun = true; }
 
-static void note_round_over(struct schemas_topic *topic)
-{
-    (void)topic;
-    is_round_over = true;
-}
+static void note_round_over(struct schemas_topic *) { is_round_over = true; }
 
 static void begin_round(struct fixture *f, struct schemas_topic *topic)
 {

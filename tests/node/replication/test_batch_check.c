@@ -275,17 +275,9 @@ static void on_done(struct batch_check *check)
     stage.checked[check->level]++;
     stage.done_count++;
 }
-static void on_dropped(struct batch_check *check)
-{
-    (void)check;
-    stage.dropped_count++;
-}
+static void on_dropped(struct batch_check *) { stage.dropped_count++; }
 
-static bool has_checked_some(void *context)
-{
-    (void)context;
-    return stage.done_count > 0;
-}
+static bool has_checked_some(void *) { return stage.done_count > 0; }
 
 static void submit(struct buf *batch, int32_t number)
 {

@@ -26,9 +26,8 @@ static struct txn_guard guard_of_epoch(int16_t epoch)
     return guard;
 }
 
-static void on_guarded_produce(struct replica_produce *request, int64_t now_us)
+static void on_guarded_produce(struct replica_produce *request, int64_t)
 {
-    (void)now_us;
     CONTAINER_OF(request, struct producing, request)->is_done = true;
 }
 
@@ -58,11 +57,7 @@ static enum kafka_error produce_guarded(int16_t epoch, int32_t sequence)
     return produce_verified(epoch, sequence, guard_of_epoch(epoch), KAFKA_NONE);
 }
 
-static void on_played_marker(struct replica_marker *marker, int64_t now_us)
-{
-    (void)now_us;
-    *(bool *)marker->user = true;
-}
+static void on_played_marker(struct replica_marker *marker, int64_t) { *(bool *)marker->user = true; }
 
 static enum kafka_error abort_with(int16_t epoch, int32_t coordinator_epoch)
 {

@@ -104,7 +104,7 @@ START_TEST(a_log_that_fails_in_the_background_takes_its_directory_offline_though
 }
 END_TEST
 
-static void on_listed(struct replica_list_offset *request, int64_t now_us) { (void)request, (void)now_us; }
+static void on_listed(struct replica_list_offset *, int64_t) {}
 
 static void begin_with_cold_records(struct world *w)
 {
@@ -265,7 +265,7 @@ END_TEST
 
 /* ---- records that are not durable yet ---- */
 
-static void on_deleted(struct replica_delete_records *request, int64_t now_us) { (void)request, (void)now_us; }
+static void on_deleted(struct replica_delete_records *, int64_t) {}
 
 /* An unclean election may make a leader of a follower whose high watermark is ahead of its disk. */
 START_TEST(records_are_not_deleted_before_they_are_durable)
@@ -413,11 +413,7 @@ START_TEST(a_replica_gets_a_log_of_its_own_with_its_first_record)
 }
 END_TEST
 
-static void count_listed(struct replica_list_offset *request, int64_t now_us)
-{
-    (void)now_us;
-    ++*(int *)request->user;
-}
+static void count_listed(struct replica_list_offset *request, int64_t) { ++*(int *)request->user; }
 
 /* A time waits for the disk, and the log start for the end of the turn. */
 START_TEST(an_abandoned_offset_lookup_is_not_answered)

@@ -461,11 +461,7 @@ END_TEST
 
 /* ---- offsets ---- */
 
-static void on_listed(struct replica_list_offset *request, int64_t now_us)
-{
-    (void)now_us;
-    *(bool *)request->user = true;
-}
+static void on_listed(struct replica_list_offset *request, int64_t) { *(bool *)request->user = true; }
 
 static struct replica_list_offset list_offset(struct world *w, const char *topic, int32_t partition, int64_t timestamp)
 {

@@ -167,10 +167,8 @@ START_TEST(q_aside_without_room_the_follower_keeps_its_log)
 }
 END_TEST
 
-static void count_aside_failure(void *count, enum log_level level, const char *component, const char *text)
+static void count_aside_failure(void *count, enum log_level, const char *, const char *text)
 {
-    (void)level;
-    (void)component;
     *(int *)count += strstr(text, "cannot be set aside") != NULL;
 }
 
@@ -179,10 +177,9 @@ struct name_search {
     bool is_found;
 };
 
-static void match_name(void *context, const char *name, bool is_directory)
+static void match_name(void *context, const char *name, bool)
 {
     struct name_search *search = context;
-    (void)is_directory;
     search->is_found |= strstr(name, search->part) != NULL;
 }
 

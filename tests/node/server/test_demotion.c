@@ -17,15 +17,10 @@ static int32_t sick, next, third;
 static const struct image_partition *partition_of(const char *topic) { return &fixture_topic(f, next, topic)->partitions[0]; }
 static uint64_t count_demotions(void) { return sim_mark_count(f->sim, "a broker was demoted"); }
 
-static bool is_replaced(void *context)
-{
-    (void)context;
-    return partition_of("led")->leader == next;
-}
+static bool is_replaced(void *) { return partition_of("led")->leader == next; }
 
-static bool is_restored(void *context)
+static bool is_restored(void *)
 {
-    (void)context;
     return partition_of("led")->leader == sick && partition_of("followed")->isr_count == 3 && partition_of("idle")->isr_count == 3;
 }
 

@@ -480,9 +480,8 @@ START_TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards)
 }
 END_TEST
 
-static bool is_identity_outside_other_shards(void *context, const char *path)
+static bool is_identity_outside_other_shards(void *, const char *path)
 {
-    (void)context;
     return strstr(path, "/" CHECKPOINT_META) && !strstr(path, "/other/shard") && !strstr(path, "/controller/");
 }
 

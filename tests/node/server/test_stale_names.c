@@ -55,11 +55,7 @@ START_TEST(a_follower_is_back_in_sync_when_a_stale_name_has_expired)
 }
 END_TEST
 
-static bool has_two_in_sync(void *context)
-{
-    (void)context;
-    return newest_partition()->isr_count == 2;
-}
+static bool has_two_in_sync(void *) { return newest_partition()->isr_count == 2; }
 
 /* 0: the name leads to a node of the same cluster; 1: to the controller of another cluster. */
 START_TEST(a_broker_is_active_again_when_its_controllers_name_is_right)
@@ -90,9 +86,8 @@ static const struct replica *leaders_replica(void)
 static struct peer_call question;
 static bool has_cleaner_answered;
 
-static void on_cleaner_answer(struct peer_call *call, const void *response, int64_t now_us)
+static void on_cleaner_answer(struct peer_call *, const void *response, int64_t)
 {
-    (void)call, (void)now_us;
     has_cleaner_answered = replica_cleaner_response(response) != NULL;
 }
 
@@ -120,9 +115,8 @@ END_TEST
 enum { NO_RESPONSE = -100 };
 static int listed_error;
 
-static void on_offsets_listed(struct peer_call *call, const void *response, int64_t now_us)
+static void on_offsets_listed(struct peer_call *, const void *response, int64_t)
 {
-    (void)call, (void)now_us;
     listed_error = response ? ((const struct list_offsets_response *)response)->topics->partitions->error_code : NO_RESPONSE;
 }
 
@@ -153,7 +147,7 @@ START_TEST(a_pool_passes_on_no_response_of_the_wrong_broker)
 }
 END_TEST
 
-static void ignore_response(struct peer_call *call, const void *response, int64_t now_us) { (void)call, (void)response, (void)now_us; }
+static void ignore_response(struct peer_call *, const void *, int64_t) {}
 
 START_TEST(the_wrong_broker_carries_out_no_request)
 {

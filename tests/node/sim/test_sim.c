@@ -349,12 +349,11 @@ struct commit_wait {
     bool is_done;
     enum err err;
 };
-static void on_committed(struct env_op *op, enum err err, int64_t now_us)
+static void on_committed(struct env_op *op, enum err err, int64_t)
 {
     struct commit_wait *wait = CONTAINER_OF(op, struct commit_wait, op);
     wait->is_done = true;
     wait->err = err;
-    (void)now_us;
 }
 static bool is_committed(void *context) { return ((struct commit_wait *)context)->is_done; }
 
@@ -445,19 +444,17 @@ static void on_server(void *user, struct env_stream *stream, const struct env_st
     }
 }
 
-static void on_accept(void *user, struct env_stream *stream, int64_t now_us)
+static void on_accept(void *user, struct env_stream *stream, int64_t)
 {
     struct net_test *test = user;
-    (void)now_us;
     ck_assert_str_eq(env_stream_peer(stream), "node0");
     test->server = stream;
     env_stream_handle(stream, on_server, test);
 }
 
-static void on_client(void *user, struct env_stream *stream, const struct env_stream_event *event)
+static void on_client(void *user, struct env_stream *, const struct env_stream_event *event)
 {
     struct net_test *test = user;
-    (void)stream;
     switch (event->type) {
     case ENV_STREAM_CONNECTED: test->connected = true; break;
     case ENV_STREAM_BYTES: test->echoed += event->bytes.n; break;
@@ -743,12 +740,11 @@ struct reader {
     struct env_file *file;
     int64_t waited_at;
 };
-static void on_read_timer(struct env_timer *timer, int64_t now_us)
+static void on_read_timer(struct env_timer *timer, int64_t)
 {
     struct reader *reader = CONTAINER_OF(timer, struct reader, reads);
     static uint8_t bytes[BIG];
     size_t got = 0;
-    (void)now_us;
     ck_assert_int_eq(env_pread_wait(reader->test.env, reader->file, bytes, sizeof bytes, 0, &got), ERR_OK);
 }
 static void on_wait_timer(struct env_timer *timer, int64_t now_us)

@@ -106,9 +106,8 @@ void tiers_read_store(struct cluster *cluster, uint32_t partition, workload_reco
     read_store_from(cluster, partition, cluster->tiers.states[partition].start, each, context);
 }
 
-static void note_stored_value(void *values, const struct record_batch *batch, const struct record *record)
+static void note_stored_value(void *values, const struct record_batch *, const struct record *record)
 {
-    (void)batch;
     ((uint64_t *)values)[record->offset] = record_identity(record);
 }
 

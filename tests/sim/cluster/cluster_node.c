@@ -225,10 +225,9 @@ static void start_process(void *user, struct sim_node *sim_node)
     if (sim_node_is_running(sim_node)) start_controller(process);
 }
 
-static void end_process(void *user, struct sim_node *sim_node)
+static void end_process(void *user, struct sim_node *)
 {
     struct cluster_node *node = user;
-    (void)sim_node;
     node->controller = NULL;
     node->broker = NULL;
     node->process = NULL;
@@ -262,18 +261,16 @@ static void on_resign(struct env_message *message, int64_t now_us)
     on_resigning(&process->resigning, now_us);
 }
 
-static void on_stopped(void *user, bool is_clean)
+static void on_stopped(void *user, bool)
 {
     const struct cluster_node *node = user;
-    (void)is_clean;
     node->process->resign.deliver = on_resign;
     env_post(node->controller_env, &node->process->resign);
 }
 
-static void on_stop(struct env_message *message, int64_t now_us)
+static void on_stop(struct env_message *message, int64_t)
 {
     struct cluster_node *node = CONTAINER_OF(message, struct process, stop)->node;
-    (void)now_us;
     if (node->broker)
         broker_node_stop(node->broker, STOP_TIMEOUT_MS, on_stopped, node);
     else

@@ -44,10 +44,9 @@ static void acknowledge(struct replica *replica, int64_t index, int64_t term, st
     cluster->result->acknowledged++;
 }
 
-static void on_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us)
+static void on_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t)
 {
     struct replica *replica = user;
-    (void)now_us;
     if (index != replica->applied_index + 1) fail_run(replica->cluster, "R-SAFE: an index was skipped or repeated");
     replica->applied_index = index;
     replica->digest = raft_checker_digest(replica->digest, index, term, bytes ? buf_slice(bytes) : SLICE_NULL);
@@ -67,10 +66,9 @@ static struct buf *on_take_snapshot(void *user)
     return writer_take(&w);
 }
 
-static enum err on_load_snapshot(void *user, int64_t index, int64_t term, struct slice bytes, int64_t now_us)
+static enum err on_load_snapshot(void *user, int64_t index, int64_t, struct slice bytes, int64_t)
 {
     struct replica *replica = user;
-    (void)now_us, (void)term;
     struct reader r = reader_make(bytes);
     replica->applied_index = reader_i64(&r);
     replica->digest = (uint64_t)reader_i64(&r);
@@ -82,20 +80,18 @@ static enum err on_load_snapshot(void *user, int64_t index, int64_t term, struct
     return ERR_OK;
 }
 
-static void on_leader(void *user, const struct raft_node_leader *leader, int64_t now_us)
+static void on_leader(void *user, const struct raft_node_leader *leader, int64_t)
 {
     struct replica *replica = user;
-    (void)now_us;
     replica->is_leader = leader->is_self;
     if (!leader->is_self || leader->term <= replica->cluster->last_leader_term) return;
     replica->cluster->last_leader_term = leader->term;
     replica->cluster->result->leaders++;
 }
 
-static void on_failed(void *user, enum err err, const char *reason, int64_t now_us)
+static void on_failed(void *user, enum err, const char *, int64_t)
 {
     struct replica *replica = user;
-    (void)err, (void)reason, (void)now_us;
     sim_node_exit(replica->node);
     sim_at(replica->cluster->sim, sim_now_us(replica->cluster->sim) + prng_range(&replica->cluster->faults, 0, SIM_SECOND), restart,
            replica);
@@ -168,10 +164,9 @@ static void start(void *user, struct sim_node *node)
     raft_node_start(replica->raft);
 }
 
-static void destroy(void *user, struct sim_node *node)
+static void destroy(void *user, struct sim_node *)
 {
     struct replica *replica = user;
-    (void)node;
     if (replica->raft) raft_node_destroy(replica->raft);
     replica->raft = NULL;
     server_deinit(&replica->server);

@@ -8,19 +8,17 @@
 
 /* ---- the process ----------------------------------------------------------------------------------------------------- */
 
-static void keep_line(void *context, enum log_level level, const char *component, const char *text)
+static void keep_line(void *context, enum log_level level, const char *, const char *text)
 {
     struct rig_node *node = context;
-    (void)component;
     size_t room = sizeof node->lines - node->lines_size;
     int n = snprintf(node->lines + node->lines_size, room, "%s %s\n", log_level_name(level), text);
     if (n > 0 && (size_t)n < room) node->lines_size += (size_t)n;
 }
 
-static void on_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us)
+static void on_committed(void *user, int64_t index, int64_t, struct buf *bytes, int64_t)
 {
     struct rig_node *node = user;
-    (void)term, (void)now_us;
     node->applied_index = index;
     node->applied_bytes += bytes ? (int64_t)bytes->size : 0;
 }
@@ -35,25 +33,22 @@ static struct buf *on_take_snapshot(void *user)
     return writer_take(&w);
 }
 
-static enum err on_load_snapshot(void *user, int64_t index, int64_t term, struct slice bytes, int64_t now_us)
+static enum err on_load_snapshot(void *user, int64_t index, int64_t, struct slice, int64_t)
 {
     struct rig_node *node = user;
-    (void)term, (void)now_us, (void)bytes;
     node->applied_index = index;
     return ERR_OK;
 }
 
-static void on_leader(void *user, const struct raft_node_leader *leader, int64_t now_us)
+static void on_leader(void *user, const struct raft_node_leader *leader, int64_t)
 {
     struct rig_node *node = user;
-    (void)now_us;
     node->leader = *leader;
 }
 
-static void on_failed(void *user, enum err err, const char *reason, int64_t now_us)
+static void on_failed(void *user, enum err, const char *, int64_t)
 {
     struct rig_node *node = user;
-    (void)err, (void)reason, (void)now_us;
     node->has_failed = true;
     sim_node_exit(node->host);
 }
@@ -91,10 +86,9 @@ static void start(void *user, struct sim_node *host)
     raft_node_start(node->raft);
 }
 
-static void destroy(void *user, struct sim_node *host)
+static void destroy(void *user, struct sim_node *)
 {
     struct rig_node *node = user;
-    (void)host;
     if (node->raft) raft_node_destroy(node->raft);
     node->raft = NULL;
     server_deinit(&node->server);

@@ -81,10 +81,9 @@ static const struct image *target_image(const struct admin_session *session)
 
 /* ---- responses ---- */
 
-static void note_first_error(void *user, enum codec_step step, const char *name, enum schema_type type, const void *at)
+static void note_first_error(void *user, enum codec_step step, const char *name, enum schema_type, const void *at)
 {
     int16_t *error = user;
-    (void)type;
     if (!*error && step == CODEC_VALUE && name && strcmp(name, "error_code") == 0) *error = *(const int16_t *)at;
 }
 
@@ -122,11 +121,10 @@ static void pause_session(struct admin_session *session)
     env_timer_set(env, &session->timer, env_now_us(env) + prng_range(&session->prng, 1, 2 * session->pause_ms) * SIM_MS);
 }
 
-static void on_session_response(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_session_response(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct admin_session *session = CONTAINER_OF(call, struct admin_session, call);
     int16_t error = KAFKA_NONE;
-    (void)now_us;
     pause_session(session);
     /* A controller that starts again describes its old snapshot until it has caught up. */
     if (session->is_direct && session->node->started_us >= session->sent_us) session->node_index = 0;
@@ -205,10 +203,9 @@ void session_send_invalid(struct admin_session *session, int16_t api_key, int16_
     session_change(session, api_key, version_min, request, &(struct object_change){.refusal = refusal});
 }
 
-static void on_session_timer(struct env_timer *timer, int64_t now_us)
+static void on_session_timer(struct env_timer *timer, int64_t)
 {
     struct admin_session *session = CONTAINER_OF(timer, struct admin_session, timer);
-    (void)now_us;
     if (session->cluster->phase == PHASE_END && !session->outlasts_faults) return;
     draw_target(session, session_one_in(session, 3));
     if (session->cluster->phase != PHASE_BIRTH) session->step(session);

@@ -20,24 +20,21 @@ static void draw_file_systems(struct cluster *cluster, struct prng *prng)
     file_systems_of(cluster)->has_images = prng_chance(prng, 2, 3);
 }
 
-static void prepare_disk(const struct cluster_node *node, struct config *config)
+static void prepare_disk(const struct cluster_node *node, struct config *)
 {
-    (void)config;
     sim_disk_ignore_case(node->node);
     if (file_systems_of(node->cluster)->has_images) sim_disk_make_image(node->node);
 }
 
-static void check_twin_creation(struct admin_session *session, int16_t error, const void *response)
+static void check_twin_creation(struct admin_session *session, int16_t error, const void *)
 {
     struct file_systems *state = file_systems_of(session->cluster);
-    (void)response;
     state->refusals += error == KAFKA_INVALID_TOPIC_EXCEPTION;
     state->may_have_twin = error != KAFKA_INVALID_TOPIC_EXCEPTION;
 }
 
-static void check_twin_deletion(struct admin_session *session, int16_t error, const void *response)
+static void check_twin_deletion(struct admin_session *session, int16_t error, const void *)
 {
-    (void)response;
     file_systems_of(session->cluster)->may_have_twin = error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 

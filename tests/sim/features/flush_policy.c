@@ -51,9 +51,8 @@ static void draw_flush_policy(struct cluster *cluster, struct prng *prng)
 
 /* ---- requests ---- */
 
-static void count_policy_change(struct admin_session *session, int16_t error, const void *response)
+static void count_policy_change(struct admin_session *session, int16_t error, const void *)
 {
-    (void)response;
     flush_policy_of(session->cluster)->changes += error == KAFKA_NONE;
 }
 
@@ -73,10 +72,9 @@ static void change_flush_policy(struct admin_session *session)
                  count_policy_change);
 }
 
-static void note_commit(struct admin_session *session, int16_t error, const void *response)
+static void note_commit(struct admin_session *session, int16_t error, const void *)
 {
     struct flush_policy *state = flush_policy_of(session->cluster);
-    (void)response;
     if (error != KAFKA_NONE || state->committing < 0) return;
     state->least = state->unanswered >= 0 ? min_i64(state->least, state->committing) : state->committing;
     state->most = state->committing;

@@ -22,19 +22,14 @@ static void configure_rack(const struct cluster_node *node, struct config *confi
 }
 
 /* Times of seconds, so that they pass within a run. */
-static void configure_group(const struct cluster_node *node, struct config *config)
+static void configure_group(const struct cluster_node *, struct config *config)
 {
-    (void)node;
     config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS].number = 100;
 }
 
-static void begin_member(struct cluster *cluster, struct client *client)
-{
-    (void)cluster;
-    member_begin(&client->member);
-}
+static void begin_member(struct cluster *, struct client *client) { member_begin(&client->member); }
 
 static bool has_group_committed(struct cluster *cluster, int64_t since_us)
 {

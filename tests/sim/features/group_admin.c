@@ -406,9 +406,8 @@ static void begin_admin(struct cluster *cluster, struct client *client)
 }
 
 /* The features that have such groups come later, and may choose other values. */
-static void configure_admin(const struct cluster_node *node, struct config *config)
+static void configure_admin(const struct cluster_node *, struct config *config)
 {
-    (void)node;
     config->values[CONFIG_GROUP_CONSUMER_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;
     config->values[CONFIG_GROUP_STREAMS_SESSION_TIMEOUT_MS].number = MEMBER_SESSION_MS;

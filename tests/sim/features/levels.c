@@ -37,9 +37,8 @@ static struct levels *levels_of(const struct cluster *cluster) { return cluster_
 
 /* ---- the model ---- */
 
-static void read_levels(void *context, const struct image *image, struct object_state *states)
+static void read_levels(void *, const struct image *image, struct object_state *states)
 {
-    (void)context;
     for (int i = 0; i < LEVEL_COUNT; i++) states->fields[i] = (uint8_t)image_feature_level(image, levels[i].name);
 }
 
@@ -59,9 +58,8 @@ static enum kafka_error update_rule(const struct object_change *change, const st
 }
 
 /* The argument is the skiff.version that the request needs. */
-static enum kafka_error gate_rule(const struct object_change *change, const struct object_state *before, struct object_state *after)
+static enum kafka_error gate_rule(const struct object_change *change, const struct object_state *before, struct object_state *)
 {
-    (void)after;
     return before->fields[SKIFF] < change->argument ? KAFKA_UNSUPPORTED_VERSION : KAFKA_NONE;
 }
 
@@ -85,10 +83,9 @@ static uint32_t level_needed_by(const struct image *image)
     return has_named || image_topic_by_name(image, SLICE_LITERAL("__transaction_state")) ? 5 : 0;
 }
 
-static void look_at_levels(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+static void look_at_levels(struct cluster *cluster, const struct checker_view *, const struct image *newest)
 {
     struct levels *state = levels_of(cluster);
-    (void)view;
     if (!metadata_history_look(&state->history, newest)) return;
     const uint32_t level = image_feature_level(newest, FEATURE_SKIFF), needed = level_needed_by(newest);
     state->raised = level - state->first_level;
@@ -191,10 +188,9 @@ static void take_levels_step(struct admin_session *session)
 
 /* ---- the feature ---- */
 
-static void draw_levels(struct cluster *cluster, struct prng *prng)
+static void draw_levels(struct cluster *cluster, struct prng *)
 {
     struct levels *state = levels_of(cluster);
-    (void)prng;
     state->history = (struct metadata_history){"levels", &cluster->verdict, 1, .read = read_levels};
     state->first_level = SKIFF_LEVEL_STORAGE; /* the lowest that initial.features takes */
     FEATURE_FOR_EACH (cluster, feature, skiff_level) state->first_level = (uint32_t)max_i64(state->first_level, feature->skiff_level);

@@ -94,12 +94,11 @@ static int16_t read_lookup(struct lookup *lookup, const void *response)
     return found->error_code;
 }
 
-static void on_lookup_response(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_lookup_response(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct lookups *lookups = CONTAINER_OF(call, struct lookups, call);
     struct lookup *lookup = &lookups->all[lookups->count];
     const struct workload *workload = call->client->workload;
-    (void)now_us;
     if (err != ERR_OK || read_lookup(lookup, response) != KAFKA_NONE) return;
     log_line(env_logger(call->client->env), LOG_INFO, "lookup", "%u: partition %u on node %d, kind %d: offset %lld", lookups->count,
              lookup->partition, lookups->asked.leader, lookup->kind, (long long)lookup->offset);

@@ -24,9 +24,8 @@ static void draw_mistakes(struct cluster *cluster, struct prng *prng)
     cluster->mistakes.prng = *prng;
 }
 
-static void configure_scrubber(const struct cluster_node *node, struct config *config)
+static void configure_scrubber(const struct cluster_node *, struct config *config)
 {
-    (void)node;
     config->values[CONFIG_LOG_SCRUB_INTERVAL_MS].number = MISTAKE_SCRUB_MS;
 }
 

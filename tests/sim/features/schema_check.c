@@ -67,11 +67,10 @@ static void register_next_schema(struct schema_checks *checks, int32_t leader)
     produce_built_batch(&checks->register_call, leader, SCHEMAS_TOPIC, &builder);
 }
 
-static void on_schema_registered(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_schema_registered(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct schema_checks *checks = CONTAINER_OF(call, struct schema_checks, register_call);
     const struct produce_response_partition_responses *answer = only_answer_of(err, response);
-    (void)now_us;
     if (answer && answer->error_code == KAFKA_NONE && ++checks->registered_id > ID_OF_BOOLEAN)
         call->client->workload->schema_id = checks->registered_id;
 }
@@ -91,11 +90,10 @@ static void send_bad_record(struct schema_checks *checks)
     produce_built_batch(&checks->probe_call, leader, topic->name, &builder);
 }
 
-static void on_bad_record_answered(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_bad_record_answered(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct schema_checks *checks = CONTAINER_OF(call, struct schema_checks, probe_call);
     const struct produce_response_partition_responses *answer = only_answer_of(err, response);
-    (void)now_us;
     if (!answer) return;
     if (answer->error_code == KAFKA_NONE) verdict_fail(call->client->workload->verdict, "REG-CHECK", "a bad record was accepted");
     checks->refusals += answer->error_code == KAFKA_INVALID_RECORD;

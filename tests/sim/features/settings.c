@@ -7,10 +7,9 @@ static void draw_disks(struct cluster *cluster, struct prng *prng)
 }
 const struct sim_feature with_disks = {"disks", 33, .draw = draw_disks};
 
-static void look_for_recorded_losses(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+static void look_for_recorded_losses(struct cluster *cluster, const struct checker_view *, const struct image *newest)
 {
     const struct image_topic *topic = NULL;
-    (void)view;
     for (uint32_t at = 0; newest && cluster->workload.may_lower_counters && (topic = image_next_topic(newest, &at));)
         cluster->workload.has_lowered_counters |= topic->losses != NULL;
 }
@@ -26,17 +25,15 @@ static void override_direct(const struct cluster_node *node, struct config *conf
 const struct sim_feature with_direct = {"direct", 33, .override = override_direct};
 
 /* New journals are prepared, frames wait for more batches, and the journal's limit follows the disk. A slow-down ends with a fast disk. */
-static void slow_down_disk(const struct cluster_node *node, struct config *config)
+static void slow_down_disk(const struct cluster_node *node, struct config *)
 {
-    (void)config;
     sim_disk_keep_reservations(node->node);
     sim_disk_set_commit_latency(node->node, 1000, 1500);
 }
 const struct sim_feature with_slow_disks = {"slow-disks", 15, .override = slow_down_disk};
 
-static void reserve_descriptors(const struct cluster_node *node, struct config *config)
+static void reserve_descriptors(const struct cluster_node *node, struct config *)
 {
-    (void)config;
     sim_disk_reserve_descriptors(node->node, 8 + (uint32_t)(node->cluster->session_timeout_ms % 13));
 }
 const struct sim_feature with_few_descriptors = {"few-descriptors", 10, .override = reserve_descriptors};

@@ -108,11 +108,7 @@ static void configure_share_groups(const struct cluster_node *node, struct confi
     config->values[CONFIG_GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS].number = cluster->shares.locks_max;
 }
 
-static void begin_share_client(struct cluster *cluster, struct client *client)
-{
-    (void)cluster;
-    share_client_begin(client);
-}
+static void begin_share_client(struct cluster *, struct client *client) { share_client_begin(client); }
 
 static bool are_shares_set_up(struct cluster *cluster) { return cluster->shares.is_set_up; }
 static void let_members_join(struct cluster *cluster) { cluster->shares.is_open = true; }
@@ -206,13 +202,12 @@ static struct share_place place_of_letter(const struct cluster *cluster, const s
     return place;
 }
 
-static void check_logged_letter(void *context, const struct record_batch *batch, const struct record *letter)
+static void check_logged_letter(void *context, const struct record_batch *, const struct record *letter)
 {
     const struct ending *ending = context;
     struct cluster *cluster = ending->cluster;
     struct share_place place = place_of_letter(cluster, letter);
     const struct shared_group *group = &cluster->shares.groups[place.group];
-    (void)batch;
     share_history_check_letter(&cluster->shares, place, letter_number(letter, "__dlq.errors.delivery.count"),
                                slice_equal_str(letter_header(*letter, "__dlq.errors.message"), "Offset rejected by client."));
     const struct logged_record *original = &ending->logs[place.partition][place.offset];

@@ -101,9 +101,8 @@ static bool are_records_read(const struct txn_client *client, struct verdict *ve
     return true;
 }
 
-static void begin_final_offsets(struct cluster *cluster, struct client *client)
+static void begin_final_offsets(struct cluster *, struct client *client)
 {
-    (void)cluster;
     for (uint32_t group = 0; group < TXN_GROUPS; group++) txn_offset_reader_begin_final(&client->txns->offset_readers[group]);
 }
 
@@ -117,9 +116,8 @@ static bool are_offsets_read(const struct txn_client *client, struct verdict *ve
     return true;
 }
 
-static void begin_final_session(struct cluster *cluster, struct client *client)
+static void begin_final_session(struct cluster *, struct client *client)
 {
-    (void)cluster;
     txn_producer_begin_session(&client->txns->producers[client->index]);
 }
 

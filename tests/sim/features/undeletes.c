@@ -41,10 +41,9 @@ static bool is_fully_replicated(const struct image_topic *topic)
     return topic != NULL;
 }
 
-static void look_at_deletions(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+static void look_at_deletions(struct cluster *cluster, const struct checker_view *, const struct image *newest)
 {
     struct undeletes *undeletes = &cluster->undeletes;
-    (void)view;
     for (uint32_t n = 0; n < cluster->node_count; n++)
         if (takes_any_for_deleted(&cluster->nodes[n])) undeletes->hidden_us = sim_now_us(cluster->sim);
     if (!newest || newest->index <= undeletes->index) return;

@@ -4,11 +4,7 @@
 
 #include <unistd.h>
 
-static void narrow_nothing(uint64_t seed, struct cluster_options *options)
-{
-    (void)seed;
-    (void)options;
-}
+static void narrow_nothing(uint64_t, struct cluster_options *) {}
 
 static void run_faulty(struct seed_run *run)
 {

@@ -147,9 +147,8 @@ struct call {
     void *context;
 };
 
-static void run_call(struct sim *sim, struct sim_event *event)
+static void run_call(struct sim *, struct sim_event *event)
 {
-    (void)sim;
     struct call call = *CONTAINER_OF(event, struct call, event);
     sim_free(CONTAINER_OF(event, struct call, event));
     call.fn(call.context);

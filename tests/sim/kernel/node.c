@@ -156,9 +156,8 @@ static void deliver_operation(struct sim_item *item)
     op->done(op, err, env->env.now_us);
 }
 
-static void finish_operation(struct sim *sim, struct sim_event *event)
+static void finish_operation(struct sim *, struct sim_event *event)
 {
-    (void)sim;
     struct sim_operation *operation = CONTAINER_OF(event, struct sim_operation, event);
     struct sim_node *owner = sim_memory_enter(operation->env->node);
     if (operation->perform) operation->perform(operation);

@@ -293,7 +293,7 @@ static void on_store_transfer_dropped(struct env_op *op)
 }
 
 /* `op` still needs the transfer. */
-static void keep_store_transfer(struct sim_operation *operation) { (void)operation; }
+static void keep_store_transfer(struct sim_operation *) {}
 
 static void begin_store_change(struct store_transfer *transfer, int64_t duration_us)
 {
@@ -353,9 +353,8 @@ static void begin_sim_call(struct store *base, struct store_call *call)
     sim_operation_begin(handle->env, &transfer->operation, &transfer->op, duration_us);
 }
 
-static void cancel_sim_call(struct store *base, struct store_call *call)
+static void cancel_sim_call(struct store *, struct store_call *call)
 {
-    (void)base;
     struct store_transfer *transfer = call->internal;
     if (transfer->change) leave_change_to_chance(transfer->sim, transfer->change, transfer->sim->store->faults.late_us);
     detach_store_call(transfer);

@@ -201,11 +201,10 @@ struct pending_download {
 static void release_download(struct sim_operation *operation) { sim_free(operation); }
 static void drop_download(struct env_op *op) { mem_free(CONTAINER_OF(op, struct pending_download, op)); }
 
-static void finish_download(struct env_op *op, enum err err, int64_t now_us)
+static void finish_download(struct env_op *op, enum err, int64_t now_us)
 {
     const struct pending_download *pending = CONTAINER_OF(op, struct pending_download, op);
     const struct sim_document *document = find_document(pending->sim, pending->download->url);
-    (void)err;
     pending->download->done(pending->download, document && *document->body ? slice_str(document->body) : SLICE_NULL, "the server is down",
                             now_us);
     drop_download(op);

@@ -64,9 +64,8 @@ static void stream_close(struct sim_stream *stream)
     if (!stream->is_delivering) stream_free(stream);
 }
 
-static void on_timeout(struct sim *sim, struct sim_event *event)
+static void on_timeout(struct sim *, struct sim_event *event)
 {
-    (void)sim;
     struct sim_stream *stream = CONTAINER_OF(event, struct sim_stream, timeout);
     if (stream->is_finishing) {
         stream_close(stream);
@@ -280,9 +279,8 @@ void sim_net_flush(struct sim_env *env)
     for (struct list_node *node; (node = list_pop_front(&env->unsent));) stream_fill(CONTAINER_OF(node, struct sim_stream, unsent_link));
 }
 
-void sim_net_pause(struct env *env, struct env_stream *handle, bool paused)
+void sim_net_pause(struct env *, struct env_stream *handle, bool paused)
 {
-    (void)env;
     struct sim_stream *stream = stream_of(handle);
     stream->is_paused = paused;
     if (!paused && !stream->is_closed && (has_bytes(stream) || stream->is_ended)) wake_stream(stream);
@@ -371,10 +369,9 @@ static void accept_handed(void *handover, struct env_stream *stream, int64_t now
     ((struct env_handover *)handover)->arrived(handover, stream, now_us);
 }
 
-static void on_stream_handed(struct env_message *message, int64_t now_us)
+static void on_stream_handed(struct env_message *message, int64_t)
 {
     struct sim_stream *stream = CONTAINER_OF(message, struct sim_stream, handing);
-    (void)now_us;
     accept_one(accept_handed, stream->handover, stream);
 }
 
@@ -405,9 +402,8 @@ static bool is_port_taken(const struct sim_node *node, uint16_t port)
     return false;
 }
 
-enum err sim_net_listen(struct env *base, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out)
+enum err sim_net_listen(struct env *base, const char *, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out)
 {
-    (void)host;
     struct sim_env *env = sim_env_of(base);
     *out = NULL;
     if (sim_node_is_dead(env->node)) return ERR_IO;

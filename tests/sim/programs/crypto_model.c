@@ -20,11 +20,9 @@ struct digest __wrap_crypto_pbkdf2(enum digest_type type, struct slice password,
     return crypto_hmac(type, digest_slice(&salted), slice_make(&iterations, sizeof iterations));
 }
 
-struct public_key *__wrap_public_key_of_curve(const char *curve, struct slice x, struct slice y)
+struct public_key *__wrap_public_key_of_curve(const char *, struct slice x, struct slice)
 {
     struct model_key *key = mem_alloc(sizeof *key + x.n);
-    (void)curve;
-    (void)y;
     key->size = x.n;
     memcpy(key->x, x.p, x.n);
     return (struct public_key *)key;

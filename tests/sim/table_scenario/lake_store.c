@@ -203,25 +203,22 @@ static enum err call_lake_store(struct table_world *world, const char *location,
     return draw_fate_of_call(writer, false) == LAKE_EVENT_KINDS ? read_lake_store(writer->lake, call) : ERR_IO;
 }
 
-static enum err load_from_rest_model(struct table_catalog *catalog, const char *topic, struct loaded_table *out)
+static enum err load_from_rest_model(struct table_catalog *catalog, const char *, struct loaded_table *out)
 {
     struct lake_writer *writer = CONTAINER_OF(catalog, struct lake_writer, rest);
-    (void)topic;
     *out = (struct loaded_table){0};
     if (draw_fate_of_call(writer, false) != LAKE_EVENT_KINDS) return ERR_IO;
     out->metadata = is_unmounted(writer->lake) ? NULL : jansson()->json_deep_copy(writer->lake->metadata);
     return out->metadata ? ERR_OK : ERR_NOT_FOUND;
 }
 
-static enum err send_to_rest_model(struct table_catalog *catalog, const char *topic, json_t *request)
+static enum err send_to_rest_model(struct table_catalog *catalog, const char *, json_t *request)
 {
-    (void)topic;
     return send_lake_change(CONTAINER_OF(catalog, struct lake_writer, rest), (struct lake_change){.request = request}, true);
 }
 
-static enum err commit_in_rest_model(struct table_catalog *catalog, const char *topic, const struct loaded_table *base, json_t *request)
+static enum err commit_in_rest_model(struct table_catalog *catalog, const char *topic, const struct loaded_table *, json_t *request)
 {
-    (void)base;
     return send_to_rest_model(catalog, topic, request);
 }
 

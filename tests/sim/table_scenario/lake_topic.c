@@ -46,9 +46,8 @@ static struct schema_match find_lake_schema(void *writer, const char *subject, c
     return answer_for_registry(writer, subject, frame->id);
 }
 
-static struct schema_match find_latest_lake_schema(void *writer, const char *subject, bool is_needed)
+static struct schema_match find_latest_lake_schema(void *writer, const char *subject, bool)
 {
-    (void)is_needed;
     return answer_for_registry(writer, subject, ((struct lake_writer *)writer)->lake->schema_count);
 }
 

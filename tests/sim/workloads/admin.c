@@ -14,12 +14,11 @@
 
 /* ---- creating ------------------------------------------------------------------------------------------------------ */
 
-static void on_created(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_created(struct client_call *call, enum err err, const void *message, int64_t)
 {
     struct client *client = call->client;
     struct workload_topic *topic = &client->workload->topics[client->creating];
     const struct create_topics_response *response = message;
-    (void)now_us;
     int16_t error = err == ERR_OK && response->topics_count == 1 ? response->topics[0].error_code : KAFKA_NETWORK_EXCEPTION;
     /* A controller that was deposed and does not know it yet may mean the one that was deleted, as Kafka's may. */
     bool exists = error == KAFKA_TOPIC_ALREADY_EXISTS && !uuid_is_zero(topic->id);
@@ -75,12 +74,11 @@ static void create_topic(struct client *client, const struct workload_topic *top
 
 /* ---- deleting ------------------------------------------------------------------------------------------------------ */
 
-static void on_deleted(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_deleted(struct client_call *call, enum err err, const void *message, int64_t)
 {
     struct client *client = call->client;
     struct workload_topic *topic = &client->workload->topics[client->deleting];
     const struct delete_topics_response *response = message;
-    (void)now_us;
     if (err == ERR_OK && response->responses_count == 1 &&
         (response->responses[0].error_code == KAFKA_NONE || response->responses[0].error_code == KAFKA_UNKNOWN_TOPIC_ID))
         topic->is_gone = true;
@@ -102,10 +100,9 @@ static void delete_topic(struct client *client, const struct workload_topic *top
 
 /* ---- moving -------------------------------------------------------------------------------------------------------- */
 
-static void on_moved(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_moved(struct client_call *call, enum err err, const void *message, int64_t)
 {
     const struct alter_partition_reassignments_response *response = message;
-    (void)now_us;
     if (err == ERR_OK && response->error_code == KAFKA_NONE && response->responses[0].partitions[0].error_code == KAFKA_NONE)
         env_mark(call->client->env, "replicas were reassigned");
 }
@@ -171,13 +168,12 @@ static void maybe_move(struct client *client)
 
 /* ---- deleting records ---------------------------------------------------------------------------------------------- */
 
-static void on_trimmed(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_trimmed(struct client_call *call, enum err err, const void *message, int64_t)
 {
     struct client *client = call->client;
     struct workload *workload = client->workload;
     struct history_partition *known = &workload->history.partitions[client->trimming];
     const struct delete_records_response *response = message;
-    (void)now_us;
     client_refresh(client);
     known->trim_lingers |= err != ERR_OK;
     if (err != ERR_OK || response->topics_count != 1 || response->topics[0].partitions_count != 1) return;

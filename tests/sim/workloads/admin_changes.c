@@ -26,9 +26,8 @@ static const struct setting {
 };
 #define SETTING_COUNT (sizeof settings / sizeof *settings)
 
-static void on_answered(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_answered(struct client_call *call, enum err err, const void *message, int64_t)
 {
-    (void)now_us;
     if (err != ERR_OK) return;
     const struct incremental_alter_configs_response *altered = message;
     const struct unregister_broker_response *unregistered = message;
@@ -73,10 +72,9 @@ static void change_setting(struct client *client, const struct workload_topic *t
     send_change(&client->change_call, topic, change);
 }
 
-static void on_kept(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_kept(struct client_call *call, enum err err, const void *message, int64_t)
 {
     const struct incremental_alter_configs_response *response = message;
-    (void)now_us;
     call->client->workload->topics[call->client->keeping].is_kept = err == ERR_OK && response->responses[0].error_code == KAFKA_NONE;
 }
 
@@ -93,11 +91,7 @@ static void end_retention(struct client *client)
     }
 }
 
-static void on_elected(struct client_call *call, enum err err, const void *message, int64_t now_us)
-{
-    (void)err, (void)message, (void)now_us;
-    client_refresh(call->client);
-}
+static void on_elected(struct client_call *call, enum err, const void *, int64_t) { client_refresh(call->client); }
 
 void admin_make_changes(struct client *client)
 {

@@ -5,9 +5,8 @@
 #define REQUEST_TIMEOUT_US (2 * (int64_t)SIM_SECOND)
 #define DIR_MOVE_PAUSE_US  (200 * (int64_t)SIM_MS)
 
-static void on_dirs_altered(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_dirs_altered(struct client_call *call, enum err, const void *, int64_t now_us)
 {
-    (void)err, (void)message;
     call->client->dirs_at_us = now_us + client_pause_us(call->client, DIR_MOVE_PAUSE_US);
 }
 

@@ -8,9 +8,8 @@
 #define RETRY_PAUSE_US     (100L * SIM_MS)
 
 /* Some undeletes come while the logs are still being renamed. */
-static void on_deleted_by_mistake(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_deleted_by_mistake(struct client_call *call, enum err, const void *, int64_t now_us)
 {
-    (void)err, (void)message;
     struct client *client = call->client;
     int64_t most_ms = prng_chance(&client->prng, 1, 3) ? 20 : 3000;
     client->workload->undeletes->next_us = now_us + prng_range(&client->prng, 0, most_ms) * SIM_MS;

@@ -17,11 +17,9 @@ int64_t client_pause_us(struct client *client, int64_t mean_us) { return prng_ra
 
 /* ---- connections --------------------------------------------------------------------------------------------------- */
 
-static void on_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_channel_closed(void *user, struct channel *channel, enum err, int64_t)
 {
     struct client_broker *broker = user;
-    (void)err;
-    (void)now_us;
     ASSERT(broker->channel == channel);
     broker->channel = NULL;
     client_refresh(broker->client);
@@ -59,11 +57,10 @@ static struct channel *channel_to(struct client *client, int32_t id, enum client
     return broker->channel;
 }
 
-static void on_answer(struct channel_call *base, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_answer(struct channel_call *base, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
     struct client_call *call = CONTAINER_OF(base, struct client_call, call);
     struct verdict *verdict = call->client->workload->verdict;
-    (void)frame;
     if (err != ERR_OK) {
         call->done(call, err, NULL, now_us);
         return;
@@ -155,10 +152,9 @@ static void on_metadata(struct client_call *call, enum err err, const void *mess
     env_timer_set(client->env, &client->refresh_timer, now_us + client_pause_us(client, next_us));
 }
 
-static void on_refresh_timer(struct env_timer *timer, int64_t now_us)
+static void on_refresh_timer(struct env_timer *timer, int64_t)
 {
     struct client *client = CONTAINER_OF(timer, struct client, refresh_timer);
-    (void)now_us;
     if (client_call_is_pending(&client->metadata_call)) return;
     client->is_refresh_due = false;
     struct metadata_request request;

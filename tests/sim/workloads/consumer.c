@@ -50,11 +50,10 @@ static void fetch(struct consumer *consumer)
     client_send(&consumer->call, known->leader, API_FETCH, workload->fetch_version, &request, REQUEST_TIMEOUT_US);
 }
 
-static void on_timer(struct env_timer *timer, int64_t now_us)
+static void on_timer(struct env_timer *timer, int64_t)
 {
     struct consumer *consumer = CONTAINER_OF(timer, struct consumer, timer);
     struct client *client = consumer->client;
-    (void)now_us;
     if (client_call_is_pending(&consumer->call) || consumer->is_done || is_over(consumer)) return;
     if (client->partitions[consumer->partition].leader < 0) {
         client_refresh(client);
@@ -188,13 +187,12 @@ static void on_out_of_range(struct consumer *consumer, int64_t log_start)
     schedule(consumer, 0);
 }
 
-static void on_fetched(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_fetched(struct client_call *call, enum err err, const void *message, int64_t)
 {
     struct consumer *consumer = CONTAINER_OF(call, struct consumer, call);
     struct client *client = consumer->client;
     const struct fetch_response *response = message;
     const struct fetch_response_partitions *answer = NULL;
-    (void)now_us;
     if (is_over(consumer)) return;
     if (err == ERR_OK && response->responses_count == 1 && response->responses[0].partitions_count == 1)
         answer = &response->responses[0].partitions[0];

@@ -304,10 +304,9 @@ static void be_stable(struct member *member)
         (member->is_consumer ? member_send_heartbeat : heartbeat)(member);
 }
 
-static void on_timer(struct env_timer *timer, int64_t now_us)
+static void on_timer(struct env_timer *timer, int64_t)
 {
     struct member *member = CONTAINER_OF(timer, struct member, timer);
-    (void)now_us;
     if (client_call_is_pending(&member->call)) return;
     if (member->coordinator == NO_COORDINATOR) {
         find(member);
@@ -428,10 +427,9 @@ static void on_committed(struct member *member, const struct offset_commit_respo
     if (!member->is_consumer) group_history_confirmed(history_of(member), member->client->index, member->owned, member->asked_us);
 }
 
-static void on_answer(struct client_call *call, enum err err, const void *message, int64_t now_us)
+static void on_answer(struct client_call *call, enum err err, const void *message, int64_t)
 {
     struct member *member = CONTAINER_OF(call, struct member, call);
-    (void)now_us;
     rest(member);
     if (err) {
         member->has_lost_request |= call->call.api_key == API_CONSUMER_GROUP_HEARTBEAT || call->call.api_key == API_JOIN_GROUP;

@@ -9,19 +9,17 @@ static void pause_poller(struct poller *poller)
     env_timer_set(client->env, &poller->timer, env_now_us(client->env) + client_pause_us(client, poller->pause_us));
 }
 
-static void on_poller_timer(struct env_timer *timer, int64_t now_us)
+static void on_poller_timer(struct env_timer *timer, int64_t)
 {
     struct poller *poller = CONTAINER_OF(timer, struct poller, timer);
-    (void)now_us;
     poller->step(poller);
     if (!client_call_is_pending(&poller->call)) pause_poller(poller);
 }
 
-static void on_poller_response(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_poller_response(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct poller *poller = CONTAINER_OF(call, struct poller, call);
     const struct find_coordinator_response *found = response;
-    (void)now_us;
     pause_poller(poller);
     if (err && poller->key) poller->key->is_found = false;
     if (call->call.api_key != API_FIND_COORDINATOR) {

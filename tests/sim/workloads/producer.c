@@ -157,11 +157,7 @@ static void pump(struct model_producer *producer)
     if (producer->next_number < topic->records_max && !workload->is_stopping) schedule(producer, topic->think_us);
 }
 
-static void on_timer(struct env_timer *timer, int64_t now_us)
-{
-    (void)now_us;
-    pump(CONTAINER_OF(timer, struct model_producer, timer));
-}
+static void on_timer(struct env_timer *timer, int64_t) { pump(CONTAINER_OF(timer, struct model_producer, timer)); }
 
 static void drop_acked(struct model_producer *producer)
 {

@@ -182,11 +182,10 @@ static bool on_share_acknowledged(struct share_link *link, const struct share_ac
     return must_pause;
 }
 
-static void on_link_answer(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_link_answer(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct share_link *link = CONTAINER_OF(call, struct share_link, call);
     bool is_fetch = call->call.api_key == API_SHARE_FETCH;
-    (void)now_us;
     if (err != ERR_OK) {
         if (err != ERR_TIMEOUT) link->channel = NULL; /* it closes by itself */
         if (err == ERR_REFUSED) link->fetching = 0;
@@ -271,10 +270,9 @@ static void decide_about_records(struct share_link *link, uint32_t partition, bo
             batch->acknowledge_types_count = 1;
 }
 
-static void on_link_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_link_closed(void *user, struct channel *channel, enum err, int64_t)
 {
     struct share_link *link = user;
-    (void)err, (void)now_us;
     if (link->channel != channel) return;
     link->channel = NULL;
     drop_link_connection(link, false);
@@ -384,11 +382,10 @@ static void ask_on_link(struct share_link *link, uint32_t wanted)
 
 /* ---- life ---------------------------------------------------------------------------------------------------------- */
 
-static void on_link_timer(struct env_timer *timer, int64_t now_us)
+static void on_link_timer(struct env_timer *timer, int64_t)
 {
     struct share_link *link = CONTAINER_OF(timer, struct share_link, timer);
     uint32_t wanted = partitions_wanted_on(link);
-    (void)now_us;
     if (!wanted && link->held_count == 0)
         wake_link(link, IDLE_US);
     else if (share_has_mishap(link->member, 20))

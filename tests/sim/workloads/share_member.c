@@ -70,11 +70,10 @@ static void on_share_heartbeat_answer(struct share_member *member, const struct 
     }
 }
 
-static void on_share_member_answer(struct client_call *call, enum err err, const void *response, int64_t now_us)
+static void on_share_member_answer(struct client_call *call, enum err err, const void *response, int64_t)
 {
     struct share_member *member = CONTAINER_OF(call, struct share_member, call);
     const struct find_coordinator_response *found = response;
-    (void)now_us;
     if (!member->is_alive) return;
     if (err != ERR_OK)
         member->coordinator = -1;
@@ -113,11 +112,10 @@ void share_member_die(struct share_member *member)
     wake_share_member(member, INT64_C(10000) << prng_below(&client->prng, 8));
 }
 
-static void on_share_member_timer(struct env_timer *timer, int64_t now_us)
+static void on_share_member_timer(struct env_timer *timer, int64_t)
 {
     struct share_member *member = CONTAINER_OF(timer, struct share_member, timer);
     const struct find_coordinator_request find = {.key = share_group_name(member)};
-    (void)now_us;
     if (!share_history_of(member)->is_open) { /* it keeps its sessions, like a member whose host has lost power */
         member->epoch = 0;
         member->assigned = 0;

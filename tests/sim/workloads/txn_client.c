@@ -27,25 +27,19 @@ struct late_request {
     int32_t node;
 };
 
-static void on_late_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
-{
-    (void)channel, (void)err, (void)now_us;
-    mem_free(user);
-}
+static void on_late_closed(void *user, struct channel *, enum err, int64_t) { mem_free(user); }
 
-static void on_late_answer(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_late_answer(struct channel_call *call, enum err err, struct buf *, struct slice, int64_t)
 {
     struct late_request *late = CONTAINER_OF(call, struct late_request, call);
-    (void)frame, (void)body, (void)now_us;
     if (err != ERR_OK && err != ERR_TIMEOUT) return;
     channel_close(late->channel);
     mem_free(late);
 }
 
-static void on_late_timer(struct env_timer *timer, int64_t now_us)
+static void on_late_timer(struct env_timer *timer, int64_t)
 {
     struct late_request *late = CONTAINER_OF(timer, struct late_request, timer);
-    (void)now_us;
     log_line(env_logger(late->client->env), LOG_INFO, "txn", "a late %s leaves for node %d", api_name(late->call.api_key), late->node);
     late->channel = client_dial(late->client, late->node, &(struct channel_handler){.on_closed = on_late_closed, .user = late});
     channel_send(late->channel, &late->call, &late->body, 1, REQUEST_TIMEOUT_US);
@@ -143,12 +137,11 @@ static void retry_call(struct txn_call *call, int16_t error)
     txn_call_later(call, call->producer ? BACKOFF_US : 4 * BACKOFF_US);
 }
 
-static void on_call_done(struct client_call *base, enum err err, const void *response, int64_t now_us)
+static void on_call_done(struct client_call *base, enum err err, const void *response, int64_t)
 {
     struct txn_call *call = CONTAINER_OF(base, struct txn_call, call);
     struct txn_producer *producer = call->producer;
     int16_t api_key = base->call.api_key, error = KAFKA_NETWORK_EXCEPTION;
-    (void)now_us;
     if (err == ERR_OK) error = error_of_answer(api_key, response);
     if (producer && api_key != API_FIND_COORDINATOR) {
         log_line(env_logger(base->client->env), LOG_INFO, "txn", "id%u (%lld, %d), transaction %d: %s v%d of %lld ms: %s%s", producer->id,
@@ -167,10 +160,9 @@ static void on_call_done(struct client_call *base, enum err err, const void *res
     }
 }
 
-static void on_call_timer(struct env_timer *timer, int64_t now_us)
+static void on_call_timer(struct env_timer *timer, int64_t)
 {
     struct txn_call *call = CONTAINER_OF(timer, struct txn_call, timer);
-    (void)now_us;
     call->ask(call);
 }
 
@@ -191,11 +183,7 @@ static void ask_for_version(struct txn_call *call)
     txn_call_node(call, -1, API_UPDATE_FEATURES, 2, &request);
 }
 
-static void on_version_set(struct txn_call *call, int16_t error, const void *response)
-{
-    (void)call, (void)response;
-    ASSERT(error == KAFKA_NONE);
-}
+static void on_version_set(struct txn_call *, int16_t error, const void *) { ASSERT(error == KAFKA_NONE); }
 
 void txn_client_begin(struct client *client)
 {

@@ -51,9 +51,8 @@ static bool succeeds(rd_kafka_error_t *error)
 
 /* Drops what is not delivered yet. Else the kernel would deliver an old EndTxn when the network is back, and before version 2 of
  * transactions (KIP-890) no broker can tell that it is not meant for the current one. */
-static int reset_connection(int fd, void *unused)
+static int reset_connection(int fd, void *)
 {
-    (void)unused;
     const struct linger at_once = {.l_onoff = 1};
     (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
     return close(fd);

@@ -36,10 +36,9 @@ static inline void rig_close(struct rig *rig)
     io_destroy(rig->io);
 }
 
-static inline void rig_on_done(struct store_call *call, enum err err, int64_t now_us)
+static inline void rig_on_done(struct store_call *call, enum err err, int64_t)
 {
     struct rig_call *made = CONTAINER_OF(call, struct rig_call, call);
-    (void)now_us;
     ASSERT(!call->internal && (!err || (!call->bytes && call->reason[0])));
     made->answers++;
     made->err = err;

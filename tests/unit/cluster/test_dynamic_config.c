@@ -10,10 +10,8 @@ static struct meta meta;
 static struct config config;
 static char lines[4096];
 
-static void sink(void *context, enum log_level level, const char *component, const char *text)
+static void sink(void *, enum log_level level, const char *, const char *text)
 {
-    (void)context;
-    (void)component;
     ck_assert_int_eq(level, LOG_WARN);
     size_t n = strlen(lines);
     (void)snprintf(lines + n, sizeof lines - n, "%s\n", text);

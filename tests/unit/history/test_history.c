@@ -16,11 +16,10 @@ static struct history_fixture {
 
 static int64_t fixture_wall_ms(struct env *env) { return (int64_t)FIRST_MINUTE * HISTORY_MINUTE_MS + env->now_us / 1000; }
 static uint64_t fixture_random(struct env *env) { return (uint64_t)env->now_us; }
-static void ignore_deadline(struct env *env, int64_t at_us) { (void)env, (void)at_us; }
+static void ignore_deadline(struct env *, int64_t) {}
 
-static void measure_fixture(void *user, struct metrics *page)
+static void measure_fixture(void *, struct metrics *page)
 {
-    (void)user;
     f.measured_count++;
     metrics_put_one(page, METRIC_TOPIC_MESSAGES_IN, "orders", f.records);
     metrics_put_one(page, METRIC_TOPIC_MESSAGES_IN, "other", 7);

@@ -6,15 +6,13 @@ static struct fetch_session_cache cache;
 static int ended;
 static void *overtaken;
 
-static void on_end(void *user, struct fetch_session *session)
+static void on_end(void *, struct fetch_session *session)
 {
-    (void)user;
     session->parked = NULL;
     ended++;
 }
-static void on_parked(void *user, void *parked)
+static void on_parked(void *, void *parked)
 {
-    (void)user;
     overtaken = parked;
     for (struct list_node *n = cache.by_use.head.next; n != &cache.by_use.head; n = n->next)
         CONTAINER_OF(n, struct fetch_session, in_cache)->parked = NULL;

@@ -53,10 +53,9 @@ static void end_one(struct share *share)
     if (--share->pending == 0) replica_manager_stop(share->manager, on_stopped, share);
 }
 
-static void on_fetched(struct replica_fetch *request, int64_t now_us)
+static void on_fetched(struct replica_fetch *request, int64_t)
 {
     struct asked *asked = request->user;
-    (void)now_us;
     asked->fetch_error = request->results[0].error;
     asked->high_watermark = request->results[0].high_watermark;
     asked->bytes = request->results[0].bytes;
@@ -64,10 +63,9 @@ static void on_fetched(struct replica_fetch *request, int64_t now_us)
     end_one(asked->share);
 }
 
-static void on_produced(struct replica_produce *request, int64_t now_us)
+static void on_produced(struct replica_produce *request, int64_t)
 {
     struct asked *asked = request->user;
-    (void)now_us;
     asked->position = (struct fetch_position){.target = {asked->part.topic_id, asked->part.partition},
                                               .current_leader_epoch = -1,
                                               .last_fetched_epoch = -1,
@@ -118,11 +116,10 @@ static void ask(struct share *share, struct uuid topic_id, int32_t partition)
 }
 
 /* Both managers are asked for all partitions. */
-static void begin(struct env_message *message, int64_t now_us)
+static void begin(struct env_message *message, int64_t)
 {
     struct share *share = CONTAINER_OF(message, struct share, begin);
     struct uuid topic_id = image_topic_by_name(&share->meta.image, SLICE_LITERAL("t"))->id;
-    (void)now_us;
     replica_manager_start(share->manager, 1);
     share->pending = PARTITIONS;
     for (int32_t i = 0; i < PARTITIONS; i++) ask(share, topic_id, i);
@@ -170,13 +167,7 @@ static void open_share(struct share *share, uint32_t index)
     replica_manager_set_channel(share->manager, share->channel);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place)
-{
-    (void)status;
-    (void)type;
-    (void)place;
-    return remove(path);
-}
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *) { return remove(path); }
 
 static void close_share(struct share *share)
 {

@@ -122,17 +122,9 @@ void request_route(struct group_shard *shard, struct group_request *request)
 
 /* ---- life ---- */
 
-static void on_moves_timer(struct group_shard *shard, struct group_timer *timer)
-{
-    (void)timer;
-    move_deleted_offsets(shard, NULL);
-}
+static void on_moves_timer(struct group_shard *shard, struct group_timer *) { move_deleted_offsets(shard, NULL); }
 
-static void on_losses_timer(struct group_shard *shard, struct group_timer *timer)
-{
-    (void)timer;
-    lower_lost_offsets(shard);
-}
+static void on_losses_timer(struct group_shard *shard, struct group_timer *) { lower_lost_offsets(shard); }
 
 void group_shard_init(struct group_shard *shard, const struct group_config *config, uint64_t seed)
 {

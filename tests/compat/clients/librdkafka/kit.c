@@ -169,10 +169,9 @@ static rd_kafka_conf_t *new_conf(const char *settings)
     return conf;
 }
 
-static void on_delivery(rd_kafka_t *producer, const rd_kafka_message_t *message, void *opaque)
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *opaque)
 {
     struct kit_deliveries *deliveries = opaque;
-    (void)producer;
     if (!deliveries) return;
     if (!message->err) {
         deliveries->acked++;

@@ -8,9 +8,8 @@
 static char lines[1 << 20];
 static size_t lines_size;
 
-static void keep_line(void *context, enum log_level level, const char *component, const char *text)
+static void keep_line(void *, enum log_level level, const char *, const char *text)
 {
-    (void)context, (void)component;
     if (lines_size + strlen(text) + 16 > sizeof lines) return;
     lines_size += (size_t)snprintf(lines + lines_size, sizeof lines - lines_size, "%s %s\n", log_level_name(level), text);
 }

@@ -95,11 +95,7 @@ static void count_locks(struct operation *operation)
     operation_lock_topic(operation, slice_make(topic, sizeof topic));
 }
 
-static void count_decision(struct operation *operation)
-{
-    (void)operation;
-    decided++;
-}
+static void count_decision(struct operation *) { decided++; }
 
 /* Every commit, and every newcomer, lets the queue try again. */
 START_TEST(operation_that_waits_builds_its_locks_once_an_image)
@@ -580,17 +576,13 @@ struct chaos_client {
     struct controllers *cluster;
 };
 
-static void on_chaos_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_chaos_closed(void *user, struct channel *, enum err, int64_t)
 {
     struct chaos_client *client = user;
-    (void)channel, (void)err, (void)now_us;
     client->channel = NULL;
 }
 
-static void on_chaos_answer(struct channel_call *channel_call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
-{
-    (void)channel_call, (void)err, (void)frame, (void)body, (void)now_us;
-}
+static void on_chaos_answer(struct channel_call *, enum err, struct buf *, struct slice, int64_t) {}
 
 static void destroy_client(void *user)
 {

@@ -72,9 +72,8 @@ struct client_listener {
     struct server server;
 };
 
-static enum request_progress on_client_request(void *user, struct request *request)
+static enum request_progress on_client_request(void *, struct request *request)
 {
-    (void)user;
     if (request->api_key != 18) {
         request_close(request, "not for clients");
         return REQUEST_DONE;
@@ -103,11 +102,7 @@ static void start_listener(void *user, struct sim_node *host)
     ck_assert_int_eq(server_listen(&listener->server, "PLAINTEXT", "", CLIENT_PORT, false, &bound), ERR_OK);
 }
 
-static void stop_listener(void *user, struct sim_node *host)
-{
-    (void)host;
-    server_deinit(&((struct client_listener *)user)->server);
-}
+static void stop_listener(void *user, struct sim_node *) { server_deinit(&((struct client_listener *)user)->server); }
 
 START_TEST(a_port_for_clients_is_recognized)
 {

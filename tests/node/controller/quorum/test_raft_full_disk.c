@@ -170,9 +170,8 @@ START_TEST(a_learner_that_was_full_for_long_has_one_question)
 }
 END_TEST
 
-static enum err refuse_to_open(struct env *env, const char *path, unsigned flags, struct env_file **out)
+static enum err refuse_to_open(struct env *, const char *, unsigned, struct env_file **out)
 {
-    (void)env, (void)path, (void)flags;
     *out = NULL;
     return ERR_LIMIT;
 }

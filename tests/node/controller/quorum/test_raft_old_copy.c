@@ -38,11 +38,10 @@ static struct copy *copy_directory(struct raft_rig *rig, int node)
     return copy;
 }
 
-static void remove_file(void *context, const char *name, bool is_directory)
+static void remove_file(void *context, const char *name, bool)
 {
     struct rig_node *node = context;
     char path[PATH_BYTES_MAX];
-    (void)is_directory;
     snprintf(path, sizeof path, "%s/%s", RIG_DIRECTORY, name);
     ck_assert_int_eq(env_unlink(node->env, path), ERR_OK);
 }

@@ -57,25 +57,22 @@ static struct raft_member member(int32_t id)
 
 static void feed(struct rig *rig, struct raft_event event);
 
-static void on_durable(void *user, uint64_t write, int64_t now_us)
+static void on_durable(void *user, uint64_t write, int64_t)
 {
     struct rig *rig = user;
-    (void)now_us;
     rig->durable_write = write;
     feed(rig, (struct raft_event){.type = RAFT_PERSISTED, .write = write});
     raft_store_flush(rig->store);
 }
-static void on_taken(void *user, int64_t index, int64_t size, int64_t now_us)
+static void on_taken(void *user, int64_t index, int64_t size, int64_t)
 {
     struct rig *rig = user;
-    (void)now_us;
     rig->durable_snapshot = index;
     feed(rig, (struct raft_event){.type = RAFT_SNAPSHOT_TAKEN, .snapshot_taken = {index, size}});
 }
-static void on_installed(void *user, int64_t index, int64_t now_us)
+static void on_installed(void *user, int64_t index, int64_t)
 {
     struct rig *rig = user;
-    (void)now_us;
     rig->durable_snapshot = index;
     if (rig->dies_when_installed) {
         sim_node_exit(rig->node);
@@ -84,21 +81,19 @@ static void on_installed(void *user, int64_t index, int64_t now_us)
     feed(rig, (struct raft_event){.type = RAFT_SNAPSHOT_INSTALLED, .snapshot_installed = {.index = index}});
     raft_store_flush(rig->store);
 }
-static void on_refused(void *user, int64_t index, int64_t now_us)
+static void on_refused(void *user, int64_t index, int64_t)
 {
-    (void)now_us;
     struct raft_event event = {.type = RAFT_SNAPSHOT_INSTALLED, .snapshot_installed = {.index = index, .is_failed = true}};
     feed(user, event);
 }
-static void on_full(void *user, bool is_full, int64_t now_us)
+static void on_full(void *user, bool is_full, int64_t)
 {
     struct rig *rig = user;
-    (void)now_us;
     rig->is_full = is_full;
     rig->times_full += is_full;
     feed(rig, (struct raft_event){.type = RAFT_DISK_FULL, .is_full = is_full});
 }
-static void on_failed(void *user, enum err err, const char *what, int64_t now_us) { (void)user, (void)err, (void)what, (void)now_us; }
+static void on_failed(void *, enum err, const char *, int64_t) {}
 
 static void start(void *user, struct sim_node *node)
 {
@@ -121,10 +116,9 @@ static void start(void *user, struct sim_node *node)
     rig->raft = raft_create(&config, &rig->recovered.raft, env_now_us(rig->env), 1);
 }
 
-static void destroy(void *user, struct sim_node *node)
+static void destroy(void *user, struct sim_node *)
 {
     struct rig *rig = user;
-    (void)node;
     if (rig->store) raft_store_close(rig->store);
     if (rig->raft) raft_destroy(rig->raft);
     rig->store = NULL;
@@ -433,9 +427,8 @@ END_TEST
 
 /* ---- damage ---------------------------------------------------------------------------------------------------------- */
 
-static void find_segment(void *context, const char *name, bool is_directory)
+static void find_segment(void *context, const char *name, bool)
 {
-    (void)is_directory;
     if (strstr(name, ".log")) snprintf(context, PATH_BYTES_MAX, "%s/%s", DIRECTORY, name);
 }
 
@@ -540,9 +533,8 @@ START_TEST(another_nodes_directory_is_refused)
 END_TEST
 
 static bool has_failed_store;
-static void note_failure(void *user, enum err err, const char *what, int64_t now_us)
+static void note_failure(void *, enum err err, const char *, int64_t)
 {
-    (void)user, (void)what, (void)now_us;
     ck_assert_int_eq(err, ERR_IO);
     ck_assert(!has_failed_store); /* once */
     has_failed_store = true;

@@ -23,17 +23,15 @@ struct world {
 static struct server_limits limits; /* of the next world */
 static bool is_protected;
 
-static enum request_progress on_request(void *user, struct request *request)
+static enum request_progress on_request(void *, struct request *request)
 {
-    (void)user;
     request_finish(request);
     return REQUEST_DONE;
 }
 
-static int64_t on_connecting(void *user, const char *address, int64_t now_us)
+static int64_t on_connecting(void *user, const char *address, int64_t)
 {
     const struct world *w = user;
-    (void)now_us;
     return strcmp(address, "client0") == 0 ? w->connecting_wait_us : 0;
 }
 

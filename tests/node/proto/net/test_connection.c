@@ -133,10 +133,9 @@ static void end(struct world *w)
     mem_free(w);
 }
 
-static void on_channel_closed(void *user, struct channel *channel, enum err err, int64_t now_us)
+static void on_channel_closed(void *user, struct channel *, enum err err, int64_t)
 {
     struct world *w = user;
-    (void)channel, (void)now_us;
     w->is_channel_closed = true;
     w->channel_err = err;
     w->channel = NULL;
@@ -149,11 +148,10 @@ static void open_channel_as(struct world *w, const char *client_id)
 }
 static void open_channel(struct world *w) { open_channel_as(w, "tester"); }
 
-static void on_done(struct channel_call *call, enum err err, struct buf *frame, struct slice body, int64_t now_us)
+static void on_done(struct channel_call *call, enum err err, struct buf *, struct slice body, int64_t)
 {
     struct world *w = call->user;
     struct call *c = CONTAINER_OF(call, struct call, call);
-    (void)frame, (void)now_us;
     c->answers++;
     c->err = err;
     c->size = body.n;
@@ -292,10 +290,9 @@ END_TEST
 
 /* ---- raw bytes ----------------------------------------------------------------------------------------------------- */
 
-static void on_raw(void *user, struct env_stream *stream, const struct env_stream_event *event)
+static void on_raw(void *user, struct env_stream *, const struct env_stream_event *event)
 {
     struct world *w = user;
-    (void)stream;
     if (event->type == ENV_STREAM_BYTES) w->raw_bytes += event->bytes.n;
     if (event->type == ENV_STREAM_CLOSED) w->is_raw_closed = true, w->raw = NULL;
 }
@@ -552,11 +549,7 @@ START_TEST(frames_above_a_shards_part_share_the_memory_of_the_node)
 }
 END_TEST
 
-static int64_t spare_ten_megabytes(int64_t wanted)
-{
-    (void)wanted;
-    return 10 << 20;
-}
+static int64_t spare_ten_megabytes(int64_t) { return 10 << 20; }
 
 START_TEST(a_frame_for_which_the_process_has_no_memory_left_is_refused)
 {

@@ -206,9 +206,8 @@ END_TEST
 
 /* ---- a ring that is always full ---- */
 
-static void on_frame_done(struct env_op *op, enum err err, int64_t now_us)
+static void on_frame_done(struct env_op *op, enum err err, int64_t)
 {
-    (void)now_us;
     CHECK(err == ERR_OK);
     CONTAINER_OF(op, struct bench_op, commit)->is_done = true;
 }

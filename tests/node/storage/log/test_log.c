@@ -616,11 +616,7 @@ START_TEST(segment_jitter_ends_a_segment_before_its_time)
 }
 END_TEST
 
-static void expect_no_entry(void *context, const char *name, bool is_directory)
-{
-    (void)context, (void)is_directory;
-    ck_abort_msg("%s is left", name);
-}
+static void expect_no_entry(void *, const char *name, bool) { ck_abort_msg("%s is left", name); }
 
 /* If the partition came back in another log directory, the next start would find it twice, and might keep the empty one. */
 START_TEST(a_directory_that_a_full_disk_left_unfinished_is_deleted)

@@ -100,10 +100,9 @@ struct bench {
 };
 
 static void on_destroy(void *user) { file_replace_abandon(&((struct bench *)user)->replace); }
-static void on_replaced(struct file_replace *replace, enum err err, int64_t now_us)
+static void on_replaced(struct file_replace *replace, enum err err, int64_t)
 {
     struct bench *bench = CONTAINER_OF(replace, struct bench, replace);
-    (void)now_us;
     bench->is_done = true;
     bench->err = err;
 }

@@ -4,11 +4,7 @@
 #include "broker/storage/log/log_export.h"
 #include "tests/support/suite.h"
 
-static void on_exported(void *user, enum err err, int64_t now_us)
-{
-    (void)user, (void)now_us;
-    FAIL("the export has completed: %s", err_text(err));
-}
+static void on_exported(void *, enum err err, int64_t) { FAIL("the export has completed: %s", err_text(err)); }
 
 /* The address sanitizer finds a leak or a second free. */
 START_TEST(an_export_that_was_ended_is_freed_with_its_loop)

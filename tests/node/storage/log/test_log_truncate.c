@@ -13,10 +13,9 @@ struct cut {
     int64_t still_us; /* the longest standstill */
 };
 
-static void on_time(struct env_timer *timer, int64_t now_us)
+static void on_time(struct env_timer *timer, int64_t)
 {
     struct cut *cut = CONTAINER_OF(timer, struct cut, timer);
-    (void)now_us;
     plog_truncate_to(cut->bench.log, plog_end(cut->bench.log) - 5, &cut->op.op);
 }
 

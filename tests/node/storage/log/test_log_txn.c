@@ -15,11 +15,7 @@ static int64_t restarted_end; /* below it a high watermark may get too low a las
 
 /* ---- steps ---- */
 
-static void on_txn_care(struct plog_care *done, enum err err, int64_t now_us)
-{
-    (void)done, (void)now_us;
-    care_result = err;
-}
+static void on_txn_care(struct plog_care *, enum err err, int64_t) { care_result = err; }
 
 static void begin_txn_log(uint64_t seed, bool is_compacted)
 {

@@ -12,9 +12,8 @@
 static struct bench bench;
 static char lines[4096];
 
-static void keep_line(void *context, enum log_level level, const char *component, const char *text)
+static void keep_line(void *, enum log_level, const char *, const char *text)
 {
-    (void)context, (void)level, (void)component;
     size_t used = strlen(lines);
     (void)snprintf(lines + used, sizeof lines - used, "%s\n", text);
 }

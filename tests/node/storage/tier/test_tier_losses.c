@@ -62,9 +62,8 @@ END_TEST
 
 /* ---- segments that the leader loses before it has copied them ---- */
 
-static bool is_below_offset_20(void *context, const char *path)
+static bool is_below_offset_20(void *, const char *path)
 {
-    (void)context;
     return strstr(path, "/" TOPIC "-0/0000000000000000000") || strstr(path, "/" TOPIC "-0/0000000000000000001");
 }
 

@@ -83,13 +83,9 @@ static void shelve_segment(int64_t base_offset, Skiff__TierAborted **aborted, si
     shelf.stored_bytes += segment->bytes + segment->index_bytes;
 }
 
-static void on_shelf_change(void *user, struct uuid topic_id, int32_t partition) { (void)user, (void)topic_id, (void)partition; }
+static void on_shelf_change(void *, struct uuid, int32_t) {}
 
-static void on_shelf_error(void *user, const char *key, const char *reason)
-{
-    (void)user, (void)key, (void)reason;
-    shelf.errors++;
-}
+static void on_shelf_error(void *, const char *, const char *) { shelf.errors++; }
 
 static void shelf_begin(void)
 {

@@ -47,9 +47,8 @@ static void begin_admins(struct cluster *cluster, struct client *client)
     }
 }
 
-static void look_at_admin(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+static void look_at_admin(struct cluster *cluster, const struct checker_view *, const struct image *newest)
 {
-    (void)view;
     (void)metadata_history_look(&admin_model_of(cluster)->history, newest);
 }
 

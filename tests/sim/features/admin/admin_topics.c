@@ -56,9 +56,8 @@ void admin_read_topics(struct cluster *cluster, const struct image *image, struc
     }
 }
 
-enum kafka_error admin_topic_exists_rule(const struct object_change *change, const struct object_state *before, struct object_state *after)
+enum kafka_error admin_topic_exists_rule(const struct object_change *change, const struct object_state *before, struct object_state *)
 {
-    (void)after;
     return change->object >= ADMIN_TOPICS || before->fields[FIELD_PARTITIONS] ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
@@ -266,23 +265,21 @@ static void saw_partitions(struct admin_session *session, int32_t count)
     session_saw(session, session->object, FIELD_BIT(FIELD_PARTITIONS), &(struct object_state){.fields[FIELD_PARTITIONS] = (uint8_t)count});
 }
 
-static void check_metadata(struct admin_session *session, int16_t error, const void *message)
+static void check_metadata(struct admin_session *session, int16_t, const void *message)
 {
     const struct metadata_response *response = message;
-    (void)error;
     if (session_demand(session, response->topics_count == 1, "M-READ", "the topic is left out"))
         saw_partitions(session, response->topics->partitions_count);
 }
 
 /* The argument is the size of a page. */
-static void check_page(struct admin_session *session, int16_t error, const void *message)
+static void check_page(struct admin_session *session, int16_t, const void *message)
 {
     const struct describe_topic_partitions_response *response = message;
     const struct describe_topic_partitions_response_next_cursor *next = response->next_cursor;
     const char *name = admin_topic_name(session->object);
     const int32_t count =
         response->topics_count > 0 && slice_equal_str(response->topics->name, name) ? response->topics->partitions_count : 0;
-    (void)error;
     if (next && slice_equal_str(next->topic_name, name))
         session_demand(session, count == (int32_t)session->argument && next->partition_index == count, "M-READ",
                        "the cursor is not at the page's end");

@@ -128,10 +128,9 @@ bool site_client_take(struct site_client *c, enum err err, const void *response)
 
 /* ---- the producer: its steps are the partitions of TOPIC_IN, and then TOPIC_KEYED ---- */
 
-static void on_producer_due(struct env_timer *timer, int64_t now_us)
+static void on_producer_due(struct env_timer *timer, int64_t)
 {
     struct site_client *c = CONTAINER_OF(timer, struct site_client, timer);
-    (void)now_us;
     if (!c->serial && c->sites->is_writing) c->serial = ++c->sites->last_serial;
     if (c->serial)
         site_client_produce(c, c->step < SITE_INPUTS ? TOPIC_IN : TOPIC_KEYED, c->step % SITE_INPUTS, c->sequences[c->step]);
@@ -139,11 +138,10 @@ static void on_producer_due(struct env_timer *timer, int64_t now_us)
         site_client_rest(c);
 }
 
-static void on_site_produced(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_site_produced(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct site_client *c = CONTAINER_OF(call, struct site_client, call);
     struct sites *s = c->sites;
-    (void)now_us;
     (void)site_client_take(c, err, response);
     if (err) return;
     const struct produce_response_partition_responses *result = ((const struct produce_response *)response)->responses->partition_responses;
@@ -179,14 +177,13 @@ static void commit_pipeline_offset(struct site_client *c)
 
 static bool is_pipeline_aborting(const struct site_client *c) { return map_hash((uint64_t)c->epoch, MAP_KEY(&c->serial)) % 4 == 0; }
 
-static void on_pipeline_due(struct env_timer *timer, int64_t now_us)
+static void on_pipeline_due(struct env_timer *timer, int64_t)
 {
     struct site_client *c = CONTAINER_OF(timer, struct site_client, timer);
     const struct sites *s = c->sites;
     struct offset_fetch_request_topics input = {
         .name = SLICE_LITERAL(TOPIC_IN), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
     struct offset_fetch_request fetch = {.group_id = SLICE_LITERAL(PIPELINE), .topics = &input, .topics_count = 1, .require_stable = true};
-    (void)now_us;
     if (c->step == TXN_FIRST_OUTPUT && !c->serial && s->is_writing && s->input_end > c->offset)
         c->serial = s->start_count * SERIALS_PER_START + s->input_end;
     if (c->step == TXN_INIT)
@@ -204,11 +201,10 @@ static void on_pipeline_due(struct env_timer *timer, int64_t now_us)
 }
 
 /* After any failure it begins again, which aborts its transaction. */
-static void on_pipeline_response(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_pipeline_response(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct site_client *c = CONTAINER_OF(call, struct site_client, call);
     bool commits = c->step == TXN_END && !is_pipeline_aborting(c), has_succeeded = site_client_take(c, err, response);
-    (void)now_us;
     if (call->api_key == API_FIND_COORDINATOR) return;
     if (has_succeeded && c->step == TXN_FETCH_OFFSET)
         c->offset = max_i64(((const struct offset_fetch_response *)response)->topics->partitions->committed_offset, 0);

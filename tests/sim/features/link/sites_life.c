@@ -61,10 +61,9 @@ static void on_slow_due(struct env_timer *timer, int64_t now_us)
         site_client_rest(c);
 }
 
-static void on_slow_response(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_slow_response(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct site_client *c = CONTAINER_OF(call, struct site_client, call);
-    (void)now_us;
     c->step = site_client_take(c, err, response) ? c->step % SLOW_END + 1 : SLOW_INIT;
     if (c->step != SLOW_END) c->serial = 0;
 }
@@ -137,7 +136,7 @@ void sites_correct_ledger(struct sites *s, struct site *site)
     arena_deinit(&arena);
 }
 
-static void on_life_due(struct env_timer *timer, int64_t now_us)
+static void on_life_due(struct env_timer *timer, int64_t)
 {
     static const char *const written[] = {TOPIC_EVENTS, TOPIC_LEDGER, TOPIC_PURGED, TOPIC_SCRATCH};
     static const int weights[] = {[LIFE_EVENT] = 20,  [LIFE_ENTRY] = 15, [LIFE_INPUT] = 20, [LIFE_SCRATCH] = 1,
@@ -146,7 +145,6 @@ static void on_life_due(struct env_timer *timer, int64_t now_us)
     struct sites *s = c->sites;
     const struct site_node *any = site_leader(s->clients_site, TOPIC_IN, 0);
     int draw = s->is_writing && s->is_living ? (int)(env_random64(s->clients.env) % 150) : INT32_MAX;
-    (void)now_us;
     for (c->step = 0; c->step <= LIFE_SETTING && draw >= weights[c->step]; c->step++) draw -= weights[c->step];
     c->serial = ++s->last_serial;
     if (c->step <= LIFE_SCRATCH)
@@ -163,10 +161,9 @@ static void on_life_due(struct env_timer *timer, int64_t now_us)
         site_client_rest(c);
 }
 
-static void on_life_response(struct typed_call *call, enum err err, const void *response, int64_t now_us)
+static void on_life_response(struct typed_call *call, enum err err, const void *response, int64_t)
 {
     struct site_client *c = CONTAINER_OF(call, struct site_client, call);
-    (void)now_us;
     if (!site_client_take(c, err, response)) return;
     if (c->step == LIFE_INPUT)
         c->sites->purged_end = ((const struct produce_response *)response)->responses->partition_responses->base_offset + 1;

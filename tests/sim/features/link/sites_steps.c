@@ -286,11 +286,7 @@ static void overtake_by_retention(struct sites *s)
     mem_free(before);
 }
 
-static bool is_file_of_output(void *context, const char *path)
-{
-    (void)context;
-    return strstr(path, "/" TOPIC_OUT "-0") != NULL;
-}
+static bool is_file_of_output(void *, const char *path) { return strstr(path, "/" TOPIC_OUT "-0") != NULL; }
 
 static bool elect_output_uncleanly(struct sites *s)
 {

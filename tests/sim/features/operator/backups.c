@@ -18,11 +18,7 @@
 
 _Static_assert(WORKLOAD_TOPICS_MAX <= 9, "no topic of the clients has the name of the copy");
 
-static int remove_inner_entry(const char *path, const struct stat *status, int type, struct FTW *place)
-{
-    (void)status, (void)type;
-    return place->level > 0 ? remove(path) : 0;
-}
+static int remove_inner_entry(const char *path, const struct stat *, int, struct FTW *place) { return place->level > 0 ? remove(path) : 0; }
 
 static void empty_folder(const char *folder) { ASSERT(nftw(folder, remove_inner_entry, 4, FTW_DEPTH | FTW_PHYS) == 0); }
 

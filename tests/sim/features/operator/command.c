@@ -80,24 +80,19 @@ const struct credentials *__wrap_credentials_get(void);
 bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers);
 
 /* All clients of a command share one loop, which goes with the process. */
-struct io *__wrap_io_create(const struct logger *logger) { return (void)logger, (struct io *)tool.env; }
+struct io *__wrap_io_create(const struct logger *) { return (struct io *)tool.env; }
 struct env *__wrap_io_env(struct io *io) { return (struct env *)io; }
-void __wrap_io_run(struct io *io) { (void)io, wait_in_tool(); }
-void __wrap_io_catch_up(struct io *io) { (void)io; }
-void __wrap_io_stop(struct io *io) { (void)io, tool.is_woken = true; }
-void __wrap_io_drop_operations(struct io *io) { (void)io; }
-void __wrap_io_destroy(struct io *io) { (void)io; }
+void __wrap_io_run(struct io *) { wait_in_tool(); }
+void __wrap_io_catch_up(struct io *) {}
+void __wrap_io_stop(struct io *) { tool.is_woken = true; }
+void __wrap_io_drop_operations(struct io *) {}
+void __wrap_io_destroy(struct io *) {}
 
-static void wake_tool(struct env_timer *timer, int64_t now_us)
-{
-    (void)timer, (void)now_us;
-    tool.is_woken = true;
-}
+static void wake_tool(struct env_timer *, int64_t) { tool.is_woken = true; }
 
-int __wrap_nanosleep(const struct timespec *duration, struct timespec *left)
+int __wrap_nanosleep(const struct timespec *duration, struct timespec *)
 {
     struct env_timer timer;
-    (void)left;
     ASSERT(tool.host.sim);
     env_timer_init(&timer, wake_tool);
     env_timer_set(tool.env, &timer, env_now_us(tool.env) + duration->tv_sec * SIM_SECOND + duration->tv_nsec / 1000);
@@ -114,18 +109,17 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 }
 
 /* A command's files are real, and their host never loses power. */
-int __wrap_fsync(int descriptor) { return (void)descriptor, 0; }
+int __wrap_fsync(int) { return 0; }
 
 /* Its thread would run on the real clock. */
-struct progress *__wrap_progress_begin(const char *format, ...) { return (void)format, NULL; }
+struct progress *__wrap_progress_begin(const char *, ...) { return NULL; }
 
 /* The operator is a script, whatever terminal and profiles the simulator's user has. */
-int __wrap_isatty(int descriptor) { return (void)descriptor, 0; }
+int __wrap_isatty(int) { return 0; }
 void __wrap_profile_current(char *name) { *name = '\0'; }
 
-bool __wrap_bootstrap_resolve(const struct cli_command *command, const char *config_path, const char **servers)
+bool __wrap_bootstrap_resolve(const struct cli_command *, const char *, const char **servers)
 {
-    (void)command, (void)config_path;
     *servers = tool.host.brokers;
     return true;
 }

@@ -23,9 +23,8 @@ struct quorum_loss {
 static struct quorum_loss *quorum_loss_of(const struct cluster *cluster) { return cluster_state(cluster, SIM_FEATURE_RECOVERY); }
 static struct node_ids lost_nodes(const struct quorum_loss *loss) { return (struct node_ids){loss->lost, loss->lost_count}; }
 
-static void draw_recovery(struct cluster *cluster, struct prng *prng)
+static void draw_recovery(struct cluster *cluster, struct prng *)
 {
-    (void)prng;
     cluster->has_lost_disk = true; /* no other one may be lost */
     cluster->workload.do_voters_change = true;
 }

@@ -26,10 +26,8 @@ static void on_audit_line(void *context, struct slice line)
     if (line_has(line, "\"event\":\"change\"") && line_has(line, "acl-admin")) acls->change_audited_us = now_us;
 }
 
-static void check_change_is_audited(struct admin_session *session, int16_t error, const void *response)
+static void check_change_is_audited(struct admin_session *session, int16_t, const void *)
 {
-    (void)error;
-    (void)response;
     session_demand(session, !session->has_changed || acls_of(session->cluster)->change_audited_us >= session->sent_us, "U-AUDIT",
                    "the change has no line");
 }

@@ -45,17 +45,15 @@ static enum kafka_error password_rule(const struct object_change *change, const 
     return before->fields[change->argument] || after->fields[change->argument] ? KAFKA_NONE : KAFKA_RESOURCE_NOT_FOUND;
 }
 
-static enum kafka_error new_token_rule(const struct object_change *change, const struct object_state *before, struct object_state *after)
+static enum kafka_error new_token_rule(const struct object_change *, const struct object_state *before, struct object_state *after)
 {
-    (void)change;
     after->fields[strnlen((const char *)before->fields, OBJECT_FIELDS - 1)] = TOKEN_RENEWED;
     return KAFKA_NONE;
 }
 
 /* The argument is the token. */
-static enum kafka_error live_token_rule(const struct object_change *change, const struct object_state *before, struct object_state *after)
+static enum kafka_error live_token_rule(const struct object_change *change, const struct object_state *before, struct object_state *)
 {
-    (void)after;
     return is_token_live(before->fields[change->argument]) ? KAFKA_NONE : KAFKA_DELEGATION_TOKEN_NOT_FOUND;
 }
 
@@ -85,11 +83,10 @@ void acls_alter_user(struct admin_session *session)
     session_change(session, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &request, &change);
 }
 
-static void check_described_users(struct admin_session *session, int16_t error, const void *message)
+static void check_described_users(struct admin_session *session, int16_t, const void *message)
 {
     const struct describe_user_scram_credentials_response *response = message;
     struct object_state seen = {0};
-    (void)error;
     for (int32_t u = 0; u < response->results_count; u++) {
         const struct describe_user_scram_credentials_response_results *user = &response->results[u];
         for (int32_t i = 0; i < user->credential_infos_count && slice_equal_str(user->user, PROBING_USER); i++)

@@ -122,9 +122,8 @@ static uint8_t keystore_in(const struct image *image, uint32_t node)
     return !path ? FIRST_KEYSTORE : strcmp(path, STORE_PATH(node, SECOND_KEYSTORE)) == 0 ? SECOND_KEYSTORE : FIELD_UNKNOWN;
 }
 
-static void read_keystores(void *context, const struct image *image, struct object_state *states)
+static void read_keystores(void *, const struct image *image, struct object_state *states)
 {
-    (void)context;
     for (uint32_t node = 0; node < WORKLOAD_NODES_MAX; node++) states[node].fields[0] = keystore_in(image, node);
 }
 
@@ -158,10 +157,8 @@ static void change_keystore(struct admin_session *session)
 
 /* ---- clients that must not get in ---- */
 
-static void check_intrusion(struct admin_session *session, int16_t error, const void *response)
+static void check_intrusion(struct admin_session *session, int16_t, const void *)
 {
-    (void)error;
-    (void)response;
     session_demand(session, !session->dialer->tls && tls_of(session->cluster)->is_optional, "U-TLS",
                    "it is served without a trusted certificate");
 }
@@ -211,9 +208,8 @@ static void begin_tls_clients(struct cluster *cluster, struct client *client)
     session_begin(&tls->intruder, cluster, client);
 }
 
-static void look_at_keystores(struct cluster *cluster, const struct checker_view *view, const struct image *newest)
+static void look_at_keystores(struct cluster *cluster, const struct checker_view *, const struct image *newest)
 {
-    (void)view;
     (void)metadata_history_look(&tls_of(cluster)->history, newest);
 }
 

@@ -30,12 +30,10 @@ static struct buf *batch_of_letter(int64_t offset, char letter)
 }
 
 __typeof__(link_cluster_fetch) __wrap_link_cluster_fetch;
-const struct fetch_response_partitions *__wrap_link_cluster_fetch(struct link_cluster *cluster, struct log_place place, int32_t bytes_max,
-                                                                  bool is_read_committed)
+const struct fetch_response_partitions *__wrap_link_cluster_fetch(struct link_cluster *cluster, struct log_place place, int32_t, bool)
 {
     static struct fetch_response_partitions answer;
     struct played_log *log = cluster == &run.own ? &copy : &source;
-    (void)bytes_max, (void)is_read_committed;
     while (log->records[place.offset] == '.') place.offset++;
     buf_unref(fetched);
     fetched = batch_of_letter(place.offset, log->records[place.offset]);

@@ -36,9 +36,8 @@ static struct record_reader *reader;
 static bool is_down;
 static int lookup_count, needed_count;
 
-static struct schema_match find_test_schema(void *user, const char *subject, const struct value_frame *frame)
+static struct schema_match find_test_schema(void *, const char *subject, const struct value_frame *frame)
 {
-    (void)user;
     lookup_count++;
     if (is_down || frame->id == UNREADABLE) return (struct schema_match){RELATION_UNKNOWN, .reason = "down"};
     if (frame->id < ORDER || frame->id > EVENT) return (struct schema_match){RELATION_MISSING, .reason = "missing"};
@@ -49,9 +48,8 @@ static struct schema_match find_test_schema(void *user, const char *subject, con
     return (struct schema_match){frame->id == NAMED ? RELATION_LIKELY : RELATION_FOREIGN, schema, .reason = "other"};
 }
 
-static struct schema_match find_test_format(void *user, const char *subject, bool is_needed)
+static struct schema_match find_test_format(void *, const char *subject, bool is_needed)
 {
-    (void)user;
     lookup_count++;
     needed_count += is_needed;
     for (int id = ORDER; id <= EVENT && !is_down; id++)

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-static void on_warning(void *user, const char *line) { (void)user, (void)line; }
+static void on_warning(void *, const char *) {}
 
 /* What `reason` says, or "" when the listeners are good. */
 static enum err parse(const char *text, struct listeners *listeners, char reason[static CONFIG_LINE_MAX])

@@ -23,10 +23,9 @@ struct loop {
     struct env_timer deadline;
     bool is_late;
 };
-static void on_deadline(struct env_timer *timer, int64_t now_us)
+static void on_deadline(struct env_timer *timer, int64_t)
 {
     struct loop *loop = CONTAINER_OF(timer, struct loop, deadline);
-    (void)now_us;
     loop->is_late = true;
     io_stop(loop->io);
 }
@@ -92,10 +91,9 @@ static void on_echo_server(void *user, struct env_stream *stream, const struct e
     env_write(echo->loop.env, stream, &piece, 1);
 }
 
-static void on_accept(void *user, struct env_stream *stream, int64_t now_us)
+static void on_accept(void *user, struct env_stream *stream, int64_t)
 {
     struct echo *echo = user;
-    (void)now_us;
     ck_assert_str_eq(env_stream_peer(stream), "127.0.0.1");
     echo->server = stream;
     env_stream_handle(stream, on_echo_server, echo);
@@ -123,10 +121,9 @@ static void check_bytes(struct echo *echo, struct slice bytes)
     if (echo->received == echo->to_send) io_stop(echo->loop.io);
 }
 
-static void on_resume(struct env_timer *timer, int64_t now_us)
+static void on_resume(struct env_timer *timer, int64_t)
 {
     struct echo *echo = CONTAINER_OF(timer, struct echo, resume);
-    (void)now_us;
     env_stream_resume(echo->loop.env, echo->client);
 }
 
@@ -187,10 +184,9 @@ START_TEST(stream_echoes_megabytes_with_pauses)
 }
 END_TEST
 
-static void on_unpause(struct env_timer *timer, int64_t now_us)
+static void on_unpause(struct env_timer *timer, int64_t)
 {
     struct echo *echo = CONTAINER_OF(timer, struct echo, resume);
-    (void)now_us;
     ck_assert_uint_eq(echo->received, 0);
     env_listener_pause(echo->loop.env, echo->listener, false);
 }
@@ -268,10 +264,9 @@ START_TEST(stream_resolves_names)
 }
 END_TEST
 
-static void on_file_accept(void *user, struct env_stream *stream, int64_t now_us)
+static void on_file_accept(void *user, struct env_stream *stream, int64_t)
 {
     struct echo *echo = user;
-    (void)now_us;
     env_stream_handle(stream, on_echo_server, echo);
     struct env_piece pieces[] = {env_piece_buf(buf_copy(SLICE_LITERAL("\0\037"))), env_piece_file(env_file_ref(echo->file), 2, 9999998)};
     pieces[0].buf->data[1] = pattern(1);
@@ -396,10 +391,9 @@ struct completion {
     enum err err;
     int result;
 };
-static void on_done(struct env_op *op, enum err err, int64_t now_us)
+static void on_done(struct env_op *op, enum err err, int64_t)
 {
     struct completion *completion = CONTAINER_OF(op, struct completion, op);
-    (void)now_us;
     completion->done++;
     completion->err = err;
     io_stop(completion->loop.io);
@@ -488,9 +482,8 @@ struct shortage {
     struct rlimit before;
 };
 
-static void end_shortage(struct env_timer *timer, int64_t now_us)
+static void end_shortage(struct env_timer *timer, int64_t)
 {
-    (void)now_us;
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &CONTAINER_OF(timer, struct shortage, timer)->before), 0);
 }
 
@@ -525,9 +518,8 @@ struct counted_op {
     struct env_op op;
     int *done, *dropped;
 };
-static void on_counted_done(struct env_op *op, enum err err, int64_t now_us)
+static void on_counted_done(struct env_op *op, enum err, int64_t)
 {
-    (void)err, (void)now_us;
     ++*CONTAINER_OF(op, struct counted_op, op)->done;
     mem_free(CONTAINER_OF(op, struct counted_op, op));
 }
@@ -540,11 +532,7 @@ struct counted_message {
     struct env_message message;
     int *dropped;
 };
-static void on_message_delivered(struct env_message *message, int64_t now_us)
-{
-    (void)message, (void)now_us;
-    ck_abort_msg("nobody runs the loop");
-}
+static void on_message_delivered(struct env_message *, int64_t) { ck_abort_msg("nobody runs the loop"); }
 static void on_message_dropped(struct env_message *message)
 {
     ++*CONTAINER_OF(message, struct counted_message, message)->dropped;
@@ -690,10 +678,9 @@ struct awaited_op {
     enum err err;
     bool is_dropped;
 };
-static void on_awaited_done(struct env_op *op, enum err err, int64_t now_us)
+static void on_awaited_done(struct env_op *op, enum err err, int64_t)
 {
     struct awaited_op *awaited = CONTAINER_OF(op, struct awaited_op, op);
-    (void)now_us;
     awaited->err = err;
     io_stop(awaited->loop->io);
 }
@@ -778,10 +765,9 @@ struct ticks {
     int64_t due_us;
     unsigned fired, turn_ends;
 };
-static void on_turn_end(struct env_turn_end *turn_end, int64_t now_us)
+static void on_turn_end(struct env_turn_end *turn_end, int64_t)
 {
     struct ticks *ticks = CONTAINER_OF(turn_end, struct ticks, turn_end);
-    (void)now_us;
     ticks->turn_ends++;
     if (ticks->turn_ends < 100) env_at_turn_end(ticks->loop.env, turn_end);
 }
@@ -824,10 +810,9 @@ struct ball {
     unsigned rounds;
     uint64_t sum;
 };
-static void on_ball(struct env_message *message, int64_t now_us)
+static void on_ball(struct env_message *message, int64_t)
 {
     struct ball *ball = CONTAINER_OF(message, struct ball, message);
-    (void)now_us;
     ball->sum += ball->rounds;
     ball->is_home = !ball->is_home;
     if (ball->is_home && ++ball->rounds == ROUNDS)
@@ -861,15 +846,10 @@ static struct {
     int delivered, turns;
 } slow_mail;
 
-static void count_mail_turn(struct env_turn_end *turn_end, int64_t now_us)
-{
-    (void)turn_end, (void)now_us;
-    slow_mail.turns++;
-}
+static void count_mail_turn(struct env_turn_end *, int64_t) { slow_mail.turns++; }
 
-static void deliver_slowly(struct env_message *message, int64_t now_us)
+static void deliver_slowly(struct env_message *message, int64_t)
 {
-    (void)now_us;
     ck_assert_int_eq(slow_mail.turns, slow_mail.delivered);
     ck_assert_ptr_eq(message, &slow_mail.messages[slow_mail.delivered++]);
     (void)usleep(3000);

@@ -116,9 +116,8 @@ int __wrap_fdatasync(int fd)
 }
 
 /* No name is known, and that of "hangs" waits for the mutex. */
-int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found)
+int __wrap_getaddrinfo(const char *host, const char *, const struct addrinfo *, struct addrinfo **)
 {
-    (void)port, (void)hints, (void)found;
     if (strcmp(host, "hangs") == 0 && pthread_mutex_lock(&kernel.mutex) == 0) pthread_mutex_unlock(&kernel.mutex);
     return EAI_NONAME;
 }
@@ -250,10 +249,9 @@ END_TEST
 
 /* ---- lanes --------------------------------------------------------------------------------------------------------- */
 
-static void on_commit(struct env_op *op, enum err err, int64_t now_us)
+static void on_commit(struct env_op *op, enum err err, int64_t)
 {
     struct world *world = CONTAINER_OF(op, struct world, op);
-    (void)now_us;
     ck_assert_int_eq(err, ERR_OK);
     io_stop(world->io);
 }
@@ -278,16 +276,14 @@ END_TEST
 
 /* ---- clocks -------------------------------------------------------------------------------------------------------- */
 
-static void on_timer(struct env_timer *timer, int64_t now_us)
+static void on_timer(struct env_timer *timer, int64_t)
 {
     struct world *world = CONTAINER_OF(timer, struct world, timer);
-    (void)now_us;
     io_stop(world->io);
 }
 
-static void *sleep_an_hour(void *arg)
+static void *sleep_an_hour(void *)
 {
-    (void)arg;
     usleep(100000);
     __atomic_store_n(&kernel.slept_s, 3600, __ATOMIC_RELAXED);
     return NULL;

@@ -178,11 +178,7 @@ START_TEST(p_pe_alter_partition_is_compare_and_set)
 }
 END_TEST
 
-static void keep_last_line(void *line, enum log_level level, const char *component, const char *text)
-{
-    (void)level, (void)component;
-    snprintf(line, LOG_LINE_MAX, "%s", text);
-}
+static void keep_last_line(void *line, enum log_level, const char *, const char *text) { snprintf(line, LOG_LINE_MAX, "%s", text); }
 
 START_TEST(p_isr_only_live_incarnations_join)
 {

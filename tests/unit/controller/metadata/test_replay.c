@@ -103,11 +103,10 @@ static void check_batch(struct meta *meta)
     for (uint32_t i = 0; i < meta->delta.partition_count; i++) check_change(run, &meta->delta.partitions[i]);
 }
 
-static void keep_behind(struct meta *meta, struct slice batch)
+static void keep_behind(struct meta *meta, struct slice)
 {
     /* The batch before this one. */
     struct random_run *run = run_of(meta);
-    (void)batch;
     if (meta->log_count == 0) return;
     struct buf *last = meta->log[meta->log_count - 1];
     ck_assert_int_eq(image_replay(&run->behind, buf_slice(last), run->behind.index + 1, &run->behind_delta, NULL), ERR_OK);

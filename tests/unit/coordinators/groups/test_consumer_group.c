@@ -477,9 +477,8 @@ START_TEST(an_upgrade_waits_for_a_cooperative_revocation)
 }
 END_TEST
 
-static bool kept_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
+static bool kept_by_name(const struct group_cluster *, struct slice name, struct known_topic *out)
 {
-    (void)cluster;
     *out = (struct known_topic){T("t0"), topic_id(0), 4, NULL, false};
     return world.topics[0].partitions == 0 && slice_equal(name, out->name);
 }

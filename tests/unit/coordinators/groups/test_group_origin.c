@@ -5,17 +5,9 @@
 
 static struct fixture f;
 
-static bool find_no_topic(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
-{
-    (void)cluster, (void)name, (void)out;
-    return false;
-}
+static bool find_no_topic(const struct group_cluster *, struct slice, struct known_topic *) { return false; }
 
-static bool is_not_promoted(const struct group_cluster *cluster, struct slice name)
-{
-    (void)cluster;
-    return !slice_equal_str(name, "promoted");
-}
+static bool is_not_promoted(const struct group_cluster *, struct slice name) { return !slice_equal_str(name, "promoted"); }
 
 static void setup(void)
 {

@@ -32,40 +32,32 @@ static inline bool world_topic(uint32_t n, struct known_topic *out)
     return true;
 }
 
-static inline bool world_by_name(const struct group_cluster *cluster, struct slice name, struct known_topic *out)
+static inline bool world_by_name(const struct group_cluster *, struct slice name, struct known_topic *out)
 {
     uint32_t n = 0;
-    (void)cluster;
     for (size_t i = 1; i < name.n && n < TOPICS_MAX; i++) n = n * 10 + (name.p[i] & 15u);
     return world_topic(n, out) && slice_equal(out->name, name);
 }
 
-static inline bool world_by_id(const struct group_cluster *cluster, struct uuid id, struct known_topic *out)
+static inline bool world_by_id(const struct group_cluster *, struct uuid id, struct known_topic *out)
 {
-    (void)cluster;
     return world_topic(topic_number(id), out) && uuid_equal(out->id, id);
 }
 
-static inline bool world_next(const struct group_cluster *cluster, uint32_t *position, struct known_topic *out)
+static inline bool world_next(const struct group_cluster *, uint32_t *position, struct known_topic *out)
 {
-    (void)cluster;
     while (*position < world.count)
         if (world_topic((*position)++, out)) return true;
     return false;
 }
 
-static inline struct slice world_rack(const struct group_cluster *cluster, const struct known_topic *topic, int32_t partition,
-                                      uint32_t replica)
+static inline struct slice world_rack(const struct group_cluster *, const struct known_topic *, int32_t partition, uint32_t replica)
 {
-    (void)cluster, (void)topic;
     return replica > 0 ? SLICE_NULL : slice_str(partition % 2 ? "b" : "a");
 }
 
-static inline int32_t world_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,
-                                    enum consumer_setting setting)
+static inline int32_t world_setting(const struct group_cluster *, struct slice, enum group_kind, enum consumer_setting setting)
 {
-    (void)kind;
-    (void)cluster, (void)group_id;
     return world.settings[setting];
 }
 
@@ -81,9 +73,8 @@ static inline void set_wide_topic(uint32_t n, int32_t partitions, uint8_t digits
 static inline void set_topic(uint32_t n, int32_t partitions) { set_wide_topic(n, partitions, 1); }
 
 /* A subscriber sees the topics that do not begin with its name. */
-static inline bool world_may_see(const struct group_cluster *cluster, struct slice subscriber, struct slice topic)
+static inline bool world_may_see(const struct group_cluster *, struct slice subscriber, struct slice topic)
 {
-    (void)cluster;
     return topic.n < subscriber.n || memcmp(topic.p, subscriber.p, subscriber.n) != 0;
 }
 

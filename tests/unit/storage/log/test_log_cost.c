@@ -109,11 +109,7 @@ static void open_lab(void)
     plog_shared_init(&lab.shared, lab.env, 100, 0);
 }
 
-static int remove_lab_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
-{
-    (void)status, (void)type, (void)walk;
-    return remove(path);
-}
+static int remove_lab_entry(const char *path, const struct stat *, int, struct FTW *) { return remove(path); }
 
 static void close_lab(void)
 {
@@ -280,9 +276,8 @@ static void check_cost_of_start(struct plog_claims claims, int64_t closed_count,
     ck_assert_int_le(lab.cost.opens, 7 + 3 * closed_count);
 }
 
-static void on_lab_cut(struct plog_op *op, enum err err, int64_t now_us)
+static void on_lab_cut(struct plog_op *, enum err err, int64_t)
 {
-    (void)op, (void)now_us;
     ck_assert_int_eq(err, ERR_OK);
     io_stop(lab.io);
 }
@@ -334,7 +329,7 @@ END_TEST
 #define MANY_LOGS 100
 #define THREADS   3 /* for each of two directories */
 
-static int64_t no_watermark(const void *owner) { return (void)owner, 0; }
+static int64_t no_watermark(const void *) { return 0; }
 
 static struct disks *start_lab_disks(struct recovery_progress *progress)
 {

@@ -167,10 +167,9 @@ void classic_forget_record(struct group_shard *shard, struct group *group)
     group_note_logged(group, SLICE_NULL);
 }
 
-bool classic_replay(const struct group_type *type, struct group_shard *shard, const struct group_record_key *key,
+bool classic_replay(const struct group_type *, struct group_shard *shard, const struct group_record_key *key,
                     const struct group_record *record)
 {
-    (void)type;
     if (!slice_is_null(record->value)) return apply_metadata(shard, key->group, record->value);
     struct group *group = group_get(shard, key->group);
     if (!group) return true;

@@ -226,9 +226,8 @@ static enum kafka_error leave_consumer_group(struct group_shard *shard, struct g
     return error;
 }
 
-void refuse_classic_member(struct group_shard *shard, struct group *group, struct group_request *request)
+void refuse_classic_member(struct group_shard *shard, struct group *, struct group_request *request)
 {
-    (void)group;
     if (request->type == GROUP_JOIN)
         request_fail(shard, request, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     else

@@ -44,11 +44,7 @@ static struct held_set *share_compute_targets(const struct group_shard *shard, c
     return target_plan_end(&plan, ASSIGNOR_UNIFORM);
 }
 
-static enum consumer_group_state share_group_state(const struct consumer_group *consumer)
-{
-    (void)consumer;
-    return CONSUMER_GROUP_STABLE;
-}
+static enum consumer_group_state share_group_state(const struct consumer_group *) { return CONSUMER_GROUP_STABLE; }
 
 const struct consumer_type share_group_type = {
     .group = {.name = "share",

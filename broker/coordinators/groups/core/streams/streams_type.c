@@ -22,9 +22,8 @@ static int64_t streams_extra_pairs(const struct group *group)
     return streams_of(group)->topology ? streams_of(group)->topology->task_count * (int64_t)PAIRS_PER_TASK : 0;
 }
 
-static bool streams_wants_tasks(const struct group_cluster *cluster, const struct consumer_member *member, struct uuid key)
+static bool streams_wants_tasks(const struct group_cluster *, const struct consumer_member *member, struct uuid key)
 {
-    (void)cluster;
     return topology_find(streams_of(member->group)->topology, key) != NULL;
 }
 
